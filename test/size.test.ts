@@ -56,26 +56,26 @@ interface Row {
 }
 
 const rows: readonly Row[] = [
-  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 7470, goal: 3500 },
+  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 7490, goal: 3500 },
   { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 8050 },
   { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 15_200 },
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 18_710, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 19_280 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 26_080 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 31_900 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 39_480 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 32_000 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 39_580 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 51_120,
+    budget: 51_200,
     goal: 21_500 + 10 * 1024,
   },
-  { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_660 },
+  { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_680 },
   { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 17_660 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 18_000,
+    budget: 18_020,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6090 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3140 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_830, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 137_800, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 137_900, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

@@ -9,8 +9,8 @@
 /** `[from, to, …]` in canonical form; counters are safe integers of at least 1. */
 export type Runs = readonly number[]
 
-/** Whether counter `n` is in the set. O(log runs). */
-export function inRuns(runs: Runs, n: number): boolean {
+/** The index of the first run that ends at or after `n`; the length if there is none. O(log runs). */
+export function runReaching(runs: Runs, n: number): number {
   let low = 0
   let high = runs.length >> 1
   while (low < high) {
@@ -18,7 +18,12 @@ export function inRuns(runs: Runs, n: number): boolean {
     if ((runs[2 * middle + 1] as number) < n) low = middle + 1
     else high = middle
   }
-  return 2 * low < runs.length && n >= (runs[2 * low] as number)
+  return 2 * low
+}
+
+/** Whether counter `n` is in the set. O(log runs). */
+export function inRuns(runs: Runs, n: number): boolean {
+  return hasRange(runs, n, n)
 }
 
 /** The union; `a` itself when `b` adds nothing, `b` itself when `a` adds nothing. */
@@ -51,14 +56,8 @@ function sameRuns(a: Runs, b: Runs): boolean {
 
 /** Whether all counters of a range are in the set. O(log runs). */
 export function hasRange(runs: Runs, from: number, to: number): boolean {
-  let low = 0
-  let high = runs.length >> 1
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((runs[2 * middle + 1] as number) < to) low = middle + 1
-    else high = middle
-  }
-  return 2 * low < runs.length && from >= (runs[2 * low] as number)
+  const at = runReaching(runs, to)
+  return at < runs.length && from >= (runs[at] as number)
 }
 
 /** Whether two sets share no counter. */

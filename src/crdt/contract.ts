@@ -197,6 +197,9 @@ export function namedSeen(seen: CausalContext): Seen {
   return named
 }
 
+/** The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences keep their tombstones. */
+export type Horizon = CausalContext & { readonly isOpen?: boolean }
+
 /** Whether a side of a join leaves alone what it does not name. */
 export function touchesOnlyNamed(seen: Seen): boolean {
   return seen.names === true || countReplicas(seen) === 0

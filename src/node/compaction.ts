@@ -7,6 +7,8 @@
 import { contextOf, countDots } from '../clock/causal-context'
 import { stableVector } from '../clock/matrix-clock'
 import type { ReplicaId } from '../clock/replica-id'
+import { copyReplicaMap } from '../clock/replica-map'
+import type { AnyCrdt, Horizon } from '../crdt/contract'
 import { compact } from '../replica/compact'
 import { isReachable } from '../sync/known'
 import { type ClassParts, keepOwn } from './class-data'
@@ -33,10 +35,16 @@ export function compactClass(
   const stableDots = countDots(contextOf(stable))
   if (stableDots < compactedDots + dotsMin) return
   turn[of] = { ...turn[of], compactedDots: stableDots }
-  const [next, delta] = compact(type, sync.replica, stable)
+  const [next, delta] = compact(keepingTombstones(type), sync.replica, stable)
   if (next === sync.replica) return
   note(turn, 'compacted')
   keepOwn(turn, parts, next, delta)
+}
+
+/** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
+function keepingTombstones(type: AnyCrdt): AnyCrdt {
+  const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true })
+  return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
 }
 
 /** Looks later whether something can be compacted, if a class of data has changed. */

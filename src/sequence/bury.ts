@@ -4,7 +4,7 @@
 import { addRange, type CausalContext, eachDotRange, emptyContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { getOf } from '../clock/replica-map'
-import type { Runs } from '../clock/runs'
+import { type Runs, runReaching } from '../clock/runs'
 import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import { bury, type Editor, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
@@ -109,7 +109,7 @@ export function dotsOfPieces(pieces: readonly Pick<Piece<unknown>, 'id' | 'count
 export function within(context: CausalContext, id: ReplicaId, from: number, to: number): Runs {
   const runs: number[] = []
   const all = getOf(context, id) ?? runs
-  for (let i = 0; i < all.length; i += 2) {
+  for (let i = runReaching(all, from); i < all.length && (all[i] as number) <= to; i += 2) {
     const low = Math.max(from, all[i] as number)
     const high = Math.min(to, all[i + 1] as number)
     if (low <= high) runs.push(low, high)

@@ -7,9 +7,10 @@
  */
 import { type CausalContext, emptyContext, prefixOf } from '../clock/causal-context'
 import type { Dot } from '../clock/dot'
-import { countReplicas, mapReplicas } from '../clock/replica-map'
+import { countReplicas, eachReplica, getOf, mapReplicas } from '../clock/replica-map'
 import type { VersionVector } from '../clock/version-vector'
 import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
+import type { Horizon } from '../crdt/contract'
 import { within } from './bury'
 import { deletionsWithin } from './delete-log'
 import { dropElements } from './drop'
@@ -25,25 +26,30 @@ import type { SequenceState } from './state'
 /** The state without what the stable dots let go, but for the elements `needed`; the same reference when nothing goes. O(n). */
 export function compactSequence<C extends Content>(
   state: SequenceState<C>,
-  horizon: CausalContext,
+  horizon: Horizon,
   needed: readonly Dot[] = [],
 ): SequenceState<C> {
-  let deleted: CollectedDots
   const floor: VersionVector = mapReplicas(state.lines, (line, by) => {
-    let last = 0
-    for (const { counter, dots, id, from, length } of deletionsWithin(line.deletes, 1, prefixOf(horizon, by))) {
-      deleted = collectDot(deleted, id, from, from + length - 1)
-      last = counter + dots - 1
-    }
-    return last === 0 ? undefined : last
+    const last = [...deletionsWithin(line.deletes, 1, prefixOf(horizon, by))].at(-1)
+    return last && last.counter + last.dots - 1
   })
   if (floor.ids.length === 0) return state
   const editor = edit(state, null)
-  const dots = droppable(state, contextOfDots(deleted), needed)
+  const dots = horizon.isOpen === true ? emptyContext() : droppable(state, deletedUpTo(state, floor), needed)
   raiseFloor(editor, floor)
   // They have been seen here.
   if (countReplicas(dots) > 0) dropElements(editor, dots, dots, emptyContext())
   return finish(editor)
+}
+
+/** The elements that the deletions up to a floor have deleted. */
+export function deletedUpTo<C extends Content>({ lines }: SequenceState<C>, floor: VersionVector): CausalContext {
+  let deleted: CollectedDots
+  eachReplica(lines, ({ deletes }, by) => {
+    for (const { id, from, length } of deletionsWithin(deletes, 1, getOf(floor, by) ?? 0))
+      deleted = collectDot(deleted, id, from, from + length - 1)
+  })
+  return contextOfDots(deleted)
 }
 
 /** Those of the elements that are deleted for all that nothing can hang on from now on. */

@@ -5,7 +5,7 @@
  * only the second has is placed in the first. A deletion is final, so elements need no causal join; only what a compaction
  * has dropped is known by its absence.
  */
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
+import { type CausalContext, contextLeq, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
 import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../clock/replica-map'
 import { joinVersions, type VersionVector } from '../clock/version-vector'
@@ -150,7 +150,7 @@ function joinTrees<C extends Content>(
     },
   }
   walkPair(a, b, adopter(a.lines), visit, !looksIntoShared)
-  const absent = dropsFromB ? joinContexts(seenByA, a.loose.dropped) : a.loose.dropped
+  const absent = dropsFromB ? joinContexts(settledDots(seenByA, a), a.loose.dropped) : a.loose.dropped
   for (const span of fresh)
     for (const part of absent.ids.length > 0 ? unseenParts(span, absent) : [span]) {
       placeSpan(editor, part)
@@ -163,9 +163,14 @@ function joinTrees<C extends Content>(
   for (const span of bare) burySpan(editor, span, false)
   if (dropped.length > 0) {
     const seen = dropped.reduce((all, span) => joinContexts(all, seenPart(span, seenByB)), emptyContext())
-    const dots = subtractContexts(seen, dotsOfPieces(b.loose.pieces))
+    const dots = settledDots(seen, b)
     if (countReplicas(dots) > 0) dropElements(editor, dots, seenByA, seenByB)
   }
+}
+
+/** The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their parent. */
+function settledDots<C extends Content>(seen: CausalContext, { loose }: SequenceState<C>): CausalContext {
+  return subtractContexts(seen, dotsOfPieces(loose.pieces))
 }
 
 /** Takes the tree of the second as it is: there is nothing to compare it with. */
@@ -232,8 +237,8 @@ function joinLoose<C extends Content>(
 ): void {
   const { pieces, lost, dropped } = b.loose
   if (removes(seenByB, editor) && editor.loose.pieces.length > 0) {
-    // What the second has seen it has in its tree, or has dropped.
-    const left = editor.loose.pieces.flatMap(piece => [...unseenPieces(piece, seenByB)])
+    const seen = settledDots(seenByB, b)
+    const left = editor.loose.pieces.flatMap(piece => [...unseenPieces(piece, seen)])
     if (left.length !== editor.loose.pieces.length || left.some((piece, i) => piece !== editor.loose.pieces[i]))
       withLoose(editor, { owner: null, pieces: left })
   }

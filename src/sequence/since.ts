@@ -16,9 +16,11 @@ import {
 } from '../clock/causal-context'
 import { compareDots, type Dot } from '../clock/dot'
 import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../clock/replica-map'
+import { subtractRuns } from '../clock/runs'
 import { joinVersions } from '../clock/version-vector'
 import type { Gap } from '../crdt/contract'
 import { dotsOfPieces, eachPart, within } from './bury'
+import { deletedUpTo } from './compact'
 import { type Deletion, deleteLogOf, deletionsWithin } from './delete-log'
 import { type Editor, edit, runsOf } from './editor'
 import type { ElementRules } from './element-rules'
@@ -62,6 +64,7 @@ export function sequenceSince<C extends Content>(
   )
     return newer
   const isRaised = joinVersions(older.floor, newer.floor) !== older.floor
+  const emptied = isRaised ? deletedUpTo(older, newer.floor) : emptyContext()
   const pieces: Piece<C>[] = []
   const patches: Patch[] = []
   let lost = emptyContext()
@@ -126,9 +129,13 @@ export function sequenceSince<C extends Content>(
       },
       both(a, from, b, bFrom, length) {
         if (resend) tell(a, from, from + length)
-        // What a raised floor empties, it tells by itself.
-        if (!a.isLive && a.content === null && (b.isLive || (b.content !== null && !isRaised)))
-          lose(a, from, from + length)
+        if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
+          // A raised floor empties elements by itself, but only those whose deletion the reader has.
+          const first = a.run.start + a.offset
+          const [low, high] = [first + from, first + from + length - 1]
+          const left = subtractRuns([low, high], within(emptied, a.run.id, low, high))
+          eachRange(left, (start, end) => lose(a, start - first, end - first + 1))
+        }
         if (b.isLive) patch(a, from, b, bFrom, length)
       },
     },
