@@ -9,7 +9,7 @@ import type { AnyCrdt } from '../crdt/contract'
 import { outboxEnd, outboxPosition } from './outbox'
 import { seenWith, sendOrGather } from './send'
 import { acknowledged, outStream, streamWith } from './stream'
-import type { SyncEffect } from './sync'
+import type { SyncEffect, SyncView } from './sync'
 import type { SyncMessage, SyncSession } from './sync-message'
 import { after, type Context, heard, heardSaved, type Next, none, type Peer, peerWith, type SyncState, sessionUnit, stateWith, type Times, unknownPeer, withNewRow, withPeer, withPeers, withRow } from './sync-state' // biome-ignore format: one line
 import { withoutReader } from './whole'
@@ -30,6 +30,11 @@ export function greet<T extends AnyCrdt>(state: SyncState<T>, name: string, nowM
   // It may have been the first to have what is not saved here yet, and waits for that.
   const told = isAllSaved(state) ? met : stateWith(met, { authors: authorsWith(met, [name]) })
   return { state: told, effects: [{ kind: 'send', to: name, message }] }
+}
+
+/** The answer to the handshake of a peer that is not synchronized with. It needs no answer itself. */
+export function helloBack(view: SyncView<AnyCrdt>, { session }: Hello): Hello {
+  return { ...helloTo(view as SyncState<AnyCrdt>, unknownPeer), heard: session }
 }
 
 /** The hello for a peer: the one that another got, if it says the same. */
@@ -60,20 +65,24 @@ export function hearHello<T extends AnyCrdt>(
   if (isUnheard && !isMeeting) next = after(next, now => greet(now, name, nowMs))
   // Earlier releases say hello again and again, and forget who is silent.
   else if (context.isReliable && !isUnheard && !isNew) next = after(next, now => owe(context, now, name, nowMs))
+  // What a member has saved since its own handshake could not be acknowledged to an unknown life.
+  else if (context.isReliable && peer.toldSaved !== state.saved && state.members.includes(state.self))
+    next = after(next, now => owe(context, now, name, nowMs))
   return after(next, now => sendOrGather(context, now, name, nowMs))
 }
 
 /**
  * Whether a hello is on its way to a peer already: two that meet say hello at once, and need no second one. Lost ones are repeated. Not
- * for a life that follows another: if it is a replay, the living one must hear so that it can say who it is.
+ * for a life that follows another: if it is a replay, the living one must hear so that it can say who it is. Nor for a known
+ * peer on a reliable connection: it may have changed its connection and forgotten that hello, which nothing would repeat.
  */
 function isUnderWay(
-  { retryMs }: Times,
+  { retryMs, isReliable }: Times,
   { unanswered, helloMs, out }: Peer,
   { session }: Hello,
   nowMs: number,
 ): boolean {
-  return unanswered > 0 && nowMs - helloMs < retryMs && (out === undefined || out.life === session)
+  return unanswered > 0 && nowMs - helloMs < retryMs && (out === undefined || (out.life === session && !isReliable))
 }
 
 /** What is known when a peer is heard in another life than before. */

@@ -18,6 +18,7 @@ import { hearAnswer, hearAsk } from './hear-ranges'
 import { hearRejected } from './hear-rejected'
 import { nothingCommon, withoutStep } from './in-step'
 import { tick, timed } from './keep-time'
+import { isReachable } from './known'
 import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
 import { sendOrGather, sendTo } from './send'
 import { rewound, streamWith } from './stream'
@@ -141,7 +142,8 @@ function members<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, ev
   }
   if (hasNothing(context)) return next
   // Whoever is not connected is greeted when it is.
-  const peers = new Set([...(context.isReliable ? [] : names), ...state.peers.keys()])
+  const known = [...state.peers.keys()]
+  const peers = context.isReliable ? known.filter(name => isReachable(state, name)) : new Set([...names, ...known])
   for (const name of peers) if (name !== state.self) next = after(next, now => greet(now, name, nowMs))
   return next
 }
