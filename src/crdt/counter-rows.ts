@@ -124,15 +124,14 @@ export function withSum(state: CounterState, rows: CounterState, writer: Replica
   return sum === 0 ? state : setOf(state, writer, makeRow(1, sum, 0, 0))
 }
 
-/** The row of a writer as if it had begun to count after `before`; undefined if it has not counted since. */
-export function rowAfter(row: CounterRow, before: CounterRow | undefined): CounterRow | undefined {
-  const by = shown(row) - shown(before ?? noRow)
-  return by === 0 ? undefined : makeRow(row.at, by, 0, 0)
+/** The same rows with their sums as baselines: they show only what their writers count later. */
+export function closedRows(rows: CounterState): CounterState {
+  return mapReplicas(rows, ({ at, sum }) => makeRow(at, sum, at, sum))
 }
 
-/** The other way round: the row of a writer who had counted `before` what `row` shows. */
-export function rowSinceStart(row: CounterRow | undefined, before: CounterRow): CounterRow {
-  return row === undefined ? before : makeRow(row.at, shown(row) + shown(before), 0, 0)
+/** The row without its baseline: it shows all that its writer has counted. */
+export function wholeRow({ at, sum }: CounterRow): CounterRow | undefined {
+  return at === 0 ? undefined : makeRow(at, sum, 0, 0)
 }
 
 /** How far a counter moves, checked. */

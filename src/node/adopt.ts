@@ -5,7 +5,14 @@
  * server's snapshot and merges its own changes into it. Until then it exchanges no data with the server, and the application reads and
  * edits as before. Left out: when a server retires writers (`retire.ts`), and its answers (`answer-past.ts`).
  */
-import { type CausalContext, contextLeq, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { getOf } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
@@ -14,42 +21,63 @@ import { emptyDeltaLog } from '../replica/log'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf, type Replica, replicaOf } from '../replica/replica'
 import { changesOf } from '../sync/known'
-import type { SyncView } from '../sync/sync'
-import type { SyncMessage } from '../sync/sync-message'
+import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
 import { type ClassParts, pastKey, tell, writerIn } from './class-data'
-import type { OtherEdition, Retake, Retired } from './class-state'
-import { adopted, editionNumber, editionOf, finishedWriters, part, summed, translated } from './edition'
+import type { Hello, OtherEdition, Retake, Retired } from './class-state'
+import {
+  adopted,
+  editionNumber,
+  editionOf,
+  finishedWriters,
+  isAncestor,
+  part,
+  summed,
+  translated,
+  withoutEdition,
+} from './edition'
 import type { RetiredAnswer } from './node-message'
 import { peersOf } from './partial-state'
+import { withoutFields } from './partial-type'
 import type { Remade } from './remake'
-import { begin, fetchCopy, isFetched, nothing } from './retake'
+import { begin, endRetake, fetchCopy, isFetched, nothing } from './retake'
 import { lifeIn, note, persist, send, type Turn } from './turn'
 
 /** When to ask again: messages may be lost, or an edge server may have no connection to its server. */
 const askMs = { reliable: 5000, lossy: 500 }
 export const askTimer = 'ask'
 
-type Hello = Extract<SyncMessage, { kind: 'hello' }>
-
 /** The server's handshake names another edition: asks which of the writers known here are retired. */
-export function askForPast(turn: Turn, parts: ClassParts, peer: string, hello: Hello): void {
+export function askForPast(
+  turn: Turn,
+  parts: ClassParts,
+  peer: string,
+  role: PeerRole | undefined,
+  hello: Hello,
+): void {
   const { of, machine } = parts
   if (turn[of].retake?.peer !== peer) tell(turn, parts, { kind: 'disconnected', peer })
-  const edition = { seen: hello.seen, hello, number: 0, asked: emptyContext(), past: undefined }
+  const edition = {
+    seen: hello.seen,
+    hello,
+    role,
+    number: 0,
+    asked: emptyContext(),
+    past: undefined,
+    needed: emptyContext(),
+  }
   const sync = machine.initial as SyncView<AnyCrdt>
   ask(turn, parts, { peer, sync, goal: undefined, dropped: nothing, fewer: undefined, edition }, edition, false)
 }
 
-/** Asks again, since the question or its answer may be lost. */
-export function askAgain(turn: Turn, parts: ClassParts): void {
-  const { retake } = turn[parts.of]
-  if (retake?.edition === undefined || retake.edition.past !== undefined) return
-  ask(turn, parts, retake, retake.edition, retake.sync.session !== 0)
+/** Gives up following a peer. That may have taken the place of a snapshot with other fields, which is fetched again. */
+export function stopFollowing(turn: Turn, parts: ClassParts, peer: string): void {
+  endRetake(turn, parts, peer)
+  turn.taken.push({ of: parts.of, without: undefined })
 }
 
 /** Asks about all writers that are missing from the server's handshake. */
-function ask(
+export function ask(
   turn: Turn,
   { of, isReliable }: ClassParts,
   running: Retake<AnyCrdt>,
@@ -75,14 +103,19 @@ export function hearPast(turn: Turn, parts: ClassParts, from: string, answer: Re
   const { retake, sync } = turn[of]
   if (retake?.peer !== from || retake.edition?.number !== answer.number) return
   const { edition } = retake
-  if (answer.edition !== editionOf(edition.seen)) return
-  if (!isAsked(sync.replica, edition)) ask(turn, parts, retake, edition, answer.past !== undefined)
+  // The handshake was an old one, from another connection.
+  if (answer.edition !== editionOf(edition.seen)) stopFollowing(turn, parts, from)
+  else if (!isAsked(sync.replica, edition)) ask(turn, parts, retake, edition, answer.past !== undefined)
   else if (answer.past === undefined) {
     const gone = subtractContexts(edition.asked, answer.others)
     // With changes that the server lacks, the client needs the retired counts.
     if (!followServer(turn, parts, retake, edition, gone)) ask(turn, parts, retake, edition, true)
   } else {
-    const known = { ...edition, past: decode(type, answer.past) }
+    const known = {
+      ...edition,
+      past: withoutFields(type, decode(type, answer.past), turn.partial.lacks),
+      needed: answer.needed,
+    }
     if (retake.sync.session === 0) fetchCopy(turn, parts, from, { edition: known })
     else turn[of] = { ...turn[of], retake: { ...retake, edition: known } }
     takeEdition(turn, parts)
@@ -94,7 +127,7 @@ function followServer(
   turn: Turn,
   parts: ClassParts,
   { peer }: Retake<AnyCrdt>,
-  { seen, hello }: OtherEdition<AnyCrdt>,
+  { seen, hello, role }: OtherEdition<AnyCrdt>,
   gone: CausalContext,
 ): boolean {
   const { of, type } = parts
@@ -115,7 +148,7 @@ function followServer(
   const last = made.at(-1)?.replica ?? copy
   if (!contextLeq(subtractContexts(replica.seen, gone), last.seen)) return false
   const pasts = pastsAfter(turn, parts, editionOf(seen), parted.past)
-  beginWith(turn, parts, { peer, copy, made, gone: parted.past.seen, peers: sync.peers, pasts })
+  beginWith(turn, parts, { peer, role, copy, made, gone: parted.past.seen, peers: sync.peers, pasts })
   // It is not said again to who was said it a moment ago.
   tell(turn, parts, { kind: 'message', from: peer, message: hello })
   return true
@@ -140,12 +173,13 @@ function madeSince(
 ): readonly Remade[] {
   const known = joinContexts(copy.seen, past.seen)
   const made: Remade[] = []
+  const isOnward = isAncestor(editionOf(before.replica.seen), past)
   let replica = copy
   for (const { delta, from } of changesOf(before)) {
     if (contextLeq(delta.seen, known)) continue
     // A snapshot tells removed elements by their absence, which retired writers would change.
     if (!delta.names) return made
-    const change = translated(type, delta, past)
+    const change = translated(type, isOnward ? delta : withoutEdition(type, delta), past)
     const merged = merge(type, replica, change)
     if (merged !== replica) made.push({ replica: merged, delta: change, from })
     replica = merged
@@ -160,7 +194,10 @@ export function takeEdition(turn: Turn, parts: ClassParts): void {
   const past = running?.edition?.past
   if (!isFetched(running) || running.edition === undefined || past === undefined) return
   const { peer, sync, edition } = running
-  const { replica: copy, peers } = sync
+  const { peers } = sync
+  // Fields that have become readable are fetched afterwards: here their absence would count as removal.
+  const copy = withoutFields(type, sync.replica, turn.partial.lacks)
+  if (!contextLeq(edition.needed, copy.seen)) return
   if (!isAsked(before.replica, edition)) {
     ask(turn, parts, running, edition, true)
     return
@@ -169,13 +206,14 @@ export function takeEdition(turn: Turn, parts: ClassParts): void {
   const made = madeSince(type, copy, past, before)
   // The server may have retired more writers than are known here.
   const pasts = pastsAfter(turn, parts, '', undefined)
-  const next = { peer, gone: past.seen, peers: new Map([...before.peers, ...peers]), pasts }
-  if (contextLeq(whole.seen, (made.at(-1)?.replica ?? copy).seen)) beginWith(turn, parts, { ...next, copy, made })
+  const next = { peer, role: edition.role, gone: past.seen, peers: new Map([...before.peers, ...peers]), pasts }
+  if (sameContexts(whole.seen, (made.at(-1)?.replica ?? copy).seen)) beginWith(turn, parts, { ...next, copy, made })
   else beginWith(turn, parts, { ...next, copy: whole, made: undefined })
 }
 
 interface Next {
   readonly peer: string
+  readonly role: PeerRole | undefined
   readonly copy: Replica<AnyCrdt>
   readonly made: readonly Remade[] | undefined
   /** The changes of retired writers. */
@@ -184,7 +222,7 @@ interface Next {
   readonly pasts: Retired['pasts']
 }
 
-function beginWith(turn: Turn, parts: ClassParts, { peer, copy, made, gone, peers, pasts }: Next): void {
+function beginWith(turn: Turn, parts: ClassParts, { peer, role, copy, made, gone, peers, pasts }: Next): void {
   const { of } = parts
   const { givenUp, retired } = turn[of]
   begin(turn, parts, {
@@ -193,9 +231,9 @@ function beginWith(turn: Turn, parts: ClassParts, { peer, copy, made, gone, peer
     givenUp,
     gone,
     peers,
-    connect: { peer, role: 'server' },
+    connect: { peer, role },
     made: made ?? [],
-    retired: { ...retired, pasts, apart: new Set(), coming: undefined },
+    retired: { ...retired, pasts, coming: undefined },
   })
   turn.taken.push({ of, without: undefined })
   note(turn, 'other edition taken')

@@ -1,20 +1,20 @@
 /**
  * Answers to clients that know writers which are retired here, and imports of data that name such writers.
  */
-import { joinContexts } from '../clock/causal-context'
+import { emptyContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { diff } from '../replica/diff'
 import { decode, encode } from '../replica/encode'
-import { type Delta, emptyDelta } from '../replica/replica'
+import type { Delta } from '../replica/replica'
 import type { ClassParts } from './class-data'
-import { adopted, editionOf, isSummary, joinedPasts, pastOf } from './edition'
+import { adopted, editionOf, isAncestor, isSummary, pastOf } from './edition'
 import { votersOf } from './members'
 import type { DataClass, RetiredAnswer, RetiredAsk } from './node-message'
 import { hiddenFor, peersOf } from './partial-state'
 import { withoutFields } from './partial-type'
-import { pastsSince } from './retire'
+import { pastSince } from './retire'
 import { send, type Turn } from './turn'
 
 /** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
@@ -22,19 +22,17 @@ export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: R
   const { of, type } = parts
   const { number, seen, isWhole, via } = asked
   const edition = editionOf(seen)
-  const pasts = pastsSince(turn, parts, edition)
-  if (pasts === undefined) {
-    if (isAbove(turn, of, from)) return
-    // A writer may have come back here, of which the server has not heard.
-    const own = mapReplicas(turn[of].sync.replica.seen, (runs, id) => (isSummary(id) ? undefined : runs))
-    const all = joinContexts(seen, own)
+  const { seen: own } = turn[of].sync.replica
+  const past = pastSince(turn, parts, edition)
+  // Only a member can tell an edition that was given up from one that is still on its way.
+  if (past === undefined || !(isAncestor(edition, past) || turn.members.members.includes(turn.self))) {
     for (const name of peersOf(turn, of).keys())
-      if (isAbove(turn, of, name)) send(turn, name, { ...asked, seen: all, via: [...via, from] })
+      if (name !== from && !via.includes(name) && isAbove(turn, of, name))
+        send(turn, name, { ...asked, via: [...via, from] })
     return
   }
-  const past = pasts.reduce((all, each) => joinedPasts(type, all, each), emptyDelta<AnyCrdt>(type))
   // Who has written since is known to both, and counts here from then on.
-  const isBack = (id: ReplicaId): boolean => getOf(turn[of].sync.replica.seen, id) !== undefined
+  const isBack = (id: ReplicaId): boolean => getOf(own, id) !== undefined
   const others = mapReplicas(seen, (runs, id) => (getOf(past.seen, id) === undefined ? runs : undefined))
   // The client does not know the summary writers of the editions in between.
   const isSince = edition === '' ? countReplicas(past.seen) > 0 : getOf(past.seen, edition) !== undefined
@@ -44,11 +42,21 @@ export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: R
     if (theirs === undefined) return id !== edition && isSummary(id)
     return theirs.length === 2 && theirs[1] === past.seen.values[i]?.at(-1)
   })
-  const known = pastOf(type, past, joinContexts(seen, turn[of].sync.replica.seen))
+  const known = pastOf(type, past, seen)
   const bytes =
     isWhole || !isSince || !isSame ? encode(type, withoutFields(type, known, hiddenFor(turn, from))) : undefined
-  const own = editionOf(turn[of].sync.replica.seen)
-  send(turn, from, { to: 'retired', of, kind: 'answer', number, via, edition: own, others, past: bytes })
+  const needed = isAncestor(edition, past) ? emptyContext() : own
+  send(turn, from, {
+    to: 'retired',
+    of,
+    kind: 'answer',
+    number,
+    via,
+    edition: editionOf(own),
+    others,
+    needed,
+    past: bytes,
+  })
 }
 
 /** Whether a peer may know about retired writers what this replica does not: its server, or a member. */
@@ -59,7 +67,7 @@ function isAbove(turn: Turn, of: DataClass, peer: string): boolean {
 /** Passes the answer of a server on to the client that has asked, unless this replica has another edition by now. */
 export function passAnswer(turn: Turn, { of, type }: ClassParts, from: string, answer: RetiredAnswer): void {
   const client = answer.via.at(-1) as string
-  const isExpected = isAbove(turn, of, from) && peersOf(turn, of).get(client)?.role === 'client'
+  const isExpected = isAbove(turn, of, from) && (client === turn.self || peersOf(turn, of).has(client))
   if (!isExpected || answer.edition !== editionOf(turn[of].sync.replica.seen)) return
   const hidden = hiddenFor(turn, client)
   const past =
@@ -79,15 +87,9 @@ export function inEdition(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>
   const { replica } = turn[of].sync
   const [here, there] = [editionOf(replica.seen), editionOf(version.seen)]
   if (here === there || countReplicas(replica.seen) === 0 || countReplicas(version.seen) === 0) return version
-  const pasts = pastsSince(turn, parts, there)
-  if (
-    pasts !== undefined &&
-    pasts.length > 0 &&
-    (there === '' || pasts.some(past => getOf(past.seen, there) !== undefined))
-  ) {
-    const past = pasts.reduce((all, each) => joinedPasts(type, all, each))
+  const past = pastSince(turn, parts, there)
+  if (past !== undefined && isAncestor(there, past))
     return diff(type, adopted(type, replica, pastOf(type, past, version.seen), version), replica)
-  }
   const since = here === '' ? 0 : (getOf(replica.chains, here)?.at(-1)?.stamp ?? 0)
   const isLater = (_: ReplicaId, i: number): boolean => (version.chains.values[i]?.at(-1)?.stamp ?? 0) > since
   if (there === '' && version.seen.ids.every(isLater)) return version

@@ -6,56 +6,84 @@ import { type ReplicaId, replicaIdParts } from '../clock/replica-id'
 import { countReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { deltaOf } from '../replica/replica'
+import { helloBack } from '../sync/greet'
+import { isReachable } from '../sync/known'
 import type { SyncMessage } from '../sync/sync-message'
 import type { SyncState } from '../sync/sync-state'
-import { askForPast } from './adopt'
-import type { ClassParts } from './class-data'
+import { stopFollowing } from './adopt'
+import { type ClassParts, tell } from './class-data'
+import type { ClassState, Hello } from './class-state'
 import { editionOf } from './edition'
-import { peersOf, syncWith } from './partial-state'
-import { endRetake, roleOf } from './retake'
+import { follow, roleAt } from './follow'
+import type { DataClass } from './node-message'
+import { type Classes, tellCopy } from './partial'
+import { copyFor, peersOf, syncWith } from './partial-state'
+import { tellFetching } from './retake'
 import { beginEdition, isAlone, rememberAll } from './retire'
-import type { Turn } from './turn'
+import { send, type Turn } from './turn'
 
 /** Returns whether a message is dropped because its sender has another edition. A client then follows its server to the new edition. */
-export function isApart(turn: Turn, parts: ClassParts, from: string, message: SyncMessage): boolean {
-  const { of } = parts
-  const { sync, retake, retired } = turn[of]
-  // Data may overtake the handshake that names their edition: they will be sent again.
-  if ('to' in message && syncWith(turn, of, from).peers.get(from)?.out?.life !== message.session) return true
-  if (message.kind !== 'hello' && !retired.apart.has(from)) return false
-  if (retake?.peer === from) {
-    if (message.kind !== 'hello') return false
-    const { edition } = retake
-    if (edition !== undefined && editionOf(message.seen) === editionOf(edition.seen)) return false
-  }
-  const role = retake?.peer === from ? roleOf(retake) : syncWith(turn, of, from).peers.get(from)?.role
-  if (message.kind !== 'hello') {
+export function isApart(turn: Turn, classes: Classes, of: DataClass, from: string, message: SyncMessage): boolean {
+  if (message.kind === 'hello') return hasOtherEdition(turn, classes, of, from, message)
+  const { retake, retired } = turn[of]
+  const { peers, session } = syncWith(turn, of, from)
+  const life = 'by' in message ? message.by : message.session
+  if (retake?.peer !== from && retired.apart.get(from)?.session === life) {
     // A program that knows editions sends nothing before it has taken the copy.
-    const isData = 'bytes' in message && message.to === syncWith(turn, of, from).session
-    if (isData && role === 'client' && isAlone(turn)) rememberAll(turn, parts)
+    const isData = 'bytes' in message && message.to === session
+    if (isData && peers.get(from)?.role === 'client' && isAlone(turn)) rememberAll(turn, classes[of])
     return true
   }
-  const { id, seen } = sync.replica
-  // All changes here were made since the start, and have not been sent.
-  const begin = (sync as SyncState<AnyCrdt>).begin?.seen
-  const isOwn = countReplicas(seen) === 1 && seen.ids[0] === id && begin !== undefined && countReplicas(begin) === 0
-  const isNewHere = retired.coming === undefined && (countReplicas(seen) === 0 || (!retired.isMet && isOwn))
+  if (!('to' in message) || peers.get(from)?.out?.life === life) return false
+  // Data came before the handshake that names their edition: they will be sent again.
+  if (retake?.peer !== from || message.to === session) sendHandshake(turn, classes, of, from)
+  return true
+}
+
+/** Compares the edition in a handshake with the own one. */
+function hasOtherEdition(turn: Turn, classes: Classes, of: DataClass, from: string, message: Hello): boolean {
+  const parts = classes[of]
+  const { sync, retake, retired } = turn[of]
+  const followed = retake?.peer === from ? retake.edition?.hello : undefined
+  if (followed?.session === message.session && editionOf(followed.seen) === editionOf(message.seen)) return false
+  const role = roleAt(turn, of, from)
+  const { seen } = sync.replica
+  const isNewHere = retired.coming === undefined && (countReplicas(seen) === 0 || isUnsent(turn[of]))
   // A client decides for itself, once this replica has something. Between equals, neither knows which writers the other has retired.
   const canDecide = role === 'client' && !isNewHere && retired.coming === undefined
   const isNewThere = countReplicas(message.seen) === 0 || (canDecide && isNew(message.seen, from))
   const own = editionOf(seen) || editionOf(retired.coming?.seen ?? emptyContext())
   const isOther = own !== editionOf(message.seen) && !isNewHere && !isNewThere
   const coming = isNewHere && !isNewThere ? { peer: from, seen: message.seen } : retired.coming
-  if (isOther !== retired.apart.has(from) || !retired.isMet || coming !== retired.coming) {
-    const apart = new Set(retired.apart)
-    if (isOther) apart.add(from)
-    else apart.delete(from)
-    turn[of] = { ...turn[of], retired: { ...retired, apart, isMet: true, coming } }
-  }
-  if (isOther && role === 'server') askForPast(turn, parts, from, message)
+  if (!retired.isMet || coming !== retired.coming)
+    turn[of] = { ...turn[of], retired: { ...retired, isMet: true, coming } }
+  setApart(turn, of, from, isOther ? message : undefined)
+  if (isOther && follow(turn, parts, from, message)) return true
   // A copy of an edition that is no more.
-  else if (!isOther && retake?.peer === from && retake.edition !== undefined) endRetake(turn, parts, from)
+  if (retake?.peer === from && (isOther || followed !== undefined)) stopFollowing(turn, parts, from)
+  const view = syncWith(turn, of, from)
+  if (isOther && message.heard !== view.session) send(turn, from, { to: of, sync: helloBack(view, message) })
+  // It has dropped the last handshake.
+  else if (!isOther && retired.apart.has(from)) sendHandshake(turn, classes, of, from)
   return isOther
+}
+
+/** Notes the handshake of a peer with another edition, or forgets it. */
+export function setApart(turn: Turn, of: DataClass, peer: string, hello: Hello | undefined): void {
+  const { retired } = turn[of]
+  if (retired.apart.get(peer) === hello) return
+  const apart = new Map(retired.apart)
+  if (hello === undefined) apart.delete(peer)
+  else apart.set(peer, hello)
+  turn[of] = { ...turn[of], retired: { ...retired, apart } }
+}
+
+function sendHandshake(turn: Turn, classes: Classes, of: DataClass, peer: string): void {
+  const told = { kind: 'connected', peer, role: roleAt(turn, of, peer) } as const
+  const copy = copyFor(turn, of, peer)
+  if (turn[of].retake?.peer === peer) tellFetching(turn, classes[of], told)
+  else if (copy === undefined) tell(turn, classes[of], told)
+  else tellCopy(turn, classes, copy, told)
 }
 
 /**
@@ -69,13 +97,26 @@ export function followFirst(turn: Turn, parts: ClassParts): void {
   // Following the server to its edition ends with a restart anyway.
   if (coming === undefined || retake !== undefined) return
   const peers = peersOf(turn, of)
-  const isGone = !peers.has(coming.peer)
+  const isGone = !isReachable(syncWith(turn, of, coming.peer), coming.peer)
   if (!isGone && !contextLeq(coming.seen, sync.replica.seen)) return
   const hasOthers = [...peers.keys()].some(peer => peer !== coming.peer)
   // The others were compared with data that will not come.
   if (hasOthers && (isGone || editionOf(coming.seen) !== '' || apart.size > 0))
     beginEdition(turn, parts, deltaOf(sync.replica), retired)
   else turn[of] = { ...turn[of], retired: { ...retired, coming: undefined } }
+}
+
+/** Returns whether all changes of a replica were made since its start, and have not been sent: they fit any edition. */
+export function isUnsent({ sync, retired }: ClassState<AnyCrdt>): boolean {
+  const { id, seen } = sync.replica
+  const begin = (sync as SyncState<AnyCrdt>).begin?.seen
+  return (
+    !retired.isMet &&
+    countReplicas(seen) === 1 &&
+    seen.ids[0] === id &&
+    begin !== undefined &&
+    countReplicas(begin) === 0
+  )
 }
 
 /** Whether a peer has nothing but its own changes: then the edition does not matter. */

@@ -159,19 +159,19 @@ export function classOf(sync: SyncView<AnyCrdt>, disk: ClassState<AnyCrdt>['disk
   return { sync, disk, compactedDots: 0, retake: undefined, givenUp: none, row: undefined, told: none, retired: nobodyRetired } // biome-ignore format: one line
 }
 
-const noPasts: ReadonlyMap<number, Uint8Array> = new Map()
-const noPeers: ReadonlySet<string> = new Set()
+/** Nothing is written into it. */
+const none: readonly never[] = []
+const noEntries: ReadonlyMap<never, never> = new Map<never, never>()
 const nobodyRetired: ClassState<AnyCrdt>['retired'] = {
-  pasts: noPasts,
+  pasts: noEntries,
   planned: undefined,
-  apart: noPeers,
+  apart: noEntries,
   isMet: false,
   coming: undefined,
   waitsMs: 0,
+  owed: undefined,
+  aside: none,
 }
-
-/** Nothing is written into it. */
-const none: readonly never[] = []
 
 /** The same class with what changes most often. Written out, so that all share a hidden class. */
 function classWith(

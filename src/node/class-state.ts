@@ -3,10 +3,11 @@
  */
 import type { CausalContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
+import type { VersionVector } from '../clock/version-vector'
 import type { AnyCrdt } from '../crdt/contract'
 import type { Delta } from '../replica/replica'
 import type { Barred, Rejected } from '../sync/rejection'
-import type { SyncView } from '../sync/sync'
+import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncMessage } from '../sync/sync-message'
 
 /** The state of a class of data. */
@@ -33,21 +34,35 @@ export interface Retired {
   readonly pasts: ReadonlyMap<number, Uint8Array>
   /** The edition that starts once its retired part is on disk. */
   readonly planned: PlannedEdition | undefined
-  /** Connected peers with another edition: they exchange no data with this replica. */
-  readonly apart: ReadonlySet<string>
+  /** Connected peers with another edition, and their handshakes: they exchange no data with this replica. */
+  readonly apart: ReadonlyMap<string, Hello>
   /** Whether a peer has connected since the start, and may have received changes. */
   readonly isMet: boolean
   /** The peer whose data a new replica receives first, and what that includes: until then it has the edition of these data. */
   readonly coming: { readonly peer: string; readonly seen: CausalContext } | undefined
   /** Retires no writer before this time of the monotonic clock: a peer cannot follow. */
   readonly waitsMs: number
+  /** The restored version, which the next members must save before the joint epoch ends. */
+  readonly owed: VersionVector | undefined
+  readonly aside: readonly Aside[]
 }
+
+/** A version of another edition that waits for its translation, and the fields that it lacks. See `aside.ts`. */
+export interface Aside {
+  readonly number: number
+  readonly version: Delta<AnyCrdt>
+  readonly lacks: readonly string[]
+}
+
+export type Hello = Extract<SyncMessage, { kind: 'hello' }>
 
 /** An edition that has not started yet. */
 export interface PlannedEdition {
   readonly token: number
   readonly summary: ReplicaId
   readonly writers: CausalContext
+  /** The version in which nothing of them was visible. */
+  readonly seen: CausalContext
 }
 
 /** How many changes were rejected in a row for one reason, of the same fields. */
@@ -80,11 +95,14 @@ export interface Retake<T extends AnyCrdt> {
 export interface OtherEdition<T extends AnyCrdt> {
   /** The server's handshake, and the changes it had then. */
   readonly seen: CausalContext
-  readonly hello: Extract<SyncMessage, { kind: 'hello' }>
+  readonly hello: Hello
+  readonly role: PeerRole | undefined
   /** The last question: its number, and the changes whose writers it names. Then its answer: the retired part. */
   readonly number: number
   readonly asked: CausalContext
   readonly past: Delta<T> | undefined
+  /** See `RetiredAnswer`. */
+  readonly needed: CausalContext
 }
 
 /** What is special about a copy with other fields than the replica has. */

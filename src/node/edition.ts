@@ -4,12 +4,12 @@
  * Both versions have the same value, but they belong to different *editions*. Versions of two editions are never merged directly: without
  * the retired writers, a removed element looks like one that has not arrived. Left out: when to retire writers (`retire.ts`).
  */
-import { type CausalContext, joinContexts, rangeContext, subtractContexts } from '../clock/causal-context'
+import { type CausalContext, emptyContext, joinContexts, rangeContext, subtractContexts } from '../clock/causal-context'
 import { type ReplicaId, replicaId, replicaIdParts } from '../clock/replica-id'
-import { firstReplica, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from '../clock/replica-map'
+import { firstReplica, getOf, mapReplicas, type ReplicaMap, setOf } from '../clock/replica-map'
 import { collectIds } from '../codec/id-collector'
 import type { AnyCrdt } from '../crdt/contract'
-import { type CounterState, isFoldable, rowAfter, rowSinceStart, withSum } from '../crdt/counter-rows'
+import { type CounterState, closedRows, isFoldable, wholeRow, withSum } from '../crdt/counter-rows'
 import { joinChains } from '../replica/chain'
 import { emptyDeltaLog } from '../replica/log'
 import { merge } from '../replica/merge'
@@ -127,65 +127,58 @@ export function adopted(
   past: Delta<AnyCrdt>,
   mine: Delta<AnyCrdt>,
 ): Replica<AnyCrdt> {
-  // The server does not know this summary writer: it still has the writers behind it, or has lost them.
-  const own = editionOf(mine.seen)
-  const known = own === '' || hasWriter(past, own) ? mine : part(type, mine, [own]).rest
-  const all = merge(type, remembering(type, deltaOf(copy), past), deltaOf(known))
-  const back = past.seen.ids.filter((id, i) => getOf(all.seen, id)?.at(-1) === past.seen.values[i]?.at(-1))
-  const rest = withCounts(type, part(type, all, back).rest, past, (rows, before) =>
-    mapReplicas(rows, (row, id) => (hasWriter(past, id) ? rowAfter(row, getOf(before, id)) : row)),
+  const known = isAncestor(editionOf(mine.seen), past) ? mine : withoutEdition(type, mine)
+  const all = merge(type, merge(type, deltaOf(copy), closed(type, past)), deltaOf(known))
+  const silent = past.seen.ids.filter(
+    (id, i) => !hasWriter(copy, id) && getOf(all.seen, id)?.at(-1) === past.seen.values[i]?.at(-1),
   )
-  return replicaOf(copy.id, rest, emptyDeltaLog())
+  return replicaOf(copy.id, part(type, all, silent).rest, emptyDeltaLog())
 }
 
-/** Translates a change into the edition in which the writers in `past` are retired. A retired writer that made it starts again there. */
+/** Returns whether `past` leads on from an edition. If not, the server has restored the writers of that edition, or never saved it. */
+export function isAncestor(edition: ReplicaId | '', past: Delta<AnyCrdt>): boolean {
+  return edition === '' || hasWriter(past, edition)
+}
+
+/** Removes the summary writer, and the baselines that it stands for. The result is right only together with the retired writers. */
+export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { state, seen, chains } = part(type, version, version.seen.ids.filter(isSummary)).rest
+  return withCounts(type, { ...deltaOf(version), state, seen, chains }, rows => mapReplicas(rows, wholeRow))
+}
+
+/** Translates a change into the edition in which the writers in `past` are retired. A retired writer that made it is active again there. */
 export function translated(type: AnyCrdt, change: Delta<AnyCrdt>, past: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const { names, stamp, seen } = change
-  const before = pastOf(type, past, seen)
+  const before = closed(type, pastOf(type, past, seen))
   const all = joinContexts(seen, before.seen)
-  // It may remove elements of retired writers, too.
-  const state = type.join(change.state, type.bottom, { ...seen, names }, past.seen, null)
+  // Drops what it says about elements of retired writers. All other removals stay named, also those of its own elements.
+  const state = type.join(change.state, before.state, emptyContext(), past.seen, null)
   const ahead = subtractContexts(change.ahead, past.seen)
-  const version = makeDelta<AnyCrdt>(names, all, ahead, joinChains(before.chains, change.chains, all), stamp, state)
-  return withCounts(type, version, before, (rows, then) =>
-    mapReplicas(rows, (row, id) => (hasWriter(before, id) ? rowAfter(row, getOf(then, id)) : row)),
-  )
+  return makeDelta<AnyCrdt>(names, all, ahead, joinChains(before.chains, change.chains, all), stamp, state)
 }
 
-/** Restores the previous edition, with the writers in `past`. */
+/** Restores all retired writers, from the retired parts of all editions. */
 export function restored(type: AnyCrdt, version: Delta<AnyCrdt>, past: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  return remembering(type, part(type, version, [editionOf(version.seen) as ReplicaId]).rest, past)
+  return withoutEdition(type, merge(type, version, past))
 }
 
-/** Joins the retired parts of two successive editions. */
-export function joinedPasts(type: AnyCrdt, first: Delta<AnyCrdt>, later: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  return { ...remembering(type, later, first), names: true }
+/**
+ * The retired part as a later edition counts it: the summary writer has its sums. A row means the same in all editions but for its baseline,
+ * so a writer that returns counts on from its old sum.
+ */
+function closed(type: AnyCrdt, past: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return withCounts(type, past, closedRows)
 }
 
-/** Adds the dots and counts of retired writers to a version. A writer that has written since has a new row there. */
-function remembering(type: AnyCrdt, version: Delta<AnyCrdt>, past: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  const whole = withCounts(type, version, past, (rows, before) =>
-    mapReplicas(
-      joinReplicaMaps(rows, before, own => own),
-      (row, id) => {
-        const then = getOf(before, id)
-        return then === undefined ? row : rowSinceStart(getOf(rows, id), then)
-      },
-    ),
-  )
-  return merge(type, whole, { ...past, state: type.bottom })
-}
-
-/** Replaces the rows of all counters, by those in the version and in `past`. */
+/** Replaces the rows of all counters that a summary writer can stand for. */
 function withCounts(
   type: AnyCrdt,
   version: Delta<AnyCrdt>,
-  past: Delta<AnyCrdt>,
-  make: (rows: CounterState, before: CounterState) => CounterState,
+  make: (rows: CounterState) => CounterState,
 ): Delta<AnyCrdt> {
   let { state } = version
   for (const { type: of, get, put } of placesOf(type))
-    if (isFoldable(of)) state = put(state, make(get(state) as CounterState, get(past.state) as CounterState))
+    if (isFoldable(of)) state = put(state, make(get(state) as CounterState))
   return { ...version, state }
 }
 

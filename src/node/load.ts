@@ -146,7 +146,7 @@ export function numbersOf(prefix: string, keys: readonly string[]): readonly num
 }
 
 /** What was taken in is read again, however large it has become: limits are for what comes from others. */
-const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
+export const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
 
 function read<T extends AnyCrdt>(type: T, key: string, bytes: Uint8Array): Delta<T> | 'damaged' | 'kept' {
   try {

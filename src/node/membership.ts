@@ -6,10 +6,14 @@
  */
 
 import { failed, ok, unknown } from '../base/outcome'
+import { versionOf } from '../clock/causal-context'
+import { emptyReplicaMap } from '../clock/replica-map'
+import { type VersionVector, versionLeq } from '../clock/version-vector'
 import { champGet } from '../collections/champ'
 import { areAble, type Members, membersKey, membersRecord, votersOf } from './members'
 import { carriedBefore, membersFromJson } from './members-change'
-import type { NodeMessage, StrongMessage } from './node-message'
+import type { DataClass, NodeMessage, StrongMessage } from './node-message'
+import { peersOf } from './partial-state'
 import { transferQuorum } from './quorum-data'
 import { quorumInNewEpoch } from './quorum-data-events'
 import type { QuorumParts } from './quorum-data-replica'
@@ -196,11 +200,22 @@ export function isTooEarly(turn: Turn, parts: KeptParts, message: StrongMessage)
   const { ask } = message
   const carried = ask.kind === 'accept' ? carriedBefore(members, ask.value.value) : undefined
   if (carried === undefined) return false
+  if (isOwed(turn, 'eventual') || isOwed(turn, 'causal')) return true
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
   if (!heldIn(turn, parts).some(isLeft)) return false
   note(turn, 'more to carry over')
   startMove(turn, parts, [])
   return true
+}
+
+/** Returns whether no majority of the next members has saved the restored writers yet. Without them they cannot serve returning clients. */
+function isOwed(turn: Turn, of: DataClass): boolean {
+  const { owed } = turn[of].retired
+  const { next } = turn.members
+  if (owed === undefined || next === undefined) return false
+  const savedAt = (name: string): VersionVector =>
+    name === turn.self ? versionOf(turn[of].disk.saved) : (peersOf(turn, of).get(name)?.saved ?? emptyReplicaMap())
+  return next.filter(name => versionLeq(owed, savedAt(name))).length <= next.length / 2
 }
 
 /** All is carried over: the new members are alone from now on. */

@@ -68,6 +68,8 @@ export interface RetiredAnswer extends AboutRetired {
   readonly past?: Uint8Array | undefined
   /** Changes that the server lacks. */
   readonly others: CausalContext
+  /** Changes that the snapshot must have, if the client has retired writers that are not retired there. */
+  readonly needed: CausalContext
 }
 
 /** The fields that the sender lacks, and writers that never change some. Whoever lacks a field asks for it before anything else. */

@@ -15,9 +15,9 @@ export type NodeRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt
   /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. */
   | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number } // biome-ignore format: one line
   | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number } // biome-ignore format: one line
-  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the last life had. Answered in the same step. */
-  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly without?: readonly string[] } // biome-ignore format: one line
-  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly without?: readonly string[] } // biome-ignore format: one line
+  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the last life had, of which no peer has anything if `isUnsent`. Answered in the same step. */
+  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
+  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
   /** Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a change. */
   | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
   /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */

@@ -1,17 +1,19 @@
-import { failed, unknown } from '../base/outcome'
+import { failed, ok, unknown } from '../base/outcome'
 import type { Self } from '../base/protocol'
 import { emptyContext } from '../clock/causal-context'
 import type { AnyCrdt } from '../crdt/contract'
 import { attest, change } from '../replica/change'
 import type { Replica } from '../replica/replica'
 import { itemProblem } from '../sync/item-size'
-import { askAgain, askTimer, hearPast, takeEdition } from './adopt'
+import { askTimer, hearPast, takeEdition } from './adopt'
 import { emptyAges } from './age-state'
 import { ageTimer, ageTimerOut, askAges, doubtAges, followAges, hearAge, startAges } from './age-steps'
 import { answerPast, inEdition, passAnswer } from './answer-past'
-import { followFirst, isApart } from './apart'
+import { followFirst, isApart, setApart } from './apart'
+import { asideTimer, askAboutAside, loadAside, setAside, takeAside } from './aside'
 import { changeClass, emptyClass, hear as hearClass, joinClass, startClass, tell, write } from './class-data'
 import { compactClass, compactTimer, followGrowth } from './compaction'
+import { followAgain, followAny } from './follow'
 import { offerAgain } from './ghost'
 import { findWriters, leaveWriters, takeOver } from './handover'
 import { membersOf, membersRecord, nobody, votersOf } from './members'
@@ -50,7 +52,7 @@ import { hearQuorum, quorumTimer } from './quorum-data-events'
 import { loadCopies } from './quorum-data-replica'
 import { emptyQuorumData } from './quorum-data-state'
 import { hearForRetake, hearRejection, retakeTimer, retakeTimers } from './retake'
-import { beginPlanned, meetEqual, planEdition } from './retire'
+import { beginPlanned, followMembers, meetEqual, planEdition } from './retire'
 import { memoryFor } from './size'
 import { rightClock, stampTime, timeSpan } from './steady-clock'
 import { storedMembers, storedStrong } from './stored'
@@ -144,6 +146,10 @@ function hear(turn: Turn, parts: NodeParts, event: NodeEvent): void {
       return
     case 'disconnected':
       disconnectPeer(turn, parts, event.peer)
+      for (const each of [parts.eventual, parts.causal]) {
+        setApart(turn, each.of, event.peer, undefined)
+        followAny(turn, each)
+      }
       lose(turn, parts.weak, event.peer)
       leaveQueues(turn, event.peer)
       proxyLost(turn, event.peer)
@@ -175,6 +181,10 @@ function goOn(turn: Turn, parts: NodeParts): void {
       turn.isMembersNew = false
       if (parts.isReliable) tellPeers(turn, peersOf(turn, 'eventual').keys())
       tellMembers(turn, parts)
+      for (const each of [parts.eventual, parts.causal]) {
+        followMembers(turn, each)
+        followAny(turn, each)
+      }
       askAges(turn, parts.bounds)
     } else return
   }
@@ -194,7 +204,11 @@ function start(turn: Turn, parts: NodeParts, event: Extract<NodeEvent, { kind: '
   turn.weak = emptyWeak(parts.weak.data)
   loadCopies(turn, parts.quorum, records)
   startPartial(turn, records)
-  for (const each of [parts.eventual, parts.causal]) startClass(turn, each, records, torn)
+  for (const each of [parts.eventual, parts.causal]) {
+    startClass(turn, each, records, torn)
+    followMembers(turn, each)
+    loadAside(turn, each, records)
+  }
   findWriters(turn, event)
   turn.ages = emptyAges()
   turn.past = emptyContext()
@@ -210,9 +224,13 @@ function request(turn: Turn, parts: NodeParts, event: Extract<NodeEvent, { kind:
       reply(turn, operation, failed(delta))
       return
     }
-    joinClass(turn, parts[asked.of], operation, joinable(turn, parts, { ...asked, delta }), (...growth) =>
-      asked.isOwn === true ? undefined : ownProblem(turn, parts, asked.of, ...growth),
-    )
+    const version = joinable(turn, parts, { ...asked, delta })
+    if (asked.isOwn === true && asked.isUnsent !== true && setAside(turn, parts[asked.of], version))
+      reply(turn, operation, ok({ kind: 'changed', operation: undefined }))
+    else
+      joinClass(turn, parts[asked.of], operation, version, (...growth) =>
+        asked.isOwn === true ? undefined : ownProblem(turn, parts, asked.of, ...growth),
+      )
     return
   }
   if (asked.kind === 'leave') {
@@ -290,6 +308,7 @@ function message(turn: Turn, parts: NodeParts, from: string, came: NodeMessage):
   else if (came.to === 'retired') {
     if (came.kind === 'ask') answerPast(turn, parts[came.of], from, came)
     else if (came.via.length > 0) passAnswer(turn, parts[came.of], from, came)
+    else if (from === turn.self) takeAside(turn, parts[came.of], came)
     else hearPast(turn, parts[came.of], from, came)
   } else if (came.to === 'members') hearMembers(turn, parts, from, came)
   else if (came.to === 'age') hearAge(turn, from, came)
@@ -301,7 +320,7 @@ function message(turn: Turn, parts: NodeParts, from: string, came: NodeMessage):
   else if (!isSilent(turn, parts, came.to, from)) {
     const part = parts[came.to]
     const copy = copyFor(turn, came.to, from)
-    const isOther = isApart(turn, part, from, came.sync)
+    const isOther = isApart(turn, parts, came.to, from, came.sync)
     if (!isOther && hearForRetake(turn, part, from, came.sync)) takeEdition(turn, part)
     else if (!isOther) {
       const hasData = 'bytes' in came.sync
@@ -326,7 +345,8 @@ function timer(turn: Turn, parts: NodeParts, name: string): void {
   else if (part === 'weak') tickWeak(turn, parts.weak)
   else if (part === ageTimer) ageTimerOut(turn, parts.bounds, rest as DataClass)
   else if (part === 'quorum') quorumTimer(turn, parts.quorum, rest)
-  else if (part === askTimer) askAgain(turn, parts[rest as DataClass])
+  else if (part === askTimer) followAgain(turn, parts[rest as DataClass])
+  else if (part === asideTimer) askAboutAside(turn, rest as DataClass)
   else if (part === copyTimer) copyTimerOut(turn, parts, rest)
   else if (part === membersTimer)
     lookAtMembers(turn, parts, [...peersOf(turn, 'eventual').keys(), ...votersOf(turn.members)])

@@ -4,12 +4,14 @@
  * A node that lacks fields synchronizes with nobody who has not answered what it says of that: who takes its copy for the whole would
  * believe that the missing fields were emptied.
  */
-import { type CausalContext, contextLeq, emptyContext, joinContexts } from '../clock/causal-context'
+import { type CausalContext, contextLeq, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
+import { replicaIdParts } from '../clock/replica-id'
 import { mapReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import type { StructState } from '../crdt/struct'
 import { loggedDeltas } from '../replica/log'
 import { type Delta, emptyDelta, type Replica } from '../replica/replica'
+import { broughtBy, isReachable } from '../sync/known'
 import type { PeerRole } from '../sync/sync'
 import { type ClassParts, tell } from './class-data'
 import type { PeerEvent } from './node-event'
@@ -54,7 +56,10 @@ function introduce(turn: Turn, parts: Classes, peer: string, known: PartialPeer)
 /** Other fields are lacking here than before: all peers are told, and share others. */
 function refresh(turn: Turn, parts: Classes, except?: string): void {
   const { peers } = turn.partial
-  for (const name of new Set([...classes.flatMap(of => [...peersOf(turn, of).keys()]), ...peers.keys()])) {
+  for (const name of new Set([
+    ...classes.flatMap(of => [...peersOf(turn, of).keys()].filter(name => isReachable(syncWith(turn, of, name), name))),
+    ...peers.keys(),
+  ])) {
     if (name === except) continue
     const known = peers.get(name) ?? { role: roleOf(turn, name), denied: [], lacks: [], hidden: [], isSilent: false }
     if (known.isSilent) tellLacks(turn, parts, name, false)
@@ -121,10 +126,14 @@ export function followCopy(turn: Turn, parts: Classes, { of, without }: Taken): 
   const { size } = turn.partial.copies
   if (without !== undefined) setLacks(turn, parts, of, without)
   endCopies(turn, of)
-  followWriters(turn, parts)
-  if (without !== undefined || turn.partial.copies.size < size) refresh(turn, parts)
+  // Else a server that is about to send more fields would hear that they are lacking, and leave them out.
+  if (without !== undefined || turn.partial.copies.size < size) {
+    followWriters(turn, parts)
+    refresh(turn, parts)
+  }
   const { rights } = turn.partial
-  if (rights !== undefined && peersOf(turn, of).has(rights.peer)) followRights(turn, parts, rights)
+  if (rights !== undefined && isReachable(syncWith(turn, of, rights.peer), rights.peer))
+    followRights(turn, parts, rights)
 }
 
 function meet(turn: Turn, parts: Classes, peer: string, known: PartialPeer): void {
@@ -215,6 +224,10 @@ function followRights(turn: Turn, parts: Classes, rights: Rights): void {
     const more = before.filter(name => !fields.includes(name))
     if (more.length === 0 && neverHeld(replica, parts[of].type, fields)) {
       setLacks(turn, parts, of, fields)
+      learn(
+        turn,
+        ownWriters(turn, of).map(writer => ({ writer, without: fields })),
+      )
       continue
     }
     // What writers did who may have changed these fields is complete there only.
@@ -250,6 +263,16 @@ export function lackingProblem({ partial }: Turn, { type }: ClassParts, delta: D
   return (
     name && `${name}: it cannot be changed here, since this store cannot read it. Ask its server for the permission.`
   )
+}
+
+/** The writers that this node has used since its start: a page takes a new one each time it is hidden. */
+function ownWriters(turn: Turn, of: DataClass): readonly string[] {
+  const { sync } = turn[of]
+  const made = subtractContexts(
+    sync.replica.seen,
+    broughtBy(sync, () => true),
+  ).ids
+  return made.filter(id => id !== sync.replica.id && replicaIdParts(id).name === turn.self)
 }
 
 /** Whether no change of a replica concerns these fields, as far as its log tells. */

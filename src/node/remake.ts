@@ -50,6 +50,8 @@ export interface Remaking {
   readonly dropped: Dropped
   /** Whether the copy has other fields, so that a change may not be whole any more. */
   readonly isPart: boolean
+  /** Fields that the old replica did not have: it has removed nothing there. */
+  readonly lacks: readonly string[]
   readonly peer: string
   /** Whether a peer that had sent a change will send it again. */
   readonly isReachable: (peer: string) => boolean
@@ -143,7 +145,7 @@ function remakeEach(
  * Where changes of earlier lives are pending, they are known as a whole only. Each field is one change, but for those that were rejected.
  * Where none of them was made here, others have them.
  */
-function remakeAll({ type, old, copy, dropped, peer, isReachable, brought, nowMs }: Remaking): Outcome {
+function remakeAll({ type, old, copy, dropped, lacks, peer, isReachable, brought, nowMs }: Remaking): Outcome {
   const made: Remade[] = []
   const { reason, data }: Rejection = dropped.rejected ?? madeThere
   const self = nameOf(old.id)
@@ -161,7 +163,7 @@ function remakeAll({ type, old, copy, dropped, peer, isReachable, brought, nowMs
   const fields = new Map<string, Place[]>()
   for (const place of touched(type, all)) {
     const [field = ''] = place.names
-    if (data.includes(field)) continue
+    if (data.includes(field) || lacks.includes(field)) continue
     if (place.get(all.state) !== place.get(copy.state)) fields.set(field, [...(fields.get(field) ?? []), place])
   }
   let replica = copy

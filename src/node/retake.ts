@@ -90,7 +90,7 @@ export function fetchCopy(
   { dropped = nothing, fewer, edition }: Partial<Pick<Retake<AnyCrdt>, 'dropped' | 'fewer' | 'edition'>>,
 ): void {
   const { of, type, machine } = parts
-  const role = edition === undefined ? turn[of].sync.peers.get(peer)?.role : 'server'
+  const role = edition === undefined ? turn[of].sync.peers.get(peer)?.role : edition.role
   const writer = writerIn(turn, of, lifeIn(turn.moment))
   // The peer knows one life of this node at a time.
   tell(turn, parts, { kind: 'disconnected', peer })
@@ -111,7 +111,9 @@ export function hearForRetake(turn: Turn, parts: ClassParts, from: string, messa
   if (running?.peer !== from) return false
   // It is not decided yet what is fetched.
   if (sessionOf(running.sync) === 0) return true
-  if (isFor(message, sessionOf(running.sync))) {
+  // Both sides of a new connection send their handshake at once, and neither repeats it.
+  const isFirst = message.kind === 'hello' && running.fewer !== undefined && roleOf(running) === 'server'
+  if (isFor(message, sessionOf(running.sync)) || (isFirst && parts.isReliable && message.heard === undefined)) {
     if (message.kind === 'hello') turn[parts.of] = { ...turn[parts.of], retake: { ...running, goal: message.seen } }
     tellFetching(turn, parts, { kind: 'message', from, message })
     finish(turn, parts)
@@ -138,9 +140,9 @@ export function retakeTimer(turn: Turn, parts: ClassParts, timer: string): void 
   if (turn[parts.of].retake !== undefined) tellFetching(turn, parts, { kind: 'timer', timer })
 }
 
-/** What the peer is to this node: only servers are followed to another edition. */
+/** What the peer is to this node. */
 export function roleOf({ peer, sync, edition }: Retake<AnyCrdt>): PeerRole | undefined {
-  return edition === undefined ? sync.peers.get(peer)?.role : 'server'
+  return edition === undefined ? sync.peers.get(peer)?.role : edition.role
 }
 
 /** There is no way to the peer any more, or a new one: nothing has happened. */
@@ -157,7 +159,7 @@ export function endRetake(turn: Turn, parts: ClassParts, peer: string): void {
 }
 
 /** Lets the machine that fetches the copy hear something. What it joins is on no disk before all is here. */
-function tellFetching(turn: Turn, { of, machine }: ClassParts, told: Told): void {
+export function tellFetching(turn: Turn, { of, machine }: ClassParts, told: Told): void {
   const running = turn[of].retake as Retake<AnyCrdt>
   const step = machine.step(running.sync, Object.assign(told, turn.moment) as SyncEvent<AnyCrdt>)
   turn[of] = { ...turn[of], retake: { ...running, sync: step.state as SyncView<AnyCrdt> } }
@@ -234,6 +236,7 @@ function replace(turn: Turn, parts: ClassParts, { peer, dropped, fewer, copy, co
     pending,
     dropped: { ...dropped, rejected },
     isPart: fewer !== undefined,
+    lacks: turn.partial.lacks,
     peer,
     isReachable: isThere,
     // Equals could each leave a change to the other, and nobody would make it again.
@@ -292,7 +295,7 @@ export function begin(turn: Turn, parts: ClassParts, beginning: Beginning): void
     givenUp: [...beginning.givenUp, ...done].slice(-givenUpMax),
     row,
     told,
-    retired,
+    retired: { ...retired, planned: undefined, apart: new Map() },
   }
   const { epoch } = turn.members
   tell(turn, parts, {
@@ -309,4 +312,6 @@ export function begin(turn: Turn, parts: ClassParts, beginning: Beginning): void
   if (connect !== undefined) tell(turn, parts, { kind: 'connected', ...connect })
   for (const { replica: next, delta, from } of made) keepOwn(turn, parts, next, delta, from)
   write(turn, parts)
+  // Another restart in the same step needs a session and a writer of its own.
+  turn.moment = { ...turn.moment, random: (turn.moment.random + 1) >>> 0 }
 }

@@ -4,21 +4,23 @@
  * Only a server that is the single member of its store retires writers, while all connected peers are its clients. Left out: the versions
  * themselves (`edition.ts`), what peers with different editions do (`apart.ts`), and how clients follow (`answer-past.ts`, `adopt.ts`).
  */
-import { type CausalContext, sameContexts } from '../clock/causal-context'
+import { type CausalContext, contextLeq, sameContexts, versionOf } from '../clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../clock/replica-id'
 import { countReplicas, everyReplica } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { decode, encode } from '../replica/encode'
 import { emptyDeltaLog } from '../replica/log'
-import { type Delta, deltaOf, type Replica, replicaOf } from '../replica/replica'
+import { merge } from '../replica/merge'
+import { type Delta, deltaOf, emptyDelta, type Replica, replicaOf } from '../replica/replica'
 import { type ClassParts, pastKey, writerIn } from './class-data'
 import type { Retired } from './class-state'
 import { compactLater } from './compaction'
 import { editionNumber, editionOf, finishedWriters, isSummary, part, restored, summaryWriter, summed } from './edition'
+import { noLimits } from './load'
 import { votersOf } from './members'
 import type { NodeParts } from './node-parts'
 import { peersOf } from './partial-state'
-import { begin } from './retake'
+import { begin, endRetake } from './retake'
 import { lifeIn, note, persist, type Turn } from './turn'
 
 /** How long no writer is retired after a peer was connected that cannot follow. */
@@ -52,16 +54,16 @@ export function planEdition(
   const { past } = part(type, replica, writers)
   const bytes = encode(type, past)
   const token = persist(turn, pastKey(of, number), bytes)
-  const planned = { token, summary: summaryWriter(number), writers: past.seen }
+  const planned = { token, summary: summaryWriter(number), writers: past.seen, seen: replica.seen }
   turn[of] = { ...turn[of], retired: { ...retired, pasts: new Map(retired.pasts).set(number, bytes), planned } }
 }
 
-/** Starts the planned edition once the retired part is on disk. */
+/** Starts the planned edition once the retired part is on disk, and all changes before it: clients delete their copy of them. */
 export function beginPlanned(turn: Turn, parts: ClassParts): void {
   const { of, type } = parts
-  const { sync, retired, retake } = turn[of]
+  const { sync, retired, retake, disk } = turn[of]
   const { planned } = retired
-  if (planned === undefined || turn.saved < planned.token) return
+  if (planned === undefined || turn.saved < planned.token || !contextLeq(planned.seen, disk.saved)) return
   const { writers, summary } = planned
   turn[of] = { ...turn[of], retired: { ...retired, planned: undefined } }
   // Somebody may have come back meanwhile.
@@ -105,36 +107,39 @@ export function beginEdition(
   turn: Turn,
   parts: ClassParts,
   version: Delta<AnyCrdt>,
-  { pasts, waitsMs }: Retired,
+  before: Retired,
   gone?: CausalContext,
 ): void {
   const { of } = parts
+  const followed = turn[of].retake?.peer
+  if (followed !== undefined) endRetake(turn, parts, followed)
   const { sync, givenUp, row } = turn[of]
   const copy = replicaOf(writerIn(turn, of, lifeIn(turn.moment)), version, emptyDeltaLog())
-  const retired = { pasts, planned: undefined, apart: new Set<string>(), isMet: true, coming: undefined, waitsMs }
+  const retired = { ...before, isMet: true, coming: undefined }
   begin(turn, parts, { copy, givenUp, row, peers: sync.peers, retired, ...(gone && { gone }) })
   turn.taken.push({ of, without: undefined })
 }
 
-/** The retired parts since an edition, oldest first; undefined if one is missing. Each edition retires the summary writer of the previous one. */
-export function pastsSince(
+/**
+ * All that was retired since an edition, or since the beginning if that edition is unknown here; undefined if a part is missing. Each edition
+ * retires the summary writer of the previous one.
+ */
+export function pastSince(
   turn: Turn,
   { of, type }: Pick<ClassParts, 'of' | 'type'>,
   edition: string,
-): readonly Delta<AnyCrdt>[] | undefined {
+): Delta<AnyCrdt> | undefined {
   const { sync, retired } = turn[of]
-  const pasts: Delta<AnyCrdt>[] = []
+  let all = emptyDelta<AnyCrdt>(type)
   for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
     const bytes = retired.pasts.get(editionNumber(at))
     if (bytes === undefined) return undefined
     const past = decode(type, bytes, noLimits)
-    pasts.push(past)
+    all = merge(type, all, past)
     at = editionOf(past.seen)
   }
-  return pasts.reverse()
+  return all
 }
-
-const noLimits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
 
 /** Before a peer connects that is not a client, and so would not follow: it never sees an edition. */
 export function meetEqual(turn: Turn, parts: ClassParts): void {
@@ -145,13 +150,24 @@ export function meetEqual(turn: Turn, parts: ClassParts): void {
   else turn[of] = { ...turn[of], retired: { ...retired, waitsMs: turn.moment.monotonicMs + waitMs } }
 }
 
+/** Restores all retired writers when the single member gets company, and notes what the next members need. */
+export function followMembers(turn: Turn, parts: ClassParts): void {
+  const { of } = parts
+  const { members } = turn.members
+  if (turn[of].retired.pasts.size === 0) return
+  const isShared = members.includes(turn.self) && !isAlone(turn)
+  if (isShared && editionOf(turn[of].sync.replica.seen) !== '') rememberAll(turn, parts)
+  const owed = isShared && members.length === 1 ? versionOf(turn[of].sync.replica.seen) : undefined
+  turn[of] = { ...turn[of], retired: { ...turn[of].retired, owed } }
+}
+
 /** Restores all retired writers, for a peer that would merge two editions or not follow. */
 export function rememberAll(turn: Turn, parts: ClassParts): void {
   const { of, type } = parts
   const { sync, retired } = turn[of]
-  const pasts = pastsSince(turn, parts, '')
-  if (pasts === undefined) return
-  const version = pasts.reduceRight((later, past) => restored(type, later, past), deltaOf(sync.replica))
+  const past = pastSince(turn, parts, '')
+  if (past === undefined) return
+  const version = restored(type, deltaOf(sync.replica), past)
   beginEdition(turn, parts, version, { ...retired, waitsMs: turn.moment.monotonicMs + waitMs })
   note(turn, 'retired writers back')
 }

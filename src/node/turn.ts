@@ -44,7 +44,7 @@ export interface Taken {
 /** A step in progress; the only mutable thing of a node. */
 export interface Turn {
   readonly self: string
-  readonly moment: Moment
+  moment: Moment
   readonly effects: NodeEffect[]
   /** Messages to the node itself, which do not leave it. */
   readonly local: NodeMessage[]

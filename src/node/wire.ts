@@ -132,6 +132,7 @@ function writeRetired(to: BlobWriter, message: RetiredMessage): void {
   for (const name of message.via) writeText(to, name)
   if (kind === 'answer') writeText(to, message.edition)
   writeContext(to.head, kind === 'ask' ? message.seen : message.others)
+  if (kind === 'answer') writeContext(to.head, message.needed)
   if (kind === 'answer' && message.past !== undefined) to.blob(message.past)
 }
 
@@ -146,8 +147,9 @@ function readRetired(from: BlobReader): RetiredMessage {
   if (kind === 'ask' || kind === 'whole ask')
     return { to, of, kind: 'ask', number, via, seen: readContext(head), isWhole: kind === 'whole ask' }
   const edition = readText(from)
-  const others = readContext(head)
-  return { to, of, kind: 'answer', number, via, edition, others, past: kind === 'answer' ? undefined : from.blob() }
+  const [others, needed] = [readContext(head), readContext(head)]
+  const past = kind === 'answer' ? undefined : from.blob()
+  return { to, of, kind: 'answer', number, via, edition, others, needed, past }
 }
 
 function writeSync(to: BlobWriter, message: PlainMessage): void {

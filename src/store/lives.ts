@@ -5,8 +5,7 @@
  * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
  * many. What a life has is joined into the next, beside what the storage holds.
  */
-import type { NodeRequest } from '../node/node-request'
-import type { NodeState } from '../node/node-state'
+import { joinsOf } from '../node/aside'
 import { liveNews } from '../node/weak-send'
 import type { StorageSession, WaitingForLock } from './adapter'
 import { type Life, type LifeParts, saidOf, saved, startLife } from './life'
@@ -292,11 +291,4 @@ async function atMost(clock: Clock, work: Promise<void>): Promise<void> {
   })
   await Promise.race([work, late])
   cancel()
-}
-
-function joinsOf({ eventual, causal, partial: { lacks: without } }: NodeState): readonly NodeRequest[] {
-  return [
-    { kind: 'join', of: 'eventual', delta: eventual.sync.replica, isOwn: true, without },
-    { kind: 'join', of: 'causal', delta: causal.sync.replica, isOwn: true, without },
-  ]
 }

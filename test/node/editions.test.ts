@@ -47,6 +47,7 @@ type Edits = any
 const edits: readonly ((page: Edits, n: number) => void)[] = [
   (page, n) => page.visits.increment(n + 1),
   (page, n) => page.visits.decrement(n),
+  page => [page.visits.increment(), page.visits.decrement()],
   (page, n) => page.likes.increment(n),
   (page, n) => page.turns.increment(n),
   page => page.turns.reset(),

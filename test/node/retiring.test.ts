@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
 import { type MeshOptions, runMesh } from './support/mesh'
 import { network } from './support/pair'
+import { retiringRun } from './support/retiring-run'
 import { ruleCluster } from './support/rule-cluster'
 
 const retiring = { by: 'server', least: 1 }
@@ -54,6 +55,11 @@ test.each(meshes)('%s', (_, options) => {
     if (problem !== undefined) wrong.push(`seed ${seed}: ${problem}`)
   }
   expect(wrong).toEqual([])
+})
+
+test('crashes, clients that return, and members that change', () => {
+  for (let seed = 1; seed <= byDepth(12, 40, 5000); seed++)
+    expect(retiringRun(seed).problem, `seed ${seed}`).toBeUndefined()
 })
 
 test.each([

@@ -1,6 +1,13 @@
 // Mistakes with writers who are forgotten.
 
+import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
+import { mapReplicas } from '../../../src/clock/replica-map'
+import type { Retired } from '../../../src/node/class-state'
+import { isSummary } from '../../../src/node/edition'
 import type { NodeMessage, RetiredMessage } from '../../../src/node/node-message'
+import type { NodeState } from '../../../src/node/node-state'
+import type { Mistake } from '../support/reliable-run'
+import type { Feature } from '../support/retiring-run'
 import type { RuledMachine, RuleOptions } from '../support/rule-cluster'
 import type { RejectionMutant } from './rejections'
 
@@ -11,14 +18,31 @@ function answered(hear: (answer: Extract<RetiredMessage, { kind: 'answer' }>) =>
   return hearing(message => (message.to === 'retired' && message.kind === 'answer' ? hear(message) : message))
 }
 
-function hearing(hear: (message: NodeMessage) => NodeMessage): RuleOptions {
+function hearing(hear: (message: NodeMessage, state: RuledMachine['initial']) => NodeMessage): RuleOptions {
   return {
     retires: true,
     operations: 20,
     machine: machine => ({
       initial: machine.initial,
       step: (state, event) =>
-        machine.step(state, event.kind === 'message' ? ({ ...event, message: hear(event.message) } as Event) : event),
+        machine.step(
+          state,
+          event.kind === 'message' ? ({ ...event, message: hear(event.message, state) } as Event) : event,
+        ),
+    }),
+  }
+}
+
+/** A node whose state of retiring is changed after each step. */
+function keeping(change: (retired: Retired) => Retired): Mistake {
+  const changed = (data: NodeState['eventual']) => ({ ...data, retired: change(data.retired) })
+  return {
+    wrap: machine => ({
+      initial: machine.initial,
+      step(before, event) {
+        const { state, effects } = machine.step(before, event)
+        return { state: { ...state, eventual: changed(state.eventual), causal: changed(state.causal) }, effects }
+      },
     }),
   }
 }
@@ -38,15 +62,35 @@ export const retiringMutants: readonly RejectionMutant[] = [
   {
     name: 'editions are merged as they are',
     within: 20,
-    ...hearing(message => {
+    ...hearing((message, state) => {
       if (!('sync' in message) || message.sync.kind !== 'hello') return message
-      const { ids, values } = message.sync.seen
-      const kept = ids.flatMap((id, i) => (id.startsWith('~') ? [] : [i]))
-      const seen = {
-        ids: kept.map(i => ids[i] as (typeof ids)[number]),
-        values: kept.map(i => values[i] as (typeof values)[number]),
-      }
+      // Each peer seems to have the own edition.
+      const only = (seen: CausalContext, is: boolean) =>
+        mapReplicas(seen, (runs, id) => (isSummary(id) === is ? runs : undefined))
+      if (message.sync.seen.ids.length === 0) return message
+      const seen = joinContexts(only(message.sync.seen, false), only(state[message.to].sync.replica.seen, true))
       return { ...message, sync: { ...message.sync, seen } }
     }),
   },
 ]
+
+/** The same and more for `retiringRun`, each with the features that it needs. */
+export const retiringRunMutants: readonly (readonly [name: string, mistake: Mistake, features: readonly Feature[]])[] =
+  [
+    ...retiringMutants.map(({ name, machine }) => [name, { wrap: machine } as unknown as Mistake, []] as const),
+    [
+      'an edition starts before the changes of its retired writers are saved',
+      keeping(retired => ({ ...retired, planned: retired.planned && { ...retired.planned, seen: emptyContext() } })),
+      [],
+    ],
+    [
+      'a member is replaced before the next ones have the restored writers',
+      keeping(retired => ({ ...retired, owed: undefined })),
+      ['members'],
+    ],
+    [
+      'a new replica takes data of any edition',
+      keeping(retired => ({ ...retired, coming: undefined })),
+      ['tabs', 'edge'],
+    ],
+  ]

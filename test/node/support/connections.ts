@@ -68,6 +68,8 @@ export interface ConnectionsOptions {
   readonly codec?: (from: string, to: string, isShort: boolean, last: LastShort) => ConnectionCodec
   /** Whether a node knows the short forms of messages. */
   readonly knowsShort?: (name: string) => boolean
+  /** The fields that a client may not read. */
+  readonly hidden?: (client: string) => readonly string[]
   readonly diskMs?: number
   /** After each step of a node. */
   readonly stepped?: (name: string, state: NodeState) => void
@@ -79,6 +81,7 @@ export function connections({
   wrap = machine => machine,
   codec = (_from, _to, isShort, last) => connectionCodec(isShort, last),
   knowsShort = () => true,
+  hidden: hiddenFrom = () => [],
   diskMs = 3,
   stepped,
 }: ConnectionsOptions) {
@@ -209,7 +212,8 @@ export function connections({
     }
     end.isMet = true
     running.wires.set(other.name, wire)
-    happen(end.name, { kind: 'connected', peer: other.name, ...(end.role && { role: end.role }) })
+    const hidden = hiddenFrom(end.role === 'server' ? end.name : other.name)
+    happen(end.name, { kind: 'connected', peer: other.name, hidden, ...(end.role && { role: end.role }) })
   }
 
   const closed = (wire: Wire, end: End) => {
@@ -249,6 +253,8 @@ export function connections({
       nodes.delete(name)
       for (const wire of wires) if (wire.ends.some(end => end.life === life && end.isOpen)) world.end(wire, name)
     },
+    /** Deletes the disk of a node that is stopped. */
+    wipe: (name: string) => disks.delete(name),
     /** Connects a client to a server, or two equals. */
     connect(client: string, server: string, delayMs: number, areEqual = false) {
       if (!nodes.has(client) || !nodes.has(server)) return

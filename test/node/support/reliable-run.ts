@@ -52,7 +52,7 @@ export interface Run {
 }
 
 /** Numbers drawn from a seed. */
-function dice(seed: number): (below: number) => number {
+export function dice(seed: number): (below: number) => number {
   let drawn = (seed * 7919 + 13) % 2_147_483_647
   return below => {
     drawn = (drawn * 48_271) % 2_147_483_647

@@ -1,0 +1,122 @@
+/**
+ * A store that gets its storage late, such as a second tab, merges what it had in memory into the stored data. If the two have different
+ * editions, the version from memory is set aside on disk, until this node or its server can translate it.
+ */
+import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../clock/causal-context'
+import { countReplicas } from '../clock/replica-map'
+import { DecodeError } from '../codec/decode-error'
+import type { AnyCrdt } from '../crdt/contract'
+import type { StructState } from '../crdt/struct'
+import { diff } from '../replica/diff'
+import { decode, encode } from '../replica/encode'
+import { merge } from '../replica/merge'
+import type { Delta } from '../replica/replica'
+import { isUnsent } from './apart'
+import { readBlobs, withBlobs } from './blobs'
+import { type ClassParts, keepOwn } from './class-data'
+import type { Aside } from './class-state'
+import { adopted, editionOf } from './edition'
+import { noLimits, numbersOf } from './load'
+import type { DataClass, RetiredAnswer } from './node-message'
+import type { NodeRequest } from './node-request'
+import type { NodeState } from './node-state'
+import { classes } from './partial'
+import { withoutFields } from './partial-type'
+import { readText } from './strong-codec'
+import { lifeIn, note, persist, send, type Turn } from './turn'
+
+export const asideTimer = 'aside'
+const askMs = 2000
+
+/** The requests that give the data of a node to the one that replaces it. */
+export function joinsOf(state: NodeState): readonly NodeRequest[] {
+  return classes.flatMap(of => {
+    const { sync, retired } = state[of]
+    const join = { kind: 'join', of, isOwn: true } as const
+    return [
+      { ...join, delta: sync.replica, without: state.partial.lacks, isUnsent: isUnsent(state[of]) },
+      ...retired.aside.map(({ version, lacks }) => ({ ...join, delta: version, without: lacks })),
+    ]
+  })
+}
+
+/** Sets a version aside if it has another edition than the replica; returns false if it can be merged as it is. */
+export function setAside(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>): boolean {
+  const { of, type, isVolatile } = parts
+  const { sync, retired } = turn[of]
+  const { seen } = sync.replica
+  if (editionOf(seen) === editionOf(version.seen) || countReplicas(seen) * countReplicas(version.seen) === 0)
+    return false
+  const { lacks } = turn.partial
+  const number = lifeIn(turn.moment)
+  const record = withBlobs(to => {
+    to.head.list(lacks, name => to.head.value(name))
+    to.blob(encode(type, version))
+  })
+  if (!isVolatile) persist(turn, asideKey(of, number), record)
+  keepAside(turn, of, [...retired.aside, { number, version, lacks }])
+  note(turn, 'version set aside')
+  askAboutAside(turn, of)
+  return true
+}
+
+/** Reads the versions that an earlier start has set aside. A record that cannot be read stays as it is. */
+export function loadAside(turn: Turn, { of, type }: ClassParts, records: ReadonlyMap<string, Uint8Array>): void {
+  for (const number of numbersOf(asideKey(of, ''), [...records.keys()])) {
+    const key = asideKey(of, number)
+    try {
+      const aside = readBlobs(records.get(key) as Uint8Array, noLimits, from => {
+        return { number, lacks: from.head.list(() => readText(from)), version: decode(type, from.blob(), noLimits) }
+      })
+      keepAside(turn, of, [...turn[of].retired.aside, aside])
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      turn.damaged = [...turn.damaged, key]
+    }
+  }
+  askAboutAside(turn, of)
+}
+
+/** Asks this node about the writers of these versions, as a client would. It passes on what it cannot answer. */
+export function askAboutAside(turn: Turn, of: DataClass): void {
+  const { aside } = turn[of].retired
+  for (const { number, version } of aside) {
+    const seen = joinContexts(version.seen, version.ahead)
+    send(turn, turn.self, { to: 'retired', of, kind: 'ask', number, via: [], seen, isWhole: true })
+  }
+  if (aside.length > 0) turn.effects.push({ kind: 'timer', timer: `${asideTimer} ${of}`, afterMs: askMs })
+}
+
+/** Merges the version that an answer is about. Its record is deleted with a later answer, once the result is saved. */
+export function takeAside(turn: Turn, parts: ClassParts, answer: RetiredAnswer): void {
+  const { of, type } = parts
+  const { sync, disk, retired } = turn[of]
+  const { replica } = sync
+  const aside = retired.aside.find(({ number }) => number === answer.number)
+  if (aside === undefined || answer.past === undefined || !contextLeq(answer.needed, replica.seen)) return
+  const past = decode(type, answer.past, noLimits)
+  const all = adopted(type, replica, past, aside.version)
+  // Nothing was removed from the fields that it did not have.
+  const state = (): StructState =>
+    type.children.map(([name], at) => ((aside.lacks.includes(name) ? replica : all).state as StructState)[at])
+  const whole = aside.lacks.length === 0 ? all : { ...all, state: state() }
+  const delta = diff(type, withoutFields(type, whole, turn.partial.lacks), replica)
+  const next = merge(type, replica, delta)
+  if (next !== replica) keepOwn(turn, parts, next, delta)
+  else if (contextsDisjoint(subtractContexts(replica.seen, disk.saved), aside.version.seen)) {
+    if (!parts.isVolatile) persist(turn, asideKey(of, aside.number), undefined)
+    keepAside(
+      turn,
+      of,
+      retired.aside.filter(each => each !== aside),
+    )
+  }
+}
+
+function keepAside(turn: Turn, of: DataClass, aside: readonly Aside[]): void {
+  turn[of] = { ...turn[of], retired: { ...turn[of].retired, aside } }
+}
+
+function asideKey(of: DataClass, number: number | ''): string {
+  return `${of}/aside/${number}`
+}
