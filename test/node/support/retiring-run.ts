@@ -135,7 +135,7 @@ export function retiringRun(seed: number, { wrap = same => same }: Mistake = {},
   const stop = (name: string) => {
     if (!net.isUp(name)) return
     // Two limits of hidden fields, see docs/limits.md: a server must not lose what its guest has, nor a guest what it has made again.
-    const mustSave = has('guest') && (name === guest ? has('promotion') : !clients.includes(name))
+    const mustSave = has('guest') && (name === guest || !clients.includes(name))
     while (mustSave && isWriting(net.state(name)) && net.problems.length === 0) net.run(1)
     edits.stopped(name)
     net.stop(name)
