@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { entries } from './scripts/entries.mjs'
 import { claims } from './test/support/claims.ts'
 import { byDepth, isSearch } from './test/support/depth.ts'
 
@@ -28,30 +29,11 @@ class Grouped extends BaseSequencer {
 }
 
 /** Public names stand for src/. The longer name first: an alias also matches what starts with it and a slash. */
-export const alias = {
-  'meldkit/transport/websocket-server': here('./src/transport/websocket-server.ts'),
-  'meldkit/transport/websocket': here('./src/transport/websocket.ts'),
-  'meldkit/transport/message-port': here('./src/transport/message-port.ts'),
-  'meldkit/transport/in-process': here('./src/transport/in-process.ts'),
-  'meldkit/transport/broadcast-channel': here('./src/transport/broadcast-channel.ts'),
-  'meldkit/telemetry': here('./src/telemetry/index.ts'),
-  'meldkit/store': here('./src/store/index.ts'),
-  'meldkit/storage/memory': here('./src/storage/memory.ts'),
-  'meldkit/storage/classic-level': here('./src/storage/classic-level.ts'),
-  'meldkit/storage/indexed-db': here('./src/storage/indexed-db.ts'),
-  'meldkit/storage/abstract-level': here('./src/storage/abstract-level.ts'),
-  'meldkit/react': here('./src/react/index.ts'),
-  'meldkit/simulate': here('./src/simulate/index.ts'),
-  'meldkit/engine/redis': here('./src/engine/redis.ts'),
-  'meldkit/engine/postgres': here('./src/engine/postgres.ts'),
-  'meldkit/engine/nats': here('./src/engine/nats.ts'),
-  'meldkit/engine/memory': here('./src/engine/memory.ts'),
-  'meldkit/engine/memcached': here('./src/engine/memcached.ts'),
-  'meldkit/engine/etcd': here('./src/engine/etcd.ts'),
-  'meldkit/laws': here('./src/laws/index.ts'),
-  'meldkit/check': here('./src/check/index.ts'),
-  meldkit: here('./src/index.ts'),
-}
+export const alias = Object.fromEntries(
+  Object.entries(entries)
+    .sort(([a], [b]) => b.length - a.length)
+    .map(([name, source]) => [name, here(source)]),
+)
 
 /** The node_modules of another React, see scripts/test-react.mjs. */
 const modules = process.env.MELDKIT_REACT

@@ -2,6 +2,7 @@
  * What reads and writes by quorum cost beside the network: all work of the library for one operation, its replicas included, with
  * N = 3 and every answer given at once. By processor time, which other programs disturb least.
  */
+import { type Outcome, operationId } from 'meldkit'
 import {
   abdRead,
   abdReplica,
@@ -22,8 +23,6 @@ import {
   majorities,
   type Operation,
   type OperationEvent,
-  type Outcome,
-  operationId,
   placement,
   quorumPlan,
   quorumRead,
@@ -33,7 +32,7 @@ import {
   replicasOf,
   startHedging,
   type WaitingRead,
-} from 'meldkit'
+} from 'meldkit/quorum'
 import { usual, workload } from '../test/quorum/support/workload'
 
 const rounds = 5

@@ -2,7 +2,7 @@
  * How many schedules the simulator runs a second on one core, and how long the checkers take. By processor time, which other
  * programs disturb least; all seeds are fixed.
  */
-import { addWinsSet, randomFrom, randomInt } from 'meldkit'
+import { addWinsSet } from 'meldkit'
 import {
   checkCausal,
   checkLinearizable,
@@ -11,6 +11,7 @@ import {
   type Operation,
   registerModel,
 } from 'meldkit/check'
+import { randomFrom, randomInt } from 'meldkit/quorum'
 import { type AnyScenario, gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'
 import { abdScenario } from '../test/protocols/abd'
 

@@ -46,7 +46,7 @@ compact(Starred, removed, versionOf(removed.seen))[0] === removed // => true
 // #endregion
 
 // #region limits
-import { facetsOf } from 'meldkit'
+import { facetsOf } from 'meldkit/types'
 
 change(Starred, removed, starred => starred.delete('mail-1'))[0] === removed // => true
 change(Starred, removed, starred => starred.clear())[0] === removed // => true

@@ -2,8 +2,9 @@
 // from the copy at hand, which may be old.
 
 // #region scenario
-import { type Draw, ok, type Random, randomInt } from 'meldkit'
+import { ok } from 'meldkit'
 import { checkLinearizable, registerModel } from 'meldkit/check'
+import { type Draw, type Random, randomInt } from 'meldkit/quorum'
 import type { Scenario } from 'meldkit/simulate'
 
 type Request = { read: true } | { write: number }

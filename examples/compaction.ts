@@ -20,7 +20,8 @@ toJson(Title, both).state // => [['1@east', 1, 'final'], ['1@west', 1, 'draft']]
 // #endregion
 
 // #region matrix
-import { compact, matrixClock, matrixUpdate, stableVector, versionOf } from 'meldkit'
+import { compact, versionOf } from 'meldkit'
+import { matrixClock, matrixUpdate, stableVector } from 'meldkit/clocks'
 
 const membership = { epoch: 1, members: [west.id, east.id] }
 // West merges what east sent, and notes what it has seen itself, and what east had seen when it sent that.
@@ -47,7 +48,8 @@ toJson(Title, merge(Title, eastLater, delta)).state // => [['1@west', 1, 'draft'
 // #endregion
 
 // #region backed
-import { counterOf, getOf, type MatrixClock, prefixOf, type ReplicaId } from 'meldkit'
+import type { ReplicaId } from 'meldkit'
+import { counterOf, getOf, type MatrixClock, prefixOf } from 'meldkit/clocks'
 
 /** Whether a replica that has seen `seen` holds all that a member had written when it said what its row says. */
 const isBacked = (matrix: MatrixClock, member: ReplicaId, { seen }: Replica<typeof Title>): boolean => {

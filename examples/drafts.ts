@@ -189,7 +189,7 @@ messageOf(() => draft(Room, left, room => void room.here.set(replicaId('bob'), '
 // #endregion
 
 // #region lattice
-import { latticeRegister, unionLattice } from 'meldkit'
+import { latticeRegister, unionLattice } from 'meldkit/types'
 
 const Features = latticeRegister(unionLattice<string>())
 const [features] = draft(Features, replica(Features, 'alice'), () => ['chat', 'video'])

@@ -37,7 +37,8 @@ view(Chat, merge(Chat, early, ann)) // => ['Tea?', 'Yes!']
 // #endregion
 
 // #region cost
-import { explain, pnCounter } from 'meldkit'
+import { pnCounter } from 'meldkit'
+import { explain } from 'meldkit/planner'
 
 const topology = { members: ['fra', 'ams', 'nyc'], latency: 40 }
 const { read, write, staleness } = explain(eventual(pnCounter()), { ...topology, writesPerSecond: 0.01 })

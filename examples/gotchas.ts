@@ -7,9 +7,7 @@ import {
   decode,
   enableWinsFlag,
   encode,
-  latticeRegister,
   lwwRegister,
-  maxLattice,
   maxRegister,
   merge,
   orMap,
@@ -19,6 +17,7 @@ import {
   struct,
   view,
 } from 'meldkit'
+import { latticeRegister, maxLattice } from 'meldkit/types'
 
 // #region message-of
 const messageOf = (run: () => unknown): string => {

@@ -12,7 +12,8 @@ const codeOf = (run: () => unknown): string => {
 }
 
 // #region story
-import { change, latticeRegister, merge, replica, toJson, unionLattice, view } from 'meldkit'
+import { change, merge, replica, toJson, view } from 'meldkit'
+import { latticeRegister, unionLattice } from 'meldkit/types'
 
 const Features = latticeRegister(unionLattice<string>())
 const [alice] = change(Features, replica(Features, 'alice'), features => features.join(['video']))
@@ -28,7 +29,7 @@ toJson(Features, both).type // => 'latticeRegister:union1'
 // #endregion
 
 // #region combine
-import { lexicographicLattice, maxLattice, minLattice, productLattice, recordLattice } from 'meldkit'
+import { lexicographicLattice, maxLattice, minLattice, productLattice, recordLattice } from 'meldkit/types'
 
 minLattice.join(3, 5) // => 3
 maxLattice.join(null, 5) // => 5
@@ -40,7 +41,7 @@ recordLattice(maxLattice).join({ a: 1, b: 7 }, { b: 2, c: 3 }) // => { a: 1, b: 
 // #endregion
 
 // #region own
-import type { Lattice } from 'meldkit'
+import type { Lattice } from 'meldkit/types'
 
 const stages = ['draft', 'review', 'published'] as const
 type Stage = (typeof stages)[number]

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { dotEntry, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit'
 import { assertLaws, assertReplicas, checkLaws, exhaustive, issueText, type Write } from 'meldkit/laws'
+import { dotEntry, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
 // #region type
 // A register that shows the longest word written; a word replaces those that its author had seen.

@@ -4,22 +4,19 @@ import {
   addWinsSet,
   change,
   changesSince,
-  counterMax,
   DecodeError,
   decode,
-  dot,
   encode,
   eventual,
-  hlcParts,
   InvariantError,
   lwwMap,
   lwwRegister,
   pnCounter,
   replica,
   replicaId,
-  stamp,
   text,
 } from 'meldkit'
+import { counterMax, dot, hlcParts, stamp } from 'meldkit/clocks'
 import { open } from 'meldkit/store'
 
 const codeOf = (run: () => unknown): string => {

@@ -43,7 +43,7 @@ change(Todos, replica(Todos, 'dave'), todos => void todos.at('t3'))[1].seen.ids.
 // #endregion
 
 // #region limits
-import { latticeRegister, maxLattice } from 'meldkit'
+import { latticeRegister, maxLattice } from 'meldkit/types'
 
 // @ts-expect-error: a lattice cannot be removed, so it does not compile as a child.
 codeOf(() => orMap(latticeRegister(maxLattice))) // => 'argument'

@@ -1,6 +1,7 @@
 // Reads and writes by quorum: five Maps as replicas, what they guarantee, registers that are linearizable, and how stale a read may be.
 
 import assert from 'node:assert/strict'
+import { operationId } from 'meldkit'
 import {
   type AbdAnswer,
   type AbdAsk,
@@ -27,7 +28,6 @@ import {
   keyedOperation,
   levelOf,
   majorities,
-  operationId,
   placement,
   preferenceList,
   quorumPlan,
@@ -39,7 +39,7 @@ import {
   replicasOf,
   runOperation,
   staleness,
-} from 'meldkit'
+} from 'meldkit/quorum'
 
 // #region outside
 // What a program gives, and a test replaces: a clock, chance, and a timer that ends early when nobody waits for it any more.

@@ -44,7 +44,7 @@ toJson(Admins, invited).state // => [["mallory", [["2@bob", true]]]]
 // #endregion
 
 // #region why
-import { facetsOf } from 'meldkit'
+import { facetsOf } from 'meldkit/types'
 
 facetsOf(Admins).why(both.state).winners // => [{ dot: '1@bob', value: false, key: 'mallory' }]
 

@@ -1,8 +1,9 @@
 // From "I have a merge function" to the timeline of the schedule that breaks it; then a Meldkit type, then a recorded history.
 
 import assert from 'node:assert/strict'
-import { addWinsSet, ok, type Protocol, type ProtocolEffect } from 'meldkit'
+import { addWinsSet, ok } from 'meldkit'
 import { checkRegister, parseHistory, verdictText } from 'meldkit/check'
+import type { Protocol, ProtocolEffect } from 'meldkit/quorum'
 import { assertScenario, gossipScenario, type Scenario, simulate } from 'meldkit/simulate'
 
 // #region merge

@@ -38,7 +38,8 @@ Object.keys(view(Shop, visited)) // => ['cart', 'visits']
 // #endregion
 
 // #region kind
-import { latticeRegister, maxLattice, orMap } from 'meldkit'
+import { orMap } from 'meldkit'
+import { latticeRegister, maxLattice } from 'meldkit/types'
 
 struct({ visits: pnCounter() }).kind // => 'causal'
 struct({ visits: pnCounter(), best: latticeRegister(maxLattice) }).kind // => 'lattice'

@@ -42,7 +42,7 @@ view(Note, at(Note, loaded, monday)) // => 'green tea'
 // #endregion
 
 // #region any
-import { versionVector } from 'meldkit'
+import { versionVector } from 'meldkit/clocks'
 
 const shownAt = (counter: number): string => view(Note, at(Note, third, versionVector({ alice: counter })))
 shownAt(9) // => 'green tea'

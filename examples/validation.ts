@@ -23,7 +23,8 @@ messageOf(() => change(Age, alice, age => age.set(-1))).startsWith('Expected a v
 // #endregion
 
 // #region read
-import { facetsOf, merge } from 'meldkit'
+import { merge } from 'meldkit'
+import { facetsOf } from 'meldkit/types'
 
 // Bob's program is older and has no schema.
 const OldAge = lwwRegister(0)

@@ -124,7 +124,8 @@ overview(view(Board, tagged).todos, view(Budget, budget)) === shown // => true
 // #endregion
 
 // #region versions
-import { countDots, type Replica } from 'meldkit'
+import type { Replica } from 'meldkit'
+import { countDots } from 'meldkit/clocks'
 
 const changesHeld = derive((board: Replica<typeof Board>, budget: Replica<typeof Budget>) => ({
   dots: countDots(board.seen) + countDots(budget.seen),

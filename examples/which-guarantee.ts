@@ -1,7 +1,7 @@
 // The code of docs/which-guarantee.md.
 
 // #region recommend
-import { recommend } from 'meldkit'
+import { recommend } from 'meldkit/planner'
 
 const advice = recommend({
   kind: 'records', // tasks by id, say
@@ -20,7 +20,8 @@ advice.kind === 'use' && advice.weaker?.guarantee // => 'eventual'
 // #endregion
 
 // #region explain
-import { explain, explainText, register, strong } from 'meldkit'
+import { register, strong } from 'meldkit'
+import { explain, explainText } from 'meldkit/planner'
 
 const topology = {
   members: ['frankfurt', 'amsterdam', 'new-york'],

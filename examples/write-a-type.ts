@@ -1,7 +1,7 @@
 // The code of docs/write-a-type.md: two types of one's own, one from parts and one against the bare contract.
 
 // #region flag
-import { type Crdt, type DotFun, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit'
+import { type Crdt, type DotFun, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
 /** What a unanimous flag remembers: the writes that no later write has seen. */
 type UnanimousFlagState = DotFun<boolean>
@@ -52,7 +52,7 @@ view(Doors, front) // => { front: true }
 // #endregion
 
 // #region ballot-state
-import { emptyReplicaMap, type ReplicaMap } from 'meldkit'
+import { emptyReplicaMap, type ReplicaMap } from 'meldkit/clocks'
 
 /** The vote of one replica, and how much of it has been cleared away. */
 interface Vote {
@@ -80,7 +80,7 @@ function counts(vote: Vote): boolean {
 // #endregion
 
 // #region ballot-join
-import { joinReplicaMaps, mapReplicas } from 'meldkit'
+import { joinReplicaMaps, mapReplicas } from 'meldkit/clocks'
 
 /** One writer makes its votes one after the other, so the later one holds, and so does the higher mark of removal. */
 function joinVotes(a: Vote, b: Vote): Vote {
@@ -98,7 +98,9 @@ const clearBallot = (state: BallotState): BallotState =>
 // #endregion
 
 // #region ballot-edit
-import { checkValue, getOf, InvariantError, type Scope } from 'meldkit'
+import { InvariantError } from 'meldkit'
+import { getOf } from 'meldkit/clocks'
+import { checkValue, type Scope } from 'meldkit/types'
 
 interface BallotEdit {
   /** Votes for `choice`, in place of the replica's vote before. */
@@ -129,7 +131,8 @@ function editBallot(scope: Scope<BallotState>): BallotEdit {
 // #endregion
 
 // #region ballot-since
-import { type Gap, hasSeen } from 'meldkit'
+import { hasSeen } from 'meldkit/clocks'
+import type { Gap } from 'meldkit/types'
 
 function ballotSince(newer: BallotState, older: BallotState, gap: Gap): BallotState {
   return mapReplicas(newer, (vote, id) => {
@@ -146,7 +149,9 @@ function ballotSince(newer: BallotState, older: BallotState, gap: Gap): BallotSt
 // #endregion
 
 // #region ballot-codec
-import { counterMax, type Reader, type ReplicaId, type Writer } from 'meldkit'
+import type { ReplicaId } from 'meldkit'
+import { counterMax } from 'meldkit/clocks'
+import type { Reader, Writer } from 'meldkit/types'
 
 function writeBallot(writer: Writer, state: BallotState): void {
   writer.list(state.ids, (id, i) =>
@@ -187,7 +192,7 @@ function readVote(reader: Reader, id: ReplicaId): Vote {
 // #endregion
 
 // #region ballot-type
-import { memoByIdentity } from 'meldkit'
+import { memoByIdentity } from 'meldkit/types'
 
 interface Ballot extends Crdt<BallotState, ReadonlyMap<string, number>, BallotEdit, 'causal'> {}
 

@@ -1,15 +1,15 @@
-// `npm run build`: makes dist/, which users import, for the entry points that package.json names.
+// `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
 // - The code is published once, as ES modules (tsup.config.ts). `require` gets the same modules (scripts/common-js.cjs), so that a program that uses
 //   both has one copy of each class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
 
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, copyFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstall, root } from './ensure-install.mjs'
-import { entries, entryFiles } from './entries.mjs'
+import { distName, entries, mapEntries, moved } from './entries.mjs'
 
 const declarations = join(root, '.generated', 'declarations')
 /** Becomes dist/ once it is complete. */
@@ -39,20 +39,34 @@ function writeDeclarations() {
 /** Of each declaration file what entry points show, without the rest. */
 async function bundleDeclarations() {
   const [{ rollup }, { dts }] = await Promise.all([import('rollup'), import('rollup-plugin-dts')])
+  // Bundling would drop the marks of the moved names, so these are added afterwards.
+  const main = join(declarations, 'index.d.ts')
+  writeFileSync(main, readFileSync(main, 'utf8').replace(/^\/\*\* @deprecated .*\nexport \* from .*\n/gm, ''))
   const bundle = await rollup({
-    input: entryFiles(declarations, '.d.ts'),
+    input: mapEntries((name, source) => [
+      distName(name),
+      join(declarations, source.replace(/^src\/(.*)\.ts$/, '$1.d.ts')),
+    ]),
     external: id => /^[\w@]/.test(id),
     plugins: [dts({ tsconfig: join(root, 'tsconfig.build.json') })],
   })
   const chunkFileNames = ({ name }) => `shared/${name.replace(/\.d$/, '')}.d.cts`
-  await bundle.write({ dir: output, entryFileNames: '[name].d.cts', chunkFileNames })
+  const { output: files } = await bundle.write({ dir: output, entryFileNames: '[name].d.cts', chunkFileNames })
   await bundle.close()
+  appendFileSync(join(output, 'index.d.cts'), moved.map(entry => deprecatedExports(entry, files)).join(''))
+}
+
+/** Re-exports all names of an entry point. TypeScript ignores a mark on a whole statement, so each name gets one. */
+function deprecatedExports(entry, files) {
+  const { exports } = files.find(({ fileName }) => fileName === `${distName(entry)}.d.cts`)
+  const lines = exports.map(name => `  /** @deprecated Import it from \`${entry}\`. */\n  ${name},\n`)
+  return `export {\n${lines.join('')}} from './${distName(entry)}.cjs';\n`
 }
 
 function writeOtherFormats() {
   const write = (file, text) => writeFileSync(join(output, file), text)
   copyFileSync(join(root, 'scripts', 'common-js.cjs'), join(output, 'shared', 'common-js.cjs'))
-  for (const name of Object.keys(entries)) {
+  for (const name of Object.keys(entries).map(distName)) {
     const file = `./${name.split('/').at(-1)}`
     const loader = `${name.includes('/') ? '..' : '.'}/shared/common-js.cjs`
     // The inner `require` is spelled out for bundlers.

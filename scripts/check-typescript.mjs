@@ -7,6 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { ensureInstall, root } from './ensure-install.mjs'
+import { mapEntries } from './entries.mjs'
 import { installApart } from './install-apart.mjs'
 import { packInto } from './pack.mjs'
 
@@ -67,13 +68,11 @@ function compilerIn(name, modules = join(root, 'node_modules')) {
 /** The type tests as a user would have them, and what they need of vitest. */
 function writeProject() {
   const write = (path, text) => writeFileSync(join(folder, path), text)
+  const names = mapEntries((name, source) => [source, name])
   write('package.json', '{ "type": "module" }\n')
   for (const file of readdirSync(join(root, 'test', 'types')).filter(file => file.endsWith('.test-d.ts'))) {
     const text = readFileSync(join(root, 'test', 'types', file), 'utf8')
-    const published = text.replaceAll(
-      /'\.\.\/\.\.\/src\/(?:(.+)\/)?index'/g,
-      (_, entry) => `'${[name, entry].filter(Boolean).join('/')}'`,
-    )
+    const published = text.replaceAll(/'\.\.\/\.\.\/(src\/.+)'/g, (_, path) => `'${names[`${path}.ts`] ?? path}'`)
     write(file, published)
   }
   const imports = entries.map((entry, i) => `import * as entry${i} from '${entry}'\n`)

@@ -1,17 +1,46 @@
-// The entry points that package.json names: where the source of each is, below src/ and without its ending, by its name in dist/.
+// The one list of entry points. The build, vitest, TypeDoc and knip read it; `npm run fix` writes it into package.json and
+// tsconfig.json (scripts/entries-sync.mjs).
 
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { root } from './ensure-install.mjs'
-
-export const entries = Object.fromEntries(
-  Object.keys(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).exports).map(subpath => {
-    const name = subpath === '.' ? 'index' : subpath.slice(2)
-    return [name, existsSync(join(root, 'src', `${name}.ts`)) ? name : `${name}/index`]
-  }),
-)
-
-/** The files of all entry points in a folder, by name. */
-export function entryFiles(folder, ending) {
-  return Object.fromEntries(Object.entries(entries).map(([name, path]) => [name, join(folder, path + ending)]))
+/** The source of each entry point, by the name that users import. */
+export const entries = {
+  meldkit: 'src/index.ts',
+  'meldkit/check': 'src/check/index.ts',
+  'meldkit/clocks': 'src/entries/clocks.ts',
+  'meldkit/collections': 'src/entries/collections.ts',
+  'meldkit/engine/etcd': 'src/engine/etcd.ts',
+  'meldkit/engine/memcached': 'src/engine/memcached.ts',
+  'meldkit/engine/memory': 'src/engine/memory.ts',
+  'meldkit/engine/nats': 'src/engine/nats.ts',
+  'meldkit/engine/postgres': 'src/engine/postgres.ts',
+  'meldkit/engine/redis': 'src/engine/redis.ts',
+  'meldkit/laws': 'src/laws/index.ts',
+  'meldkit/planner': 'src/entries/planner.ts',
+  'meldkit/quorum': 'src/entries/quorum.ts',
+  'meldkit/react': 'src/react/index.ts',
+  'meldkit/simulate': 'src/simulate/index.ts',
+  'meldkit/storage/abstract-level': 'src/storage/abstract-level.ts',
+  'meldkit/storage/classic-level': 'src/storage/classic-level.ts',
+  'meldkit/storage/indexed-db': 'src/storage/indexed-db.ts',
+  'meldkit/storage/memory': 'src/storage/memory.ts',
+  'meldkit/store': 'src/store/index.ts',
+  'meldkit/telemetry': 'src/telemetry/index.ts',
+  'meldkit/transport/broadcast-channel': 'src/transport/broadcast-channel.ts',
+  'meldkit/transport/in-process': 'src/transport/in-process.ts',
+  'meldkit/transport/message-port': 'src/transport/message-port.ts',
+  'meldkit/transport/websocket': 'src/transport/websocket.ts',
+  'meldkit/transport/websocket-server': 'src/transport/websocket-server.ts',
+  'meldkit/types': 'src/entries/types.ts',
 }
+
+/** The entry points whose names `meldkit` also exports, as deprecated. */
+export const moved = ['meldkit/clocks', 'meldkit/collections', 'meldkit/planner', 'meldkit/quorum', 'meldkit/types']
+
+/** The source of the `meldkit` command. */
+export const command = 'src/cli/main.ts'
+
+/** Returns the path of an entry point in dist/, without an ending. */
+export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meldkit/'.length))
+
+/** Returns an object with the key and value that `pairOf` returns for each entry point. */
+export const mapEntries = pairOf =>
+  Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))

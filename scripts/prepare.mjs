@@ -27,6 +27,7 @@ function isBuilt() {
     'tsconfig.build.json',
     'tsup.config.ts',
     'scripts/build.mjs',
+    'scripts/entries.mjs',
     'scripts/common-js.cjs',
   ]
   const built = statSync(dist).mtimeMs

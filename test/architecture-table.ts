@@ -117,7 +117,12 @@ export const folders: Readonly<Record<string, Folder>> = {
 
 /** The entry files, the only ones that re-export: what each may import. */
 export const entries: Readonly<Record<string, readonly string[]>> = {
-  'index.ts': [...toPolicy, 'development'],
+  'index.ts': [...toPolicy, 'development', 'entries'],
+  'entries/clocks.ts': toClock,
+  'entries/collections.ts': ['collections'],
+  'entries/planner.ts': toPolicy,
+  'entries/quorum.ts': ['base', 'quorum'],
+  'entries/types.ts': toPolicy,
   'check/index.ts': folders.check?.mayImport ?? [],
   'laws/index.ts': folders.laws?.mayImport ?? [],
   'react/index.ts': folders.react?.mayImport ?? [],

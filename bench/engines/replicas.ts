@@ -1,7 +1,8 @@
 /** How many eventual writes a second some replicas take together, each on a core of its own and each with the writes of all. */
 import { once } from 'node:events'
 import { MessageChannel, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads'
-import { eventual, lwwMap, randomFrom, randomInt } from 'meldkit'
+import { eventual, lwwMap } from 'meldkit'
+import { randomFrom, randomInt } from 'meldkit/quorum'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { messagePort } from 'meldkit/transport/message-port'

@@ -1,5 +1,5 @@
 /** Writes a second against replicas: simulated points, the law that was fitted to them, and what was measured. */
-import { type ScalabilityFit, throughputOf } from 'meldkit'
+import { type ScalabilityFit, throughputOf } from 'meldkit/quorum'
 
 export interface Scaling {
   readonly simulated: readonly { readonly n: number; readonly throughput: number }[]

@@ -6,15 +6,12 @@ import {
   draft,
   encode,
   equal,
-  matrixClock,
-  matrixUpdate,
   merge,
   overhead,
   type Replica,
   record,
   redo,
   sortBy,
-  stableVector,
   sum,
   undo,
   undoHistory,
@@ -23,6 +20,7 @@ import {
   view,
   why,
 } from 'meldkit'
+import { matrixClock, matrixUpdate, stableVector } from 'meldkit/clocks'
 import type { Step } from './explore'
 import type { Scene } from './explore-scene'
 import { number } from './number'

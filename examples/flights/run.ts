@@ -1,7 +1,7 @@
 // The course of events: rounds of tasks, one replica killed in the middle of a round and started again some rounds later; in the
 // second third east is cut off, and dies there, too; then the links are healed and the replicas settle.
 
-import { randomFrom, randomInt } from 'meldkit'
+import { randomFrom, randomInt } from 'meldkit/quorum'
 import { batchesOf, roundsOf } from './batches'
 import { courseOf, type Death, type Moment, type Plan } from './course'
 import type { FiguresRun } from './figures'

@@ -1,6 +1,7 @@
 // A register on whatever can be asked: reads and writes that end in one of three outcomes, and members that change while
 // both go on. One process decides on the configuration; where there are more, a register that CASPaxos keeps would.
 
+import { type OperationId, type Outcome, operationId } from 'meldkit'
 import {
   type AbdAnswer,
   type AbdAsk,
@@ -9,13 +10,10 @@ import {
   abdWrite,
   type Configuration,
   canSettle,
-  type OperationId,
-  type Outcome,
-  operationId,
   replacedConfiguration,
   runOperation,
   settledConfiguration,
-} from 'meldkit'
+} from 'meldkit/quorum'
 
 export interface Register<Value> {
   read(id: OperationId): Promise<Outcome<Value>>

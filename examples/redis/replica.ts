@@ -3,7 +3,7 @@
 // A register is a hash of epoch, tag and value, and a list of the writes that were overwritten. The server knows its own name:
 // one that came back empty does not, and so refuses everything until it was given another.
 
-import type { AbdAnswer, AbdAsk } from 'meldkit'
+import type { AbdAnswer, AbdAsk } from 'meldkit/quorum'
 import type { Connection } from './resp'
 
 // #region script

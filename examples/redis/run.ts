@@ -1,8 +1,9 @@
 // Clients that read and write registers on five Redis servers while two of these are killed and come back empty. Everything is
 // recorded, and a checker says whether the registers were one copy.
 
-import { type Configuration, configuration, majorities, operationId } from 'meldkit'
+import { operationId } from 'meldkit'
 import { type History, historyRecorder } from 'meldkit/check'
+import { type Configuration, configuration, majorities } from 'meldkit/quorum'
 import { openRegister, type Register } from './register'
 import { askRedis } from './replica'
 import { type Cluster, startCluster } from './servers'

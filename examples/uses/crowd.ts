@@ -1,6 +1,7 @@
 // What the crowds of these examples share: patience with a network, and a list of what went wrong.
 
-import { type OperationId, type Outcome, randomFrom, randomInt } from 'meldkit'
+import type { OperationId, Outcome } from 'meldkit'
+import { randomFrom, randomInt } from 'meldkit/quorum'
 import type { AskOptions } from 'meldkit/store'
 
 // #region resumed

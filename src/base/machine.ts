@@ -25,7 +25,7 @@ export interface Machine<State, Event, Effect> {
  *
  * @example
  * ```ts
- * import { type Machine, runMachine } from 'meldkit'
+ * import { type Machine, runMachine } from 'meldkit/quorum'
  *
  * const doorbell: Machine<number, 'ring', string> = {
  *   initial: 0,

@@ -21,7 +21,7 @@ const ln2Low = 1.9082149292705877e-10
  *
  * @example
  * ```ts
- * import { ln } from 'meldkit'
+ * import { ln } from 'meldkit/planner'
  *
  * ln(1) // => 0
  * ln(2) // => 0.6931471805599453
@@ -63,7 +63,7 @@ export function ln(x: number): number {
  *
  * @example
  * ```ts
- * import { exp } from 'meldkit'
+ * import { exp } from 'meldkit/planner'
  *
  * exp(0) // => 1
  * exp(-1) // => 0.36787944117144233

@@ -31,7 +31,7 @@ const twoTo32 = 4294967296
  *
  * @example
  * ```ts
- * import { randomFrom, randomInt } from 'meldkit'
+ * import { randomFrom, randomInt } from 'meldkit/quorum'
  *
  * randomInt(randomFrom(7), 6)[0] === randomInt(randomFrom(7), 6)[0] // => true
  * ```
@@ -48,7 +48,7 @@ export function randomFrom(seed: number): Random {
  *
  * @example
  * ```ts
- * import { randomBits, randomFrom } from 'meldkit'
+ * import { randomBits, randomFrom } from 'meldkit/quorum'
  *
  * const start = randomFrom(7)
  * const [first, next] = randomBits(start)
@@ -73,7 +73,7 @@ export function randomBits(random: Random): Draw<number> {
  *
  * @example
  * ```ts
- * import { randomFrom, randomInt } from 'meldkit'
+ * import { randomFrom, randomInt } from 'meldkit/quorum'
  *
  * randomInt(randomFrom(1), 1)[0] // => 0
  * ```
@@ -93,7 +93,7 @@ export function randomInt(random: Random, below: number): Draw<number> {
  *
  * @example
  * ```ts
- * import { randomFraction, randomFrom } from 'meldkit'
+ * import { randomFraction, randomFrom } from 'meldkit/quorum'
  *
  * const [fraction] = randomFraction(randomFrom(7))
  * fraction >= 0 && fraction < 1 // => true
@@ -113,7 +113,7 @@ export function randomFraction(random: Random): Draw<number> {
  *
  * @example
  * ```ts
- * import { randomFrom, randomPick } from 'meldkit'
+ * import { randomFrom, randomPick } from 'meldkit/quorum'
  *
  * randomPick(randomFrom(1), ['alice'])[0] // => 'alice'
  * ```
@@ -128,7 +128,7 @@ export function randomPick<Item>(random: Random, items: readonly Item[]): Draw<I
  *
  * @example
  * ```ts
- * import { randomFrom, randomShuffle } from 'meldkit'
+ * import { randomFrom, randomShuffle } from 'meldkit/quorum'
  *
  * const [shuffled] = randomShuffle(randomFrom(7), ['a', 'b', 'c'])
  * Array.from(shuffled).sort() // => ['a', 'b', 'c']
@@ -153,7 +153,7 @@ export function randomShuffle<Item>(random: Random, items: readonly Item[]): Dra
  *
  * @example
  * ```ts
- * import { randomBits, randomFrom, randomSplit } from 'meldkit'
+ * import { randomBits, randomFrom, randomSplit } from 'meldkit/quorum'
  *
  * const [forNetwork, forDisks] = randomSplit(randomFrom(7))
  * randomBits(forNetwork)[0] === randomBits(forDisks)[0] // => false

@@ -23,7 +23,7 @@ export const counterMax = 0x3ffffffffffff
  *
  * @example
  * ```ts
- * import { dot, dotText } from 'meldkit'
+ * import { dot, dotText } from 'meldkit/clocks'
  *
  * dotText(dot('alice', 3)) // => '3@alice'
  * ```

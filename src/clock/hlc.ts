@@ -33,7 +33,7 @@ export const stampMax = 0xbffffffffffff
  *
  * @example
  * ```ts
- * import { hlcParts, hlcTick, stamp } from 'meldkit'
+ * import { hlcParts, hlcTick, stamp } from 'meldkit/clocks'
  *
  * const first = hlcTick(stamp(0), 5)
  * hlcParts(first) // => { wallMs: 5, logical: 0 }
@@ -58,7 +58,7 @@ export function stamp(value: number): Stamp {
  *
  * @example
  * ```ts
- * import { hlcParts, hlcTick, stamp } from 'meldkit'
+ * import { hlcParts, hlcTick, stamp } from 'meldkit/clocks'
  *
  * const first = hlcTick(stamp(0), 5)
  * hlcParts(hlcTick(first, 9)) // => { wallMs: 9, logical: 0 }
@@ -79,7 +79,7 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
  *
  * @example
  * ```ts
- * import { hlcParts, hlcReceive, hlcTick, stamp } from 'meldkit'
+ * import { hlcParts, hlcReceive, hlcTick, stamp } from 'meldkit/clocks'
  *
  * const sent = hlcTick(stamp(0), 8)
  * hlcParts(hlcReceive(stamp(0), sent, 5)) // => { wallMs: 8, logical: 1 }
@@ -94,7 +94,7 @@ export function hlcReceive(last: Stamp, received: Stamp, nowMs: number): Stamp {
  *
  * @example
  * ```ts
- * import { hlcParts, stamp } from 'meldkit'
+ * import { hlcParts, stamp } from 'meldkit/clocks'
  *
  * hlcParts(stamp(5121)) // => { wallMs: 5, logical: 1 }
  * ```
@@ -112,7 +112,7 @@ export function hlcParts(of: Stamp): { readonly wallMs: number; readonly logical
  *
  * @example
  * ```ts
- * import { hlcAhead, hlcTick, stamp } from 'meldkit'
+ * import { hlcAhead, hlcTick, stamp } from 'meldkit/clocks'
  *
  * hlcAhead(hlcTick(stamp(0), 90000), 30000) // => 60000
  * ```

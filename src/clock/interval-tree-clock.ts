@@ -40,7 +40,7 @@ export const itcSeed: ItcStamp = /* @__PURE__ */ Object.freeze({ id: 1, event: 0
  *
  * @example
  * ```ts
- * import { itcCompare, itcEvent, itcFork, itcJoin, itcSeed, itcText } from 'meldkit'
+ * import { itcCompare, itcEvent, itcFork, itcJoin, itcSeed, itcText } from 'meldkit/clocks'
  *
  * const [alice, bob] = itcFork(itcSeed)
  * const wrote = itcEvent(alice)
@@ -64,7 +64,7 @@ export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
  *
  * @example
  * ```ts
- * import { itcFork, itcJoin, itcSeed, itcText } from 'meldkit'
+ * import { itcFork, itcJoin, itcSeed, itcText } from 'meldkit/clocks'
  *
  * const [left, right] = itcFork(itcSeed)
  * itcText(itcJoin(left, right)) // => '1;0'
@@ -79,7 +79,7 @@ export function itcJoin(a: ItcStamp, b: ItcStamp): ItcStamp {
  *
  * @example
  * ```ts
- * import { itcEvent, itcPeek, itcSeed, itcText } from 'meldkit'
+ * import { itcEvent, itcPeek, itcSeed, itcText } from 'meldkit/clocks'
  *
  * itcText(itcPeek(itcEvent(itcSeed))) // => '0;1'
  * ```
@@ -96,7 +96,7 @@ export function itcPeek(stamp: ItcStamp): ItcStamp {
  *
  * @example
  * ```ts
- * import { itcEvent, itcSeed, itcText } from 'meldkit'
+ * import { itcEvent, itcSeed, itcText } from 'meldkit/clocks'
  *
  * itcText(itcEvent(itcSeed)) // => '1;1'
  * ```
@@ -116,7 +116,7 @@ export function itcEvent(stamp: ItcStamp): ItcStamp {
  *
  * @example
  * ```ts
- * import { itcSeed, itcSend, itcText } from 'meldkit'
+ * import { itcSeed, itcSend, itcText } from 'meldkit/clocks'
  *
  * itcSend(itcSeed).map(itcText) // => ['1;1', '0;1']
  * ```
@@ -131,7 +131,7 @@ export function itcSend(stamp: ItcStamp): readonly [own: ItcStamp, message: ItcS
  *
  * @example
  * ```ts
- * import { itcFork, itcReceive, itcSeed, itcSend, itcText } from 'meldkit'
+ * import { itcFork, itcReceive, itcSeed, itcSend, itcText } from 'meldkit/clocks'
  *
  * const [alice, bob] = itcFork(itcSeed)
  * const [, message] = itcSend(alice)
@@ -147,7 +147,7 @@ export function itcReceive(own: ItcStamp, message: ItcStamp): ItcStamp {
  *
  * @example
  * ```ts
- * import { itcEvent, itcLeq, itcSeed } from 'meldkit'
+ * import { itcEvent, itcLeq, itcSeed } from 'meldkit/clocks'
  *
  * itcLeq(itcSeed, itcEvent(itcSeed)) // => true
  * ```
@@ -161,7 +161,7 @@ export function itcLeq(a: ItcStamp, b: ItcStamp): boolean {
  *
  * @example
  * ```ts
- * import { itcCompare, itcEvent, itcSeed } from 'meldkit'
+ * import { itcCompare, itcEvent, itcSeed } from 'meldkit/clocks'
  *
  * itcCompare(itcEvent(itcSeed), itcSeed) // => 'after'
  * ```

@@ -16,7 +16,7 @@ export const itcTextLengthMax = 65_536
  *
  * @example
  * ```ts
- * import { itcFork, itcSeed, itcText } from 'meldkit'
+ * import { itcFork, itcSeed, itcText } from 'meldkit/clocks'
  *
  * itcFork(itcSeed).map(itcText) // => ['(1,0);0', '(0,1);0']
  * ```
@@ -33,7 +33,7 @@ export function itcText(stamp: ItcStamp): string {
  *
  * @example
  * ```ts
- * import { itcEvent, itcText, parseItc } from 'meldkit'
+ * import { itcEvent, itcText, parseItc } from 'meldkit/clocks'
  *
  * itcText(itcEvent(parseItc('(1,0);(0,1,0)'))) // => '(1,0);(0,2,0)'
  * ```

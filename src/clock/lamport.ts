@@ -20,7 +20,7 @@ export type LamportTime = Brand<number, 'LamportTime'>
  *
  * @example
  * ```ts
- * import { lamportReceive, lamportTick, lamportTime } from 'meldkit'
+ * import { lamportReceive, lamportTick, lamportTime } from 'meldkit/clocks'
  *
  * const start = lamportTime(0)
  * lamportTick(start) // => 1
@@ -41,7 +41,7 @@ export function lamportTime(value: number): LamportTime {
  *
  * @example
  * ```ts
- * import { lamportTick, lamportTime } from 'meldkit'
+ * import { lamportTick, lamportTime } from 'meldkit/clocks'
  *
  * lamportTick(lamportTime(3)) // => 4
  * ```
@@ -58,7 +58,7 @@ export function lamportTick(last: LamportTime): LamportTime {
  *
  * @example
  * ```ts
- * import { lamportReceive, lamportTime } from 'meldkit'
+ * import { lamportReceive, lamportTime } from 'meldkit/clocks'
  *
  * lamportReceive(lamportTime(3), lamportTime(7)) // => 8
  * lamportReceive(lamportTime(7), lamportTime(3)) // => 8

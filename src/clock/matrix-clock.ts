@@ -35,7 +35,8 @@ export interface MatrixClock {
  *
  * @example
  * ```ts
- * import { dot, isStable, matrixClock, replicaId } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { dot, isStable, matrixClock } from 'meldkit/clocks'
  *
  * isStable(matrixClock(1), { epoch: 1, members: [replicaId('alice')] }, dot('alice', 1)) // => false
  * ```
@@ -56,7 +57,8 @@ export function matrixClock(epoch: number): MatrixClock {
  *
  * @example
  * ```ts
- * import { dot, isStable, matrixClock, matrixUpdate, replicaId, versionVector } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { dot, isStable, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
  * const bob = replicaId('bob')
@@ -81,7 +83,7 @@ export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, 
  *
  * @example
  * ```ts
- * import { joinMatrices, matrixClock } from 'meldkit'
+ * import { joinMatrices, matrixClock } from 'meldkit/clocks'
  *
  * joinMatrices(matrixClock(1), matrixClock(2)).epoch // => 2
  * ```
@@ -103,7 +105,8 @@ export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
  *
  * @example
  * ```ts
- * import { counterOf, matrixClock, matrixUpdate, replicaId, stableVector, versionVector } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { counterOf, matrixClock, matrixUpdate, stableVector, versionVector } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
  * const bob = replicaId('bob')
@@ -133,7 +136,8 @@ export function stableVector(matrix: MatrixClock, membership: Membership): Versi
  *
  * @example
  * ```ts
- * import { dot, isStable, matrixClock, matrixUpdate, replicaId, versionVector } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { dot, isStable, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
  * const matrix = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))

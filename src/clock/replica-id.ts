@@ -46,7 +46,8 @@ export function replicaId(name: string, incarnation = 0): ReplicaId {
  *
  * @example
  * ```ts
- * import { replicaId, replicaIdParts } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { replicaIdParts } from 'meldkit/clocks'
  *
  * replicaIdParts(replicaId('till-1#7')) // => { name: 'till-1', incarnation: 7 }
  * ```

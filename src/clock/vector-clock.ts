@@ -21,7 +21,8 @@ export type VectorClock = ReplicaMap<number>
  *
  * @example
  * ```ts
- * import { counterOf, replicaId, vectorClock } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { counterOf, vectorClock } from 'meldkit/clocks'
  *
  * counterOf(vectorClock(), replicaId('alice')) // => 0
  * ```
@@ -37,7 +38,8 @@ export function vectorClock(): VectorClock {
  *
  * @example
  * ```ts
- * import { compareVectorClocks, replicaId, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
  * const bob = replicaId('bob')
@@ -61,7 +63,8 @@ export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock 
  *
  * @example
  * ```ts
- * import { counterOf, replicaId, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { counterOf, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
  * const bob = replicaId('bob')
@@ -79,7 +82,8 @@ export function vectorClockReceive(clock: VectorClock, id: ReplicaId, received: 
  *
  * @example
  * ```ts
- * import { compareVectorClocks, replicaId, vectorClock, vectorClockTick } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { compareVectorClocks, vectorClock, vectorClockTick } from 'meldkit/clocks'
  *
  * const first = vectorClockTick(vectorClock(), replicaId('alice'))
  * compareVectorClocks(first, vectorClockTick(first, replicaId('bob'))) // => 'before'

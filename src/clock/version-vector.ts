@@ -23,7 +23,7 @@ export type Order = 'before' | 'equal' | 'after' | 'concurrent'
  *
  * @example
  * ```ts
- * import { compareVersions, versionVector } from 'meldkit'
+ * import { compareVersions, versionVector } from 'meldkit/clocks'
  *
  * compareVersions(versionVector({ alice: 2 }), versionVector({ alice: 2, bob: 1 })) // => 'before'
  * compareVersions(versionVector({ alice: 2 }), versionVector({ bob: 1 })) // => 'concurrent'

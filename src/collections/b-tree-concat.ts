@@ -14,7 +14,7 @@ import { spliceNode } from './b-tree-splice'
  *
  * @example
  * ```ts
- * import { bTree, bTreeItems, bTreeSlice } from 'meldkit'
+ * import { bTree, bTreeItems, bTreeSlice } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItems(bTreeSlice(bTree(count, ['a', 'b', 'c']), 1))) // => ['b', 'c']
@@ -37,7 +37,7 @@ export function bTreeSlice<Item, Sum>(
  *
  * @example
  * ```ts
- * import { bTree, bTreeConcat, bTreeItems } from 'meldkit'
+ * import { bTree, bTreeConcat, bTreeItems } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItems(bTreeConcat(bTree(count, ['a']), bTree(count, ['b'])))) // => ['a', 'b']

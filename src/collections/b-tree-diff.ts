@@ -22,7 +22,7 @@ export interface BTreeChange<Item> {
  *
  * @example
  * ```ts
- * import { bTree, bTreeDiff, bTreeInsert } from 'meldkit'
+ * import { bTree, bTreeDiff, bTreeInsert } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * const before = bTree(count, ['a', 'b'])

@@ -25,7 +25,7 @@ export interface BTreeEditor<Item, Sum> extends BTreeReading<Item, Sum> {
  *
  * @example
  * ```ts
- * import { bTree, bTreeEditor, bTreeGet, bTreeItems } from 'meldkit'
+ * import { bTree, bTreeEditor, bTreeGet, bTreeItems } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * const editor = bTreeEditor(bTree(count, ['b']))

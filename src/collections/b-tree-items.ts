@@ -14,7 +14,7 @@ import type { BTreeNode } from './b-tree-node'
  *
  * @example
  * ```ts
- * import { bTree, bTreeItems } from 'meldkit'
+ * import { bTree, bTreeItems } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItems(bTree(count, ['a', 'b', 'c']), 1)) // => ['b', 'c']
@@ -42,7 +42,7 @@ export function* bTreeItems<Item>(
  *
  * @example
  * ```ts
- * import { bTree, bTreeItemsBackward } from 'meldkit'
+ * import { bTree, bTreeItemsBackward } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItemsBackward(bTree(count, ['a', 'b', 'c']), 2)) // => ['b', 'a']

@@ -23,7 +23,7 @@ export interface Found<Item, Sum> {
  *
  * @example
  * ```ts
- * import { bTree, bTreeSearch } from 'meldkit'
+ * import { bTree, bTreeSearch } from 'meldkit/collections'
  *
  * const lengths = { zero: 0, of: (word: string) => word.length, plus: (a: number, b: number) => a + b }
  * const words = bTree(lengths, ['to', 'be', 'or', 'not'])
@@ -72,7 +72,7 @@ export function bTreeSearch<Item, Sum>(
  *
  * @example
  * ```ts
- * import { bTree, bTreeBisect } from 'meldkit'
+ * import { bTree, bTreeBisect } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * bTreeBisect(bTree(count, ['ant', 'bee', 'cat']), word => word >= 'bat') // => 1
@@ -101,7 +101,7 @@ export function bTreeBisect<Item>(
  *
  * @example
  * ```ts
- * import { bTree, bTreeSum } from 'meldkit'
+ * import { bTree, bTreeSum } from 'meldkit/collections'
  *
  * const lengths = { zero: 0, of: (word: string) => word.length, plus: (a: number, b: number) => a + b }
  * bTreeSum(bTree(lengths, ['to', 'be', 'or', 'not']), 2) // => 5

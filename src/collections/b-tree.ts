@@ -27,7 +27,7 @@ export interface BTree<Item, Sum> extends BTreeReading<Item, Sum> {
  *
  * @example
  * ```ts
- * import { bTree, bTreeGet, bTreeItems, bTreeSize, bTreeSum } from 'meldkit'
+ * import { bTree, bTreeGet, bTreeItems, bTreeSize, bTreeSum } from 'meldkit/collections'
  *
  * const lengths = { zero: 0, of: (word: string) => word.length, plus: (a: number, b: number) => a + b }
  * const words = bTree(lengths, ['to', 'be', 'or', 'not'])
@@ -46,7 +46,7 @@ export function bTree<Item, Sum>(measure: Measure<Item, Sum>, items: readonly It
  *
  * @example
  * ```ts
- * import { bTree, bTreeSize } from 'meldkit'
+ * import { bTree, bTreeSize } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * bTreeSize(bTree(count, ['a', 'b'])) // => 2
@@ -61,7 +61,7 @@ export function bTreeSize(tree: { readonly root: BTreeNode<unknown, unknown> }):
  *
  * @example
  * ```ts
- * import { bTree, bTreeGet } from 'meldkit'
+ * import { bTree, bTreeGet } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * bTreeGet(bTree(count, ['a', 'b']), 1) // => 'b'
@@ -89,7 +89,7 @@ export function bTreeGet<Item>(tree: { readonly root: BTreeNode<Item, unknown> }
  *
  * @example
  * ```ts
- * import { bTree, bTreeItems, bTreeSplice } from 'meldkit'
+ * import { bTree, bTreeItems, bTreeSplice } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * const before = bTree(count, ['a', 'b', 'c'])
@@ -114,7 +114,7 @@ export function bTreeSplice<Item, Sum>(
  *
  * @example
  * ```ts
- * import { bTree, bTreeInsert, bTreeItems } from 'meldkit'
+ * import { bTree, bTreeInsert, bTreeItems } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItems(bTreeInsert(bTree(count, ['a', 'c']), 1, 'b'))) // => ['a', 'b', 'c']
@@ -129,7 +129,7 @@ export function bTreeInsert<Item, Sum>(tree: BTree<Item, Sum>, at: number, item:
  *
  * @example
  * ```ts
- * import { bTree, bTreeItems, bTreeReplace } from 'meldkit'
+ * import { bTree, bTreeItems, bTreeReplace } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * const tree = bTree(count, ['a', 'c'])
@@ -147,7 +147,7 @@ export function bTreeReplace<Item, Sum>(tree: BTree<Item, Sum>, at: number, item
  *
  * @example
  * ```ts
- * import { bTree, bTreeItems, bTreeRemove } from 'meldkit'
+ * import { bTree, bTreeItems, bTreeRemove } from 'meldkit/collections'
  *
  * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
  * Array.from(bTreeItems(bTreeRemove(bTree(count, ['a', 'b', 'c']), 0, 2))) // => ['c']

@@ -29,7 +29,7 @@ const chunkSize = 512
  *
  * @example
  * ```ts
- * import { emptyLog } from 'meldkit'
+ * import { emptyLog } from 'meldkit/collections'
  *
  * emptyLog<string>().length // => 0
  * ```
@@ -43,7 +43,7 @@ export function emptyLog<Entry>(): Log<Entry> {
  *
  * @example
  * ```ts
- * import { logFrom, logItems } from 'meldkit'
+ * import { logFrom, logItems } from 'meldkit/collections'
  *
  * Array.from(logItems(logFrom(['a', 'b']))) // => ['a', 'b']
  * ```
@@ -62,7 +62,7 @@ export function logFrom<Entry>(entries: Iterable<Entry>): Log<Entry> {
  *
  * @example
  * ```ts
- * import { emptyLog, logItems, logPush } from 'meldkit'
+ * import { emptyLog, logItems, logPush } from 'meldkit/collections'
  *
  * const one = logPush(emptyLog<string>(), 'a')
  * const two = logPush(one, 'b')
@@ -86,7 +86,7 @@ export function logPush<Entry>(log: Log<Entry>, entry: Entry): Log<Entry> {
  *
  * @example
  * ```ts
- * import { logFrom, logGet } from 'meldkit'
+ * import { logFrom, logGet } from 'meldkit/collections'
  *
  * logGet(logFrom(['a', 'b']), 1) // => 'b'
  * logGet(logFrom(['a', 'b']), 2) // => undefined
@@ -103,7 +103,7 @@ export function logGet<Entry>(log: Log<Entry>, index: number): Entry | undefined
  *
  * @example
  * ```ts
- * import { logFrom, logItems } from 'meldkit'
+ * import { logFrom, logItems } from 'meldkit/collections'
  *
  * Array.from(logItems(logFrom(['a', 'b', 'c']), 1)) // => ['b', 'c']
  * ```
@@ -127,7 +127,7 @@ export function* logItems<Entry>(log: Log<Entry>, from = 0, to: number = log.len
  *
  * @example
  * ```ts
- * import { logDropFirst, logFrom, logGet } from 'meldkit'
+ * import { logDropFirst, logFrom, logGet } from 'meldkit/collections'
  *
  * const rest = logDropFirst(logFrom(['a', 'b', 'c']), 2)
  * logGet(rest, 0) // => 'c'
@@ -161,7 +161,7 @@ export function logRelease<Entry>(log: Log<Entry>): Log<Entry> {
  *
  * @example
  * ```ts
- * import { logFindLast, logFrom } from 'meldkit'
+ * import { logFindLast, logFrom } from 'meldkit/collections'
  *
  * logFindLast(logFrom([10, 20, 30]), entry => entry <= 25) // => 1
  * ```

@@ -76,7 +76,8 @@ export function hasFacets(type: AnyCrdt): boolean {
  *
  * @example
  * ```ts
- * import { change, facetsOf, lwwRegister, merge, replica } from 'meldkit'
+ * import { change, lwwRegister, merge, replica } from 'meldkit'
+ * import { facetsOf } from 'meldkit/types'
  *
  * const Title = lwwRegister('')
  * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('draft'))

@@ -143,7 +143,8 @@ export interface LatticeRegister<S extends Json> extends Crdt<S, S, LatticeRegis
  *
  * @example
  * ```ts
- * import { change, latticeRegister, merge, replica, unionLattice, view } from 'meldkit'
+ * import { change, merge, replica, view } from 'meldkit'
+ * import { latticeRegister, unionLattice } from 'meldkit/types'
  *
  * const Features = latticeRegister(unionLattice<string>())
  * const [alice] = change(Features, replica(Features, 'alice'), (features) => features.join(['video']))

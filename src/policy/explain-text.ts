@@ -13,7 +13,8 @@ import type { Topology } from './topology'
  *
  * @example
  * ```ts
- * import { eventual, explain, explainText, pnCounter } from 'meldkit'
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { explain, explainText } from 'meldkit/planner'
  *
  * const text = explainText(explain(eventual(pnCounter()), { members: ['fra', 'nyc'], latency: 40 }))
  * text.split('\n')[0] // => 'eventual(pnCounter)'
@@ -53,7 +54,8 @@ export interface Compared extends Explained {
  *
  * @example
  * ```ts
- * import { compare, compareText, eventual, pnCounter, register, strong } from 'meldkit'
+ * import { eventual, pnCounter, register, strong } from 'meldkit'
+ * import { compare, compareText } from 'meldkit/planner'
  *
  * const rows = compare([eventual(pnCounter()), strong(register(0))], { members: ['fra', 'ams', 'nyc'], latency: 40 })
  * rows.map(({ name, cap }) => [name, cap]) // => [['eventual(pnCounter)', 'AP'], ['strong(register)', 'CP']]

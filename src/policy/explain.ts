@@ -51,7 +51,8 @@ export interface ExplainOptions {
  *
  * @example
  * ```ts
- * import { explain, eventual, pnCounter, register, strong } from 'meldkit'
+ * import { eventual, pnCounter, register, strong } from 'meldkit'
+ * import { explain } from 'meldkit/planner'
  *
  * const topology = { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['ams'] }
  * const likes = explain(eventual(pnCounter()), topology)

@@ -47,7 +47,8 @@ export interface ReceiptState {
  *
  * @example
  * ```ts
- * import { isReached, receiptOf, replicaId, versionVector } from 'meldkit'
+ * import { isReached, receiptOf, replicaId } from 'meldkit'
+ * import { versionVector } from 'meldkit/clocks'
  *
  * const saved = new Map([['ann', versionVector({ 'ann#2': 3 })], ['bob', versionVector({})]])
  * const known = { own: versionVector({ 'ann#2': 3 }), members: ['ann', 'bob'], savedBy: member => saved.get(member) }

@@ -54,7 +54,7 @@ const order = /* @__PURE__ */ Object.keys(guarantees) as readonly Guarantee[]
  *
  * @example
  * ```ts
- * import { recommend } from 'meldkit'
+ * import { recommend } from 'meldkit/planner'
  *
  * const plain = { lost: 'no', offline: 'yes', both: 'yes', moves: 'no', order: 'yes', age: 'any', exact: 'no' } as const
  * const cart = recommend({ kind: 'set', ...plain })

@@ -52,7 +52,7 @@ export interface AbdReplicaOptions {
  *
  * @example
  * ```ts
- * import { abdReplica } from 'meldkit'
+ * import { abdReplica } from 'meldkit/quorum'
  *
  * const door = abdReplica('shut')
  * const stored = { version: { seq: 1, writer: 'alice/1' }, value: 'open' }

@@ -39,7 +39,8 @@ export type AbdOperation<Value> = Operation<AbdState<Value>, AbdAsk<Value>, AbdA
  *
  * @example
  * ```ts
- * import { abdRead, configuration, majorities, operationId, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { abdRead, configuration, majorities, runMachine } from 'meldkit/quorum'
  *
  * const read = abdRead<string>({ id: operationId('alice', 1), configuration: configuration(majorities(['a', 'b', 'c'])) })
  * const now = { wallMs: 0, monotonicMs: 0, random: 0 }
@@ -67,7 +68,8 @@ export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
  *
  * @example
  * ```ts
- * import { abdWrite, configuration, majorities, operationId, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { abdWrite, configuration, majorities, runMachine } from 'meldkit/quorum'
  *
  * const write = abdWrite({ id: operationId('alice', 1), configuration: configuration(majorities(['a', 'b', 'c'])), value: 'open' })
  * const now = { wallMs: 0, monotonicMs: 0, random: 0 }

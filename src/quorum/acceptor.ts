@@ -42,7 +42,7 @@ export type AcceptorAnswer<Value> =
  *
  * @example
  * ```ts
- * import { acceptor } from 'meldkit'
+ * import { acceptor } from 'meldkit/quorum'
  *
  * const { initial, answer } = acceptor<string>()
  * const first = answer(initial, { kind: 'prepare', ballot: { counter: 2, proposer: 'alice' } })

@@ -66,7 +66,7 @@ export interface AcceptorsOptions {
  *
  * @example
  * ```ts
- * import { acceptors } from 'meldkit'
+ * import { acceptors } from 'meldkit/quorum'
  *
  * const { initial, answer } = acceptors<string>()
  * const [ballot, next] = [1, 2].map(counter => ({ counter, proposer: 'alice' }))

@@ -18,7 +18,7 @@ import type { Quorums } from './quorums'
  *
  * @example
  * ```ts
- * import { availability, majorities } from 'meldkit'
+ * import { availability, majorities } from 'meldkit/quorum'
  *
  * const { reads } = majorities(['ann', 'bob', 'cy'])
  * availability(reads, 0.5) // => 0.5
@@ -48,7 +48,7 @@ export function availability(quorums: Quorums, up: number | ((member: string) =>
  *
  * @example
  * ```ts
- * import { failuresTolerated, grid, majorities } from 'meldkit'
+ * import { failuresTolerated, grid, majorities } from 'meldkit/quorum'
  *
  * failuresTolerated(majorities(['a', 'b', 'c', 'd', 'e']).reads) // => 2
  * failuresTolerated(grid([['a', 'b'], ['c', 'd']]).writes) // => 1
@@ -65,7 +65,7 @@ export function failuresTolerated({ rule }: Quorums): number {
  *
  * @example
  * ```ts
- * import { failThreshold, grid, majorities } from 'meldkit'
+ * import { failThreshold, grid, majorities } from 'meldkit/quorum'
  *
  * failThreshold(majorities(['a', 'b', 'c', 'd', 'e']).reads) // => 3
  * failThreshold(grid([['a', 'b', 'c'], ['d', 'e', 'f'], ['g', 'h', 'i']]).reads) // => 7

@@ -10,7 +10,7 @@ import type { CasChange } from './cas-state'
  *
  * @example
  * ```ts
- * import { casPut } from 'meldkit'
+ * import { casPut } from 'meldkit/quorum'
  *
  * casPut(9)(4, 1) // => { value: 9, result: null }
  * ```
@@ -26,7 +26,7 @@ export function casPut<Value>(value: Value): CasChange<Value, null> {
  *
  * @example
  * ```ts
- * import { casIfVersion } from 'meldkit'
+ * import { casIfVersion } from 'meldkit/quorum'
  *
  * casIfVersion(1, 9)(4, 1) // => { value: 9, result: true }
  * casIfVersion(1, 9)(4, 2) // => { value: 4, result: false }
@@ -41,7 +41,7 @@ export function casIfVersion<Value>(expected: number, next: Value): CasChange<Va
  *
  * @example
  * ```ts
- * import { casInit } from 'meldkit'
+ * import { casInit } from 'meldkit/quorum'
  *
  * casInit(9)(undefined, 0) // => { value: 9, result: true }
  * casInit(9)(4, 1) // => { value: 4, result: false }
@@ -57,7 +57,7 @@ export function casInit<Value>(first: Value): CasChange<Value, boolean> {
  *
  * @example
  * ```ts
- * import { casDelete } from 'meldkit'
+ * import { casDelete } from 'meldkit/quorum'
  *
  * casDelete<number>()(4, 1) // => { value: undefined, result: true }
  * ```

@@ -32,7 +32,8 @@ import { roundStep } from './rounds'
  *
  * @example
  * ```ts
- * import { casChange, majorities, operationId, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { casChange, majorities, runMachine } from 'meldkit/quorum'
  *
  * const sold = casChange<number, boolean>(operationId('till', 1), (stock = 10) => ({ value: stock - 1, result: true }), {
  *   system: majorities(['a']),
@@ -62,7 +63,8 @@ export function casChange<Value, Result>(
  *
  * @example
  * ```ts
- * import { casRead, majorities, operationId } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { casRead, majorities } from 'meldkit/quorum'
  *
  * casRead<number>(operationId('till', 2), { system: majorities(['a']), proposer: 'a#2' }).id // => 'till/2'
  * ```

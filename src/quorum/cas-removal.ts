@@ -35,7 +35,8 @@ export interface CasRemoval<Value>
  *
  * @example
  * ```ts
- * import { casRemove, keyedOperation, majorities, operationId } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { casRemove, keyedOperation, majorities } from 'meldkit/quorum'
  *
  * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#7' }
  * keyedOperation(casRemove<number>(operationId('cleaner', 1), options), 'pears').id // => 'cleaner/1'

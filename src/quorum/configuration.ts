@@ -41,7 +41,7 @@ export type Standing = 'counts' | 'earlier epoch' | 'later epoch' | 'no member'
  *
  * @example
  * ```ts
- * import { configuration, majorities } from 'meldkit'
+ * import { configuration, majorities } from 'meldkit/quorum'
  *
  * configuration(majorities(['ann', 'bob', 'cy'])).epoch // => 1
  * ```
@@ -61,7 +61,7 @@ export function configuration(system: QuorumSystem, epoch = 1): Configuration {
  *
  * @example
  * ```ts
- * import { configuration, jointConfiguration, majorities } from 'meldkit'
+ * import { configuration, jointConfiguration, majorities } from 'meldkit/quorum'
  *
  * const { epoch, system } = jointConfiguration(configuration(majorities(['a', 'b', 'c'])), majorities(['b', 'c', 'd']))
  * epoch // => 2
@@ -84,7 +84,7 @@ export function jointConfiguration(current: Configuration, next: QuorumSystem): 
  *
  * @example
  * ```ts
- * import { canSettle, configuration, jointConfiguration, majorities } from 'meldkit'
+ * import { canSettle, configuration, jointConfiguration, majorities } from 'meldkit/quorum'
  *
  * const moving = jointConfiguration(configuration(majorities(['a', 'b', 'c'])), majorities(['c', 'd', 'e']))
  * canSettle(moving, new Set(['a', 'b', 'c'])) // => false
@@ -102,7 +102,7 @@ export function canSettle({ next }: Configuration, transferred: MemberSet): bool
  *
  * @example
  * ```ts
- * import { configuration, jointConfiguration, majorities, settledConfiguration } from 'meldkit'
+ * import { configuration, jointConfiguration, majorities, settledConfiguration } from 'meldkit/quorum'
  *
  * const moving = jointConfiguration(configuration(majorities(['a', 'b', 'c'])), majorities(['c', 'd', 'e']))
  * settledConfiguration(moving, new Set(['c', 'e'])).epoch // => 3
@@ -129,7 +129,7 @@ export function settledConfiguration(current: Configuration, transferred: Member
  *
  * @example
  * ```ts
- * import { configuration, majorities, replacedConfiguration } from 'meldkit'
+ * import { configuration, majorities, replacedConfiguration } from 'meldkit/quorum'
  *
  * replacedConfiguration(configuration(majorities(['a', 'b', 'c'])), 'b', 'b2').next?.members // => ['a', 'b2', 'c']
  * ```
@@ -153,7 +153,7 @@ export function replacedConfiguration(current: Configuration, lost: string, fres
  *
  * @example
  * ```ts
- * import { configuration, majorities, standingOf } from 'meldkit'
+ * import { configuration, majorities, standingOf } from 'meldkit/quorum'
  *
  * const current = configuration(majorities(['ann', 'bob', 'cy']), 4)
  * standingOf(current, 'bob', 4) // => 'counts'
@@ -173,7 +173,7 @@ export function standingOf({ epoch, system }: Configuration, from: string, their
  *
  * @example
  * ```ts
- * import { configuration, majorities, newerConfiguration } from 'meldkit'
+ * import { configuration, majorities, newerConfiguration } from 'meldkit/quorum'
  *
  * const [one, two] = [configuration(majorities(['a']), 1), configuration(majorities(['a', 'b', 'c']), 2)]
  * newerConfiguration(one, two) === two // => true

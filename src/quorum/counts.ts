@@ -26,7 +26,7 @@ export interface MajorityOptions {
  *
  * @example
  * ```ts
- * import { majorityOf } from 'meldkit'
+ * import { majorityOf } from 'meldkit/quorum'
  *
  * majorityOf(5) // => 3
  * majorityOf(4) // => 3
@@ -49,7 +49,7 @@ export function majorityOf(count: number, options: MajorityOptions = {}): number
  *
  * @example
  * ```ts
- * import { majorities } from 'meldkit'
+ * import { majorities } from 'meldkit/quorum'
  *
  * const { reads, writes } = majorities(['ann', 'bob', 'cy'])
  * reads.suffices(new Set(['ann', 'cy'])) // => true
@@ -75,7 +75,7 @@ export function majorities(members: readonly string[], options: MajorityOptions 
  *
  * @example
  * ```ts
- * import { counts, intersects } from 'meldkit'
+ * import { counts, intersects } from 'meldkit/quorum'
  *
  * const members = ['ann', 'bob', 'cy']
  * intersects(counts(members, { read: 1, write: 3 })) // => true

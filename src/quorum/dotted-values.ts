@@ -41,7 +41,8 @@ export function emptyDottedValues<Value>(): DottedValues<Value> {
  *
  * @example
  * ```ts
- * import { currentValues, dottedContext, emptyDottedValues, replicaId, writeDotted } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { currentValues, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/quorum'
  *
  * const a = replicaId('a')
  * const first = writeDotted(emptyDottedValues<string>(), dottedContext(emptyDottedValues()), 'milk', a)
@@ -76,7 +77,8 @@ export function writeDotted<Value>(
  *
  * @example
  * ```ts
- * import { currentValues, dottedContext, emptyDottedValues, joinDottedValues, replicaId, writeDotted } from 'meldkit'
+ * import { replicaId } from 'meldkit'
+ * import { currentValues, dottedContext, emptyDottedValues, joinDottedValues, writeDotted } from 'meldkit/quorum'
  *
  * const none = emptyDottedValues<string>()
  * const milk = writeDotted(none, dottedContext(none), 'milk', replicaId('a'))

@@ -31,7 +31,7 @@ export type FencedAnswer<Answer> =
  *
  * @example
  * ```ts
- * import { fencedReplica, latticeReplica } from 'meldkit'
+ * import { fencedReplica, latticeReplica } from 'meldkit/quorum'
  *
  * const { initial, answer } = fencedReplica(latticeReplica({ bottom: 0, join: Math.max }))
  * const { state } = answer(initial, { epoch: 2, ask: { kind: 'store', value: 3 } })
@@ -59,7 +59,8 @@ export function fencedReplica<State, Ask, Answer>(
  *
  * @example
  * ```ts
- * import { fencedOperation, latticeRead, majorities, operationId, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { fencedOperation, latticeRead, majorities, runMachine } from 'meldkit/quorum'
  *
  * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const

@@ -15,7 +15,7 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  *
  * @example
  * ```ts
- * import { grid, intersects } from 'meldkit'
+ * import { grid, intersects } from 'meldkit/quorum'
  *
  * const system = grid([['a', 'b', 'c'], ['d', 'e', 'f'], ['g', 'h', 'i']])
  * system.reads.suffices(new Set(['a', 'f', 'h'])) // => true

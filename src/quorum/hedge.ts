@@ -68,7 +68,7 @@ export interface Hedge {
  *
  * @example
  * ```ts
- * import { hedgePolicy } from 'meldkit'
+ * import { hedgePolicy } from 'meldkit/quorum'
  *
  * hedgePolicy({ quantile: 0.99 }).extraPerThousand // => 50
  * ```
@@ -93,7 +93,7 @@ export const startHedging: Hedging = { latencies: emptyWindow, budget: 0 }
  *
  * @example
  * ```ts
- * import { countRead, hedgePolicy, startHedging } from 'meldkit'
+ * import { countRead, hedgePolicy, startHedging } from 'meldkit/quorum'
  *
  * countRead(hedgePolicy(), startHedging).budget // => 50
  * ```
@@ -110,7 +110,7 @@ export function countRead(policy: HedgePolicy, { latencies, budget }: Hedging): 
  *
  * @example
  * ```ts
- * import { countAnswer, startHedging } from 'meldkit'
+ * import { countAnswer, startHedging } from 'meldkit/quorum'
  *
  * countAnswer(startHedging, 12).latencies.recent.total // => 1
  * ```
@@ -127,7 +127,7 @@ export function countAnswer({ latencies, budget }: Hedging, latency: number): He
  *
  * @example
  * ```ts
- * import { countAnswer, countRead, hedge, hedgePolicy, startHedging } from 'meldkit'
+ * import { countAnswer, countRead, hedge, hedgePolicy, startHedging } from 'meldkit/quorum'
  *
  * const policy = hedgePolicy()
  * let hedging = startHedging

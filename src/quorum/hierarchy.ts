@@ -18,7 +18,7 @@ export type Hierarchy = string | readonly Hierarchy[]
  *
  * @example
  * ```ts
- * import { hierarchy } from 'meldkit'
+ * import { hierarchy } from 'meldkit/quorum'
  *
  * const { reads } = hierarchy([['a1', 'a2', 'a3'], ['b1', 'b2', 'b3'], ['c1', 'c2', 'c3']])
  * reads.suffices(new Set(['a1', 'a3', 'c1', 'c2'])) // => true

@@ -39,7 +39,7 @@ export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V>
  *
  * @example
  * ```ts
- * import { hintOf, keepHint, noHints } from 'meldkit'
+ * import { hintOf, keepHint, noHints } from 'meldkit/quorum'
  *
  * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)
  * const hint = (version: number, value: string) => ({ target: 'c', key: 'door', versioned: { version, value }, expiresMs: 900 })
@@ -68,7 +68,7 @@ export function keepHint<V>(hints: Hints<V>, hint: Hint<V>, join: Versioning<V>)
  *
  * @example
  * ```ts
- * import { dropHint, keepHint, largerTag, noHints } from 'meldkit'
+ * import { dropHint, keepHint, largerTag, noHints } from 'meldkit/quorum'
  *
  * const of = (seq: number) => ({ version: { seq, writer: 'app/1' }, value: seq })
  * const hint = (seq: number) => ({ target: 'c', key: 'door', versioned: of(seq), expiresMs: 900 })
@@ -104,7 +104,7 @@ export function forgetTarget<V>(hints: Hints<V>, target: string): Hints<V> {
  *
  * @example
  * ```ts
- * import { hintsFor, keepHint, largerTag, noHints, replayOf } from 'meldkit'
+ * import { hintsFor, keepHint, largerTag, noHints, replayOf } from 'meldkit/quorum'
  *
  * const versioned = { version: { seq: 1, writer: 'app/1' }, value: 'open' }
  * const hints = keepHint(noHints<typeof versioned>(), { target: 'c', key: 'door', versioned, expiresMs: 900 }, largerTag)

@@ -14,7 +14,7 @@ import { pairOf, type QuorumSystem, type Quorums } from './quorums'
  *
  * @example
  * ```ts
- * import { intersects, weights } from 'meldkit'
+ * import { intersects, weights } from 'meldkit/quorum'
  *
  * // 4 + 4 is not more than 9, and still any 4 votes are two members of three.
  * intersects(weights([['a', 3], ['b', 3], ['c', 3]], { read: 4, write: 4 })) // => true
@@ -29,7 +29,7 @@ export function intersects({ reads, writes }: Pick<QuorumSystem, 'reads' | 'writ
  *
  * @example
  * ```ts
- * import { counts, disjointQuorums } from 'meldkit'
+ * import { counts, disjointQuorums } from 'meldkit/quorum'
  *
  * disjointQuorums(counts(['ann', 'bob', 'cy'], { read: 1, write: 2 })) // => { read: ['ann'], write: ['bob', 'cy'] }
  * ```
@@ -54,7 +54,7 @@ export function disjointQuorums(
  *
  * @example
  * ```ts
- * import { counts, flexible } from 'meldkit'
+ * import { counts, flexible } from 'meldkit/quorum'
  *
  * const five = ['a', 'b', 'c', 'd', 'e']
  * flexible(counts(five, { read: 4, write: 2 })).writes.suffices(new Set(['a', 'e'])) // => true

@@ -13,7 +13,7 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  *
  * @example
  * ```ts
- * import { joint, majorities } from 'meldkit'
+ * import { joint, majorities } from 'meldkit/quorum'
  *
  * const { writes } = joint(majorities(['a', 'b', 'c']), majorities(['c', 'd', 'e']))
  * writes.suffices(new Set(['a', 'b', 'c'])) // => false

@@ -25,7 +25,7 @@ export interface KeyedAsk<Ask> {
  *
  * @example
  * ```ts
- * import { keyedReplica, latticeReplica } from 'meldkit'
+ * import { keyedReplica, latticeReplica } from 'meldkit/quorum'
  *
  * const { initial, answer } = keyedReplica(latticeReplica({ bottom: 0, join: Math.max }))
  * const { state } = answer(initial, { key: 'door', ask: { kind: 'store', value: 3 } })
@@ -52,7 +52,8 @@ export function keyedReplica<State, Ask, Answer>(
  *
  * @example
  * ```ts
- * import { keyedOperation, latticeRead, majorities, operationId, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { keyedOperation, latticeRead, majorities, runMachine } from 'meldkit/quorum'
  *
  * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const

@@ -29,7 +29,7 @@ export const emptyHistogram: LatencyHistogram = { counts: [], total: 0 }
  *
  * @example
  * ```ts
- * import { emptyHistogram, latencyQuantile, recordLatency } from 'meldkit'
+ * import { emptyHistogram, latencyQuantile, recordLatency } from 'meldkit/quorum'
  *
  * const three = [10, 20, 900].reduce(recordLatency, emptyHistogram)
  * latencyQuantile(three, 0.5) // => 20
@@ -50,7 +50,7 @@ export function recordLatency(histogram: LatencyHistogram, latency: number): Lat
  *
  * @example
  * ```ts
- * import { emptyHistogram, mergeHistograms, recordLatency } from 'meldkit'
+ * import { emptyHistogram, mergeHistograms, recordLatency } from 'meldkit/quorum'
  *
  * const one = recordLatency(emptyHistogram, 3)
  * mergeHistograms(one, one) // => { counts: [0, 0, 0, 2], total: 2 }
@@ -67,7 +67,7 @@ export function mergeHistograms(a: LatencyHistogram, b: LatencyHistogram): Laten
  *
  * @example
  * ```ts
- * import { halveHistogram } from 'meldkit'
+ * import { halveHistogram } from 'meldkit/quorum'
  *
  * halveHistogram({ counts: [1, 1, 1, 3], total: 6 }) // => { counts: [1, 0, 1, 1], total: 3 }
  * ```
@@ -93,7 +93,7 @@ export function halveHistogram({ counts, total }: LatencyHistogram): LatencyHist
  *
  * @example
  * ```ts
- * import { emptyHistogram, latencyQuantile } from 'meldkit'
+ * import { emptyHistogram, latencyQuantile } from 'meldkit/quorum'
  *
  * latencyQuantile(emptyHistogram, 0.5) // => undefined
  * latencyQuantile({ counts: [0, 3, 1], total: 4 }, 0.75) // => 1

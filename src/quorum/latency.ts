@@ -29,7 +29,7 @@ export type Latency =
  *
  * @example
  * ```ts
- * import { drawLatency, randomFrom } from 'meldkit'
+ * import { drawLatency, randomFrom } from 'meldkit/quorum'
  *
  * const [ms] = drawLatency({ kind: 'uniform', fromMs: 2, toMs: 4 }, randomFrom(7))
  * ms >= 2 && ms < 4 // => true
@@ -62,7 +62,7 @@ export function drawLatency(latency: Latency, random: Random): Draw<number> {
  *
  * @example
  * ```ts
- * import { checkLatency } from 'meldkit'
+ * import { checkLatency } from 'meldkit/quorum'
  *
  * checkLatency({ kind: 'exponential', meanMs: 2 }).kind // => 'exponential'
  * ```

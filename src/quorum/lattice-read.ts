@@ -20,7 +20,8 @@ import { type LatticeOperation, type LatticeOptions, latticeOperation } from './
  *
  * @example
  * ```ts
- * import { latticeUpdate, majorities, operationId } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { latticeUpdate, majorities } from 'meldkit/quorum'
  *
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeUpdate(operationId('alice', 1), 3, options).id // => 'alice/1'
@@ -47,7 +48,8 @@ export function latticeUpdate<Value>(
  *
  * @example
  * ```ts
- * import { latticeRead, majorities, operationId } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { latticeRead, majorities } from 'meldkit/quorum'
  *
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeRead(operationId('alice', 2), options).id // => 'alice/2'

@@ -30,7 +30,7 @@ export interface JoinOf<Value> {
  *
  * @example
  * ```ts
- * import { latticeReplica } from 'meldkit'
+ * import { latticeReplica } from 'meldkit/quorum'
  *
  * const { initial, answer } = latticeReplica({ bottom: 0, join: Math.max })
  * answer(initial, { kind: 'store', value: 3 }) // => { state: 3, answer: { kind: 'holds the same' } }

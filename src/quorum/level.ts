@@ -68,7 +68,7 @@ export interface Level {
  *
  * @example
  * ```ts
- * import { levelOf, majorities } from 'meldkit'
+ * import { levelOf, majorities } from 'meldkit/quorum'
  *
  * const system = majorities(['ann', 'bob', 'cy'])
  * levelOf({ system, versioning: 'client stamp', repair: 'awaited' }).level // => 'monotonic'

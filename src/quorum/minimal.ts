@@ -13,7 +13,7 @@ import type { Quorums } from './quorums'
  *
  * @example
  * ```ts
- * import { majorities, minimalQuorums } from 'meldkit'
+ * import { majorities, minimalQuorums } from 'meldkit/quorum'
  *
  * Array.from(minimalQuorums(majorities(['ann', 'bob', 'cy']).reads)) // => [['ann', 'bob'], ['ann', 'cy'], ['bob', 'cy']]
  * ```

@@ -49,7 +49,7 @@ export interface PlacedMember {
  *
  * @example
  * ```ts
- * import { placement, replicasOf } from 'meldkit'
+ * import { placement, replicasOf } from 'meldkit/quorum'
  *
  * const cluster = placement({
  *   members: [
@@ -88,7 +88,7 @@ export function placement(options: {
  *
  * @example
  * ```ts
- * import { placement, replicasOf } from 'meldkit'
+ * import { placement, replicasOf } from 'meldkit/quorum'
  *
  * const cluster = placement({ members: [{ id: 'alice' }, { id: 'bob' }, { id: 'carol' }], replicas: 2 })
  * replicasOf(cluster, 'cart/7').length // => 2
@@ -106,7 +106,7 @@ export function replicasOf(placement: Placement, key: string): readonly string[]
  *
  * @example
  * ```ts
- * import { placement, preferenceList, replicasOf } from 'meldkit'
+ * import { placement, preferenceList, replicasOf } from 'meldkit/quorum'
  *
  * const cluster = placement({ members: [{ id: 'alice' }, { id: 'bob' }, { id: 'carol' }], replicas: 2 })
  * preferenceList(cluster, 'cart/7').slice(0, 2).join() === replicasOf(cluster, 'cart/7').join() // => true
@@ -129,7 +129,7 @@ export function preferenceList(placement: Placement, key: string): readonly stri
  *
  * @example
  * ```ts
- * import { movedFraction, placement } from 'meldkit'
+ * import { movedFraction, placement } from 'meldkit/quorum'
  *
  * const members = [{ id: 'alice' }, { id: 'bob' }, { id: 'carol' }]
  * const before = placement({ members, replicas: 1 })

@@ -77,7 +77,7 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
  *
  * @example
  * ```ts
- * import { configuration, majorities, quorumPlan } from 'meldkit'
+ * import { configuration, majorities, quorumPlan } from 'meldkit/quorum'
  *
  * const current = configuration(majorities(['a', 'b', 'c']))
  * const { order, counting, durability, repair } = quorumPlan({ configuration: current, deadlineMs: 500 })

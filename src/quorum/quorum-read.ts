@@ -32,7 +32,8 @@ export interface QuorumReadOptions<V> {
  *
  * @example
  * ```ts
- * import { configuration, majorities, operationId, quorumPlan, quorumRead, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { configuration, majorities, quorumPlan, quorumRead, runMachine } from 'meldkit/quorum'
  *
  * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500, repair: 'background' })
  * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)

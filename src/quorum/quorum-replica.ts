@@ -34,7 +34,7 @@ export interface QuorumReplicaOptions<V> {
  *
  * @example
  * ```ts
- * import { quorumReplica } from 'meldkit'
+ * import { quorumReplica } from 'meldkit/quorum'
  *
  * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)
  * const { initial, answer } = quorumReplica({ id: 'a', epoch: 1, join: newer })

@@ -38,7 +38,8 @@ export interface QuorumWriteOptions<V> {
  *
  * @example
  * ```ts
- * import { configuration, majorities, operationId, quorumPlan, quorumWrite, runMachine } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { configuration, majorities, quorumPlan, quorumWrite, runMachine } from 'meldkit/quorum'
  *
  * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
  * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)

@@ -58,7 +58,7 @@ export const quorumMembersMax = 64
  *
  * @example
  * ```ts
- * import { quorumsOf } from 'meldkit'
+ * import { quorumsOf } from 'meldkit/quorum'
  *
  * // The leader, and one of its followers.
  * const quorums = quorumsOf({ needed: 2, of: ['lea', { needed: 1, of: ['ann', 'bob'] }] })

@@ -46,7 +46,8 @@ export interface RunOptions<State, Ask, Answer> {
  *
  * @example
  * ```ts
- * import { configuration, majorities, operationId, quorumPlan, quorumRead, quorumWrite, runOperation } from 'meldkit'
+ * import { operationId } from 'meldkit'
+ * import { configuration, majorities, quorumPlan, quorumRead, quorumWrite, runOperation } from 'meldkit/quorum'
  *
  * type Note = { readonly version: number; readonly value: string }
  * const newer = (held: Note, offered: Note) => (offered.version > held.version ? offered : held)

@@ -43,7 +43,7 @@ export interface ScalabilityFit {
  *
  * @example
  * ```ts
- * import { throughputOf } from 'meldkit'
+ * import { throughputOf } from 'meldkit/quorum'
  *
  * throughputOf({ gamma: 100, alpha: 0, beta: 0 }, 8) // => 800
  * throughputOf({ gamma: 100, alpha: 1, beta: 0 }, 8) // => 100
@@ -65,7 +65,7 @@ export function throughputOf({ gamma, alpha, beta }: ScalabilityModel, n: number
  *
  * @example
  * ```ts
- * import { fitScalability, throughputOf } from 'meldkit'
+ * import { fitScalability, throughputOf } from 'meldkit/quorum'
  *
  * const truth = { gamma: 1000, alpha: 0.05, beta: 0.001 }
  * const fit = fitScalability([1, 2, 4, 8, 16, 32].map(n => ({ n, throughput: throughputOf(truth, n) })))
@@ -102,7 +102,7 @@ export function fitScalability(points: readonly ScalabilityPoint[]): Scalability
  *
  * @example
  * ```ts
- * import { fitScalability, predictThroughput } from 'meldkit'
+ * import { fitScalability, predictThroughput } from 'meldkit/quorum'
  *
  * const fit = fitScalability([1, 2, 4].map(n => ({ n, throughput: 100 * n })))
  * Math.round(predictThroughput(fit, 8)) // => 800

@@ -59,7 +59,8 @@ export interface ServeState<Stored, Ask, Answer, Value> {
  *
  * @example
  * ```ts
- * import { type Operation, ok, operationId, runMachine, serve } from 'meldkit'
+ * import { ok, operationId } from 'meldkit'
+ * import { type Operation, runMachine, serve } from 'meldkit/quorum'
  *
  * // Adds one at a replica and tells the sum; safe to ask twice it is not.
  * const adder = (id, to): Operation<null, 'add', number, number> => ({

@@ -28,7 +28,7 @@ export interface ReplicaCounts {
  *
  * @example
  * ```ts
- * import { staleReadProbability } from 'meldkit'
+ * import { staleReadProbability } from 'meldkit/quorum'
  *
  * staleReadProbability({ n: 2, r: 1, w: 1 }) // => 0.5
  * staleReadProbability({ n: 2, r: 1, w: 1, versions: 3 }) // => 0.125
@@ -58,7 +58,7 @@ export function staleReadProbability(counts: ReplicaCounts & { readonly versions
  *
  * @example
  * ```ts
- * import { nonMonotonicReadProbability } from 'meldkit'
+ * import { nonMonotonicReadProbability } from 'meldkit/quorum'
  *
  * nonMonotonicReadProbability({ n: 2, r: 1, w: 1, writesPerRead: 0 }) // => 0.5
  * nonMonotonicReadProbability({ n: 3, r: 2, w: 2, writesPerRead: 1 }) // => 0

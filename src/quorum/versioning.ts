@@ -30,7 +30,7 @@ export const firstTag: Tag = { seq: 0, writer: '' }
  *
  * @example
  * ```ts
- * import { isLargerTag } from 'meldkit'
+ * import { isLargerTag } from 'meldkit/quorum'
  *
  * isLargerTag({ seq: 2, writer: 'alice/1' }, { seq: 1, writer: 'bob/9' }) // => true
  * isLargerTag({ seq: 2, writer: 'alice/1' }, { seq: 2, writer: 'bob/9' }) // => false
@@ -50,7 +50,7 @@ export function isSameTag(a: Tag, b: Tag): boolean {
  *
  * @example
  * ```ts
- * import { largerTag } from 'meldkit'
+ * import { largerTag } from 'meldkit/quorum'
  *
  * const open = { version: { seq: 2, writer: 'alice/1' }, value: 'open' }
  * const shut = { version: { seq: 2, writer: 'bob/9' }, value: 'shut' }

@@ -40,7 +40,7 @@ export interface StalenessEstimate {
  *
  * @example
  * ```ts
- * import { freshProbability, staleness } from 'meldkit'
+ * import { freshProbability, staleness } from 'meldkit/quorum'
  *
  * const ms = { kind: 'exponential', meanMs: 1 } as const
  * const latencies = { write: ms, ack: ms, request: ms, response: ms }
@@ -93,7 +93,7 @@ export function staleness(
  *
  * @example
  * ```ts
- * import { freshProbability } from 'meldkit'
+ * import { freshProbability } from 'meldkit/quorum'
  *
  * const estimate = { freshAfterMs: [-1, 0, 1, 2], readMs: [1, 1, 1, 1], writeMs: [1, 1, 1, 1] }
  * freshProbability(estimate, { afterMs: 0 }) // => 0.5
@@ -128,7 +128,7 @@ export function freshProbability(
  *
  * @example
  * ```ts
- * import { quantileOf } from 'meldkit'
+ * import { quantileOf } from 'meldkit/quorum'
  *
  * quantileOf([1, 2, 3, 9], 0.5) // => 2
  * quantileOf([1, 2, 3, 9], 1) // => 9

@@ -17,7 +17,7 @@ import { type QuorumSystem, systemOf } from './quorums'
  *
  * @example
  * ```ts
- * import { weights } from 'meldkit'
+ * import { weights } from 'meldkit/quorum'
  *
  * const { reads } = weights([['main', 2], ['ann', 1], ['bob', 1]], { read: 2, write: 3 })
  * reads.suffices(new Set(['main'])) // => true

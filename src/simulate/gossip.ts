@@ -54,7 +54,8 @@ export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
  *
  * @example
  * ```ts
- * import { operationId, pnCounter, runMachine, view } from 'meldkit'
+ * import { operationId, pnCounter, view } from 'meldkit'
+ * import { runMachine } from 'meldkit/quorum'
  * import { gossip } from 'meldkit/simulate'
  *
  * const Likes = pnCounter()

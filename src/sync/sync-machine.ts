@@ -22,7 +22,8 @@ import { initial, step } from './sync-steps'
  *
  * @example
  * ```ts
- * import { change, pnCounter, replica, runMachine, sync } from 'meldkit'
+ * import { change, pnCounter, replica, sync } from 'meldkit'
+ * import { runMachine } from 'meldkit/quorum'
  *
  * const Likes = pnCounter()
  * const now = { wallMs: 0, monotonicMs: 0, random: 7 }

@@ -1,0 +1,29 @@
+/**
+ * Persistent collections: a hash map, a measured B-tree and a shared log.
+ *
+ * @packageDocumentation
+ */
+
+export {
+  type BTree,
+  type BTreeNode,
+  type BTreeReading,
+  bTree,
+  bTreeGet,
+  bTreeInsert,
+  bTreeRemove,
+  bTreeReplace,
+  bTreeSize,
+  bTreeSplice,
+  type Measure,
+} from '../collections/b-tree'
+export { bTreeConcat, bTreeSlice } from '../collections/b-tree-concat'
+export { type BTreeChange, bTreeDiff } from '../collections/b-tree-diff'
+export { type BTreeEditor, bTreeEditor } from '../collections/b-tree-editor'
+export { bTreeItems, bTreeItemsBackward } from '../collections/b-tree-items'
+export { bTreeBisect, bTreeSearch, bTreeSum, type Found } from '../collections/b-tree-search'
+export { type Champ, champEach, champEntries, champGet, emptyChamp } from '../collections/champ'
+export { eachDifference } from '../collections/champ-diff'
+export { champsEqual, type JoinCases, joinChamps } from '../collections/champ-join'
+export { champDelete, champOf, champSet, champUpdate } from '../collections/champ-update'
+export { emptyLog, type Log, logDropFirst, logFindLast, logFrom, logGet, logItems, logPush } from '../collections/log'
