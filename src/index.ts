@@ -123,6 +123,7 @@ export type { TreeEdit } from './sequence/tree-edit'
 export type { NodeId } from './sequence/tree-moves'
 export type { TreeNode, TreeView } from './sequence/tree-view'
 export type { Brief } from './sync/brief'
+export { sync } from './sync/full-sync'
 export type { Barred, Copied, Rejected, Rejection, Span } from './sync/rejection'
 export type {
   Broadcast,
@@ -135,7 +136,6 @@ export type {
   SyncView,
   Versions,
 } from './sync/sync'
-export { sync } from './sync/sync-machine'
 export type { SyncMessage, SyncSession } from './sync/sync-message'
 export { count, type Fold, fold, sum } from './view/fold'
 export type { Entries } from './view/incremental'

@@ -56,7 +56,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: ['base', 'collections', 'crdt/contract', 'crdt/champ-view', 'replica'],
   },
   quorum: { holds: 'quorum arithmetic and protocols', mayImport: toClock },
-  sync: { holds: 'anti-entropy as a machine', mayImport: [...toContract, 'crdt/shape', 'replica', 'sequence/cut'] },
+  sync: { holds: 'anti-entropy as a machine', mayImport: [...toContract, 'crdt/shape', 'replica'] },
   policy: { holds: 'guarantees, tokens, staleness, receipts', mayImport: toPolicy },
   node: { holds: 'one replica node as one pure step', mayImport: toPolicy, classes: ['connection-codec'] },
   store: {

@@ -62,12 +62,12 @@ const rows: readonly Row[] = [
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 18_710, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 19_280 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 26_080 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 32_000 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 39_580 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 32_560 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 40_100 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 51_200,
+    budget: 51_720,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_680 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_830, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 137_900, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 138_400, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

@@ -34,6 +34,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
    * the join of its parts. Then large states travel in parts, and what differs is found key by key.
    */
   readonly isKeyed?: boolean
+  /** Splits long texts and lists for transfer. @internal */
+  readonly cutting?: Cutting
   /** The state that adds nothing. */
   readonly bottom: State
 
@@ -95,6 +97,16 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   readonly facets?: Facets<State>
   /** The same for a type with children, told how to find theirs. */
   readonly facetsFrom?: (facetsOf: FacetsOf) => Facets<State>
+}
+
+/** Splits a state into parts whose join is the state again. @internal */
+export interface Cutting {
+  /** Returns the length of a state, where a map entry counts as 1. */
+  size(state: unknown): number
+  /** Returns true if most parts would wait for other parts, because many writers wrote little each. */
+  isTangled(state: unknown): boolean
+  /** Returns a part of length `most` and the next position. The position is undefined before the first part and after the last. */
+  next(state: unknown, at: unknown, most: number): readonly [part: unknown, next: unknown]
 }
 
 /**

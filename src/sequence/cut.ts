@@ -8,7 +8,7 @@ import { addRange, type CausalContext, emptyContext, joinContexts } from '../clo
 import { compareDots } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
-import type { AnyCrdt } from '../crdt/contract'
+import type { Cutting } from '../crdt/contract'
 import { eachPart } from './bury'
 import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'
@@ -30,28 +30,13 @@ interface Place {
 
 const start: Place = { line: 0, counter: 1, piece: 0, offset: 0 }
 
-/** Takes the states of one type apart. */
-export interface Cutting {
-  /** How long a state is, where an entry of a map counts as 1. */
-  size(state: unknown): number
-  /** Whether most parts would wait for others: many writers wrote little each, and what hangs on another's element waits for it. */
-  isTangled(state: unknown): boolean
-  /** The part that begins at a place, `most` long, and the next place; undefined for the first one and behind the last. */
-  next(state: unknown, at: unknown, most: number): readonly [part: unknown, next: unknown]
-}
-
-/** How long texts and lists of plain values are taken apart; undefined for all other types. */
-export function cuttingOf({ tag, children }: AnyCrdt): Cutting | undefined {
-  if (tag === 'text') return ofText
-  return tag === 'list' && children.length === 0 ? ofList : undefined
-}
-
 /** So few elements of each writer are little. */
 const tangledMax = 64
 
-/** A unit of text takes a fraction of what an entry of a map does. */
-const ofText = /* @__PURE__ */ cutting(1 / 64)
-const ofList = /* @__PURE__ */ cutting(1)
+/** Splits a text. A unit of text counts as a fraction of a map entry. */
+export const textCutting: Cutting = /* @__PURE__ */ cutting(1 / 64)
+/** Splits a list of plain values. */
+export const listCutting: Cutting = /* @__PURE__ */ cutting(1)
 
 function cutting(each: number): Cutting {
   return {

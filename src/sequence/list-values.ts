@@ -5,6 +5,7 @@ import { checkValue, valuesEqual } from '../codec/value'
 import type { Crdt, KeyOf, Scope } from '../crdt/contract'
 import { checkItem, refuse } from '../crdt/plain'
 import { valueContent } from './content'
+import { listCutting } from './cut'
 import { checkIndex, checkRange, deleteItems, insertItems, type ListState } from './list-edit'
 import { type Items, listView } from './list-view'
 import { replacements } from './myers'
@@ -38,6 +39,7 @@ export function listOfValues<V>(): List<V> {
     version: 1,
     kind: 'causal',
     children: [],
+    cutting: listCutting,
     view: state => viewValues(state.root) as readonly V[],
     edit: scope => editOf(scope) as unknown as ListEdit<V>,
     facets: { reconcile: reconcileValues, inverse: restoreSequence, why: whySequence },

@@ -8,6 +8,7 @@ import { withPrototype } from '../base/prototype'
 import type { Crdt, Scope } from '../crdt/contract'
 import { refuse } from '../crdt/plain'
 import { textContent } from './content'
+import { textCutting } from './cut'
 import { deleteDelta, insertDelta } from './delta'
 import { deleteAt, type Editor, edit, finish, insertAt, insertBehind, reopen } from './editor'
 import { seekIndex } from './seek'
@@ -106,6 +107,7 @@ const plainText = /* @__PURE__ */ once((): Text => {
     version: 1,
     kind: 'causal',
     children: [],
+    cutting: textCutting,
     view: viewText,
     edit: textEdit,
     facets: { reconcile: reconcileText, inverse: restoreSequence, why: whySequence },

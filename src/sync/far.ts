@@ -7,11 +7,10 @@ import { heapSize } from '../base/heap-size'
 import type { AnyChamp } from '../collections/champ'
 import type { AnyCrdt } from '../crdt/contract'
 import type { Delta } from '../replica/replica'
-import { cuttingOf } from '../sequence/cut'
-import type { Assembly, Fragments } from './fragment'
-import type { Coming, Sending } from './part'
+import type { Assembly, Fragments } from './fragments/fragment'
+import type { Coming, Sending } from './fragments/part'
 import { placesOf } from './place'
-import type { RangeAsker } from './range-asker'
+import type { RangeAsker } from './ranges/range-asker'
 import type { SyncMessage, SyncSession } from './sync-message'
 
 /** What a peer is given. */
@@ -94,7 +93,18 @@ export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
   for (const { type: of, get } of placesOf(type)) {
     if (of.isKeyed === true) entries += (get(state) as AnyChamp).size
-    else entries += cuttingOf(of)?.size(get(state)) ?? 0
+    else entries += of.cutting?.size(get(state)) ?? 0
   }
   return entries > most
 }
+
+/** What stands for all that a peer lacks before a position of the outbox. */
+export interface Lacking {
+  readonly upTo: number
+  readonly delta: Delta<AnyCrdt>
+  /** Whether it is one long change, and the peer has all before. */
+  readonly isChange?: boolean
+}
+
+/** A running transfer in fragments. */
+export type GivingFragments = Extract<Giving, { kind: 'fragments' }>

@@ -3,16 +3,32 @@
  */
 import type { Moment } from '../base/protocol'
 import { joinContexts, sharedContext, versionOf } from '../clock/causal-context'
-import { countReplicas, emptyReplicaMap, mapDifferentReplicas } from '../clock/replica-map'
+import { emptyReplicaMap, mapDifferentReplicas } from '../clock/replica-map'
 import { type VersionVector, versionLeq } from '../clock/version-vector'
 import type { AnyCrdt } from '../crdt/contract'
+import type { Context, Times } from './extensions'
 import { outboxEnd, outboxPosition } from './outbox'
 import { seenWith, sendOrGather } from './send'
 import { acknowledged, outStream, streamWith } from './stream'
 import type { SyncEffect, SyncView } from './sync'
 import type { SyncMessage, SyncSession } from './sync-message'
-import { after, type Context, heard, heardSaved, type Next, none, type Peer, peerWith, type SyncState, sessionUnit, stateWith, type Times, unknownPeer, withNewRow, withPeer, withPeers, withRow } from './sync-state' // biome-ignore format: one line
-import { withoutReader } from './whole'
+import {
+  after,
+  heard,
+  heardSaved,
+  type Next,
+  none,
+  type Peer,
+  peerWith,
+  type SyncState,
+  sessionUnit,
+  stateWith,
+  unknownPeer,
+  withNewRow,
+  withoutReader,
+  withPeer,
+  withRow,
+} from './sync-state'
 
 type Hello = Extract<SyncMessage, { kind: 'hello' }>
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
@@ -131,27 +147,6 @@ export function hearAck<T extends AnyCrdt>(
   const matrix = withRow(state, name, epoch, saved)
   const whole = withoutReader(state.whole, name)
   return sendOrGather(context, withPeer(stateWith(state, { matrix, whole }), name, peer), name, nowMs)
-}
-
-/**
- * The state after a peer in step has acknowledged what all got, as each client does every second: it stays in step. Undefined if there is
- * more to it.
- */
-export function hearAckInStep<T extends AnyCrdt>(
-  state: SyncState<T>,
-  name: string,
-  { session, by, upTo, saved }: Ack,
-  nowMs: number,
-): SyncState<T> | undefined {
-  const { peers, common, whole } = state
-  const peer = peers.get(name)
-  if (peer?.out?.isInStep !== true || by !== peer.out.life || session !== state.session) return undefined
-  if (countReplicas(saved) > 0 || peer.giving !== undefined || whole?.last === name) return undefined
-  // What was sent to all was all there was. Older messages are not kept.
-  const flight = common.flights.findLast(each => each.upTo <= upTo)
-  if (flight === undefined || upTo > common.next) return undefined
-  const seen = joinContexts(seenWith(peer, upTo), flight.after)
-  return withPeers(state, peers.with(name, heard(peer, nowMs, seen, peer.inbox, acknowledged(peer.out, upTo, nowMs))))
 }
 
 /** Acknowledges soon what a peer has sent, with what else is to be told by then; at once where messages may be lost. */

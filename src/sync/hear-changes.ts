@@ -5,16 +5,16 @@ import type { Moment } from '../base/protocol'
 import { type CausalContext, joinContexts, sharedContext } from '../clock/causal-context'
 import { replicaIdParts } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
-import { sendToAll } from './broadcast'
+import type { Context } from './extensions'
 import { acknowledge, authorsWith, greet, greetAnew, owe } from './greet'
 import { advanced, type Early, emptyInbox, heldBytes, hold, type Inbox, released } from './inbox'
 import { outboxEnd } from './outbox'
+import { sendToAll } from './send'
 import { streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import type { SyncMessage, SyncSession } from './sync-message'
 import {
   after,
-  type Context,
   heard,
   type Next,
   type Peer,

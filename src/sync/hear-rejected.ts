@@ -5,13 +5,14 @@ import type { Moment } from '../base/protocol'
 import { type CausalContext, contextLeq, contextsDisjoint, emptyContext, joinContexts } from '../clock/causal-context'
 import { logItems } from '../collections/log'
 import type { AnyCrdt } from '../crdt/contract'
+import type { Context } from './extensions'
 import { outboxFirst } from './outbox'
 import { placesOf } from './place'
 import type { Rejected } from './rejection'
 import { sendTo } from './send'
 import { sentSingly, stopped } from './stream'
 import type { SyncMessage } from './sync-message'
-import { type Context, heard, type Next, peerWith, type SyncState, withPeer } from './sync-state'
+import { heard, type Next, peerWith, type SyncState, withPeer } from './sync-state'
 
 type Rejection = Extract<SyncMessage, { kind: 'rejected' }>
 

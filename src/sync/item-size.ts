@@ -8,7 +8,6 @@ import { sizeWriter } from '../codec/size-writer'
 import { type AnyChamp, champEntries } from '../collections/champ'
 import { champSlice } from '../collections/champ-part'
 import type { AnyCrdt } from '../crdt/contract'
-import { cuttingOf } from '../sequence/cut'
 import { placesOf } from './place'
 
 /** The largest message that stores of all releases take is 16 MiB; the rest is for what stands around the data. */
@@ -40,7 +39,7 @@ export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageByt
 
 /** The bytes of what travels in one piece: of a text or list the first part that is too large and cannot be smaller, if any. */
 function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
-  const cutting = cuttingOf(type)
+  const cutting = type.cutting
   const whole = bytesOf(type, state)
   if (cutting === undefined || whole <= bytesMax) return whole
   for (let at: unknown, most = entriesMax; ; ) {

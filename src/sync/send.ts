@@ -2,26 +2,19 @@
  * When a peer is sent what, out of the outbox: a lone change at once, others together while something is on its way.
  */
 import { contextsDisjoint, joinContexts } from '../clock/causal-context'
+import { countReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
+import { changesSince, diff } from '../replica/diff'
+import { encode } from '../replica/encode'
+import { emptyDeltaLog } from '../replica/log'
+import { type Delta, replicaOf } from '../replica/replica'
 import { type Brief, briefOf } from './brief'
-import { catchUp } from './catch-up'
-import { isLarge } from './far'
-import { beginFragments, type Lacking } from './give-fragments'
+import type { Context, ExtensionName, Times } from './extensions'
+import { isLarge, isLong, type Lacking } from './far'
 import { outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
-import { bytesUnderWay, type Flight, type OutStream, sent, streamWith } from './stream'
+import { bytesUnderWay, type Flight, type OutStream, sent, skippedTo, streamWith } from './stream'
 import type { SyncEffect } from './sync'
-import {
-  after,
-  type Context,
-  type Next,
-  type Peer,
-  peerWith,
-  type SyncState,
-  stateWith,
-  type Times,
-  withPeer,
-} from './sync-state'
-import { isNewcomer } from './whole'
+import { after, type Next, type Peer, peerWith, type SyncState, stateWith, withPeer } from './sync-state'
 
 /** What a message holds. */
 export interface Load {
@@ -32,6 +25,81 @@ export interface Load {
   readonly delta: Lacking['delta']
   /** Whether nothing was left out that the reader has. */
   readonly isWhole: boolean
+}
+
+/** Sends to all peers. What must wait is gathered, and sent when the timer of the batch runs out. O(peers). */
+export function sendToAll<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  nowMs: number,
+  isBatch: boolean,
+): Next<T> {
+  if (hasAll(state)) return { state, effects: [] }
+  const told = context.isReliable ? broadcastIfDue(context, state, nowMs, isBatch) : { state, effects: [] }
+  const effects: SyncEffect<T>[] = [...told.effects]
+  let now = told.state
+  let hasMore = false
+  for (const name of state.peers.keys()) {
+    const out = now.peers.get(name)?.out
+    if (out === undefined || (out.isInStep ? now.common.next : out.next) >= outboxEnd(now.outbox)) continue
+    if (out.isInStep) {
+      hasMore = true
+      continue
+    }
+    const next = sendTo(context, now, name, nowMs, isBatch)
+    now = next.state
+    for (const effect of next.effects) effects.push(effect)
+    hasMore ||= isWaiting(context, now, name, nowMs)
+  }
+  if (!hasMore) return { state: now, effects }
+  const gathering = gather(context, now)
+  return { state: gathering.state, effects: [...effects, ...gathering.effects] }
+}
+
+/** Whether all peers have all, as the only server of a client that has sent it. */
+function hasAll({ peers, common, outbox }: SyncState<AnyCrdt>): boolean {
+  const end = outboxEnd(outbox)
+  for (const name of peers.keys()) {
+    const out = peers.get(name)?.out
+    if (out !== undefined && (out.isInStep ? common.next : out.next) < end) return false
+  }
+  return true
+}
+
+/** Handles the `batch` timer, with a context that may load extensions. */
+export function sendBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
+  // Loads the extension for later changes, even if nothing is left to send.
+  if (context.isReliable && hasAudience(context, state)) context.extensions.broadcast()
+  return sendToAll(context, stateWith(state, { isGathering: false }), nowMs, true)
+}
+
+/** Broadcasts if a message is due. A node that has no peer to broadcast to only advances the shared position. */
+function broadcastIfDue<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  nowMs: number,
+  isBatch: boolean,
+): Next<T> {
+  const { outbox, common } = state
+  const end = outboxEnd(outbox)
+  const isDue = isBatch || nowMs - common.sentMs >= Math.max(1, spacingMs(context, state))
+  if (common.next >= end || !isDue) return { state, effects: [] }
+  const hasClients = hasAudience(context, state)
+  if (hasClients && canUse(context, 'broadcast')) return context.extensions.broadcast().send(context, state, nowMs)
+  const skipped = stateWith(state, { common: skippedTo(common, end) })
+  // Until the timer has loaded the extension, each client gets its own message.
+  return hasClients ? gather(context, skipped) : { state: skipped, effects: [] }
+}
+
+/** Returns true if some peer can receive broadcasts. */
+function hasAudience<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): boolean {
+  for (const name of state.peers.keys()) if (!isByWriter(context, state, name)) return true
+  return false
+}
+
+/** Returns true if this step may call the getter of an extension. */
+function canUse({ extensions, mayLoad }: Times, name: ExtensionName): boolean {
+  return mayLoad || extensions.isLoaded(name)
 }
 
 /** Sends a peer what it lacks, unless it must wait; `isBatch`: also when something is on its way to it. */
@@ -120,7 +188,7 @@ function sendInFragments<T extends AnyCrdt>(
   nowMs: number,
 ): Next<T> {
   const last = out.flights.at(-1)
-  if (last === undefined) return beginFragments(context, state, name, peer, out, nowMs, lacking)
+  if (last === undefined) return startFragments(context, state, name, peer, out, nowMs, lacking)
   // A full window: nothing is tried again before the acknowledgement.
   const flights = [...out.flights.slice(0, -1), { ...last, bytes: context.windowBytes }]
   return { state: withPeer(state, name, peerWith(peer, { out: streamWith(out, { flights }) })), effects: [] }
@@ -157,25 +225,20 @@ export function sendOrGather<T extends AnyCrdt>(
 }
 
 /** Whether a peer lacks something that it may be sent with the next batch. */
-export function isWaiting<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  nowMs: number,
-): boolean {
+function isWaiting<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): boolean {
   const { out, isLost = true } = state.peers.get(name) ?? {}
   return !isLost && out !== undefined && out.next < outboxEnd(state.outbox) && mayFly(context, state, out, nowMs, true)
 }
 
 /** Sets the timer of the batch, unless it runs. */
-export function gather<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
+function gather<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
   if (state.isGathering) return { state, effects: [] }
   const afterMs = Math.max(context.batchMs, spacingMs(context, state))
   return { state: stateWith(state, { isGathering: true }), effects: [{ kind: 'timer', timer: 'batch', afterMs }] }
 }
 
 /** Between two messages to a peer while others change something: the more peers there are, the longer, so that sending leaves time for all else. */
-export function spacingMs({ isReliable }: Times, { peers }: SyncState<AnyCrdt>): number {
+function spacingMs({ isReliable }: Times, { peers }: SyncState<AnyCrdt>): number {
   return isReliable ? Math.min(100, Math.floor(peers.size / 20)) : 0
 }
 
@@ -234,4 +297,115 @@ export function seenWith({ seen, out }: Peer, upTo: number): Peer['seen'] {
     if (flight.upTo <= upTo) all = joinContexts(all, flight.after)
   }
   return all
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+/** Gives a peer the next of what it lacks. */
+function catchUp<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  peer: Peer,
+  out: OutStream,
+  nowMs: number,
+): Next<T> {
+  const { type, extensions } = context
+  const giving = peer.giving?.life === out.life ? peer.giving : undefined
+  if (giving?.kind === 'fragments')
+    return canUse(context, 'fragments')
+      ? extensions.fragments().resend(context, state, name, peer, out, nowMs, giving)
+      : gather(context, state)
+  if (giving?.kind === 'ranges') return extensions.ranges().compare(context, state, name, peer, out, nowMs)
+  if (giving === undefined && isNewcomer(context, state, peer, out))
+    return canUse(context, 'broadcast')
+      ? extensions.broadcast().sendSnapshot(context, state, name, peer, out, nowMs)
+      : gather(context, state)
+  const { begin } = state
+  // Where something is rejected, what was made since is sent apart, one change at a time.
+  if (giving === undefined && begin && out.base < out.singlyUpTo && !isLarge(type, begin.state, context.largeEntries)) {
+    const { kind, delta } = changesSince(type, replicaOf(state.replica.id, begin, emptyDeltaLog()), peer.seen)
+    const bytes = encode(type, delta)
+    if (bytes.length <= context.windowBytes)
+      return give(state, name, peer, out, kind === 'state', delta, bytes, nowMs, outboxFirst(state.outbox))
+  }
+  const isStateLarge = isLarge(type, state.replica.state, context.largeEntries)
+  // Before the log is asked, which may have all of it in one piece.
+  if (giving === undefined && isStateLarge && contextsDisjoint(peer.seen, state.replica.seen))
+    return startFragments(context, state, name, peer, out, nowMs)
+  const { kind, delta } =
+    giving === undefined
+      ? changesSince(type, state.replica, peer.seen)
+      : { kind: 'delta', delta: diff(type, state.replica, giving.theirs as Delta<T>) }
+  const isMuch = kind === 'state' && isStateLarge
+  const isTooLong = !isMuch && isLong(type, delta.state)
+  const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? nothing : encode(type, delta)
+  // What was found to be lacking is sent as it is: to ask again would find the same.
+  if (isTooLong || bytes.length > context.messageBytes) {
+    const lacking = { upTo: outboxEnd(state.outbox), delta }
+    return startFragments(context, state, name, peer, out, nowMs, lacking)
+  }
+  if (isMuch || (giving === undefined && bytes.length > context.windowBytes)) {
+    if (contextsDisjoint(peer.seen, state.replica.seen)) return startFragments(context, state, name, peer, out, nowMs)
+    return canUse(context, 'ranges')
+      ? extensions.ranges().compare(context, state, name, peer, out, nowMs)
+      : gather(context, state)
+  }
+  return give(state, name, peer, out, kind === 'state', delta, bytes, nowMs)
+}
+
+/** Sends a delta that stands for all before, whatever else is on its way. */
+export function give<T extends AnyCrdt>(
+  state: SyncState<T>,
+  name: string,
+  peer: Peer,
+  out: OutStream,
+  isState: boolean,
+  delta: Delta<T>,
+  bytes: Uint8Array,
+  nowMs: number,
+  upTo: number = outboxEnd(state.outbox),
+  isPatient?: boolean,
+): Next<T> {
+  if (countReplicas(delta.seen) === 0)
+    return { state: withPeer(state, name, peerWith(peer, { out: { ...out, next: upTo } })), effects: [] }
+  const { seen } = delta
+  const flight = { upTo, bytes: bytes.length, seen, after: seen }
+  const message = { kind: 'changes', session: state.session, to: out.life, from: 0, upTo, bytes, isPatient } as const
+  return {
+    state: withPeer(state, name, peerWith(peer, { out: sent(out, flight, nowMs) })),
+    effects: [
+      { kind: 'note', note: isState ? 'full-state fallback' : 'changes since' },
+      { kind: 'send', to: name, message },
+    ],
+  }
+}
+
+/** So many changes are sent as they are. */
+const fewChanges = 8
+
+/** Whether a peer is a client that has nothing of what is here, which is more than a few changes. O(writers of the client). */
+function isNewcomer<T extends AnyCrdt>(
+  { type, isReliable, largeEntries }: Context<T>,
+  { outbox, replica }: SyncState<T>,
+  { role, seen }: Peer,
+  { next, flights, singlyUpTo }: OutStream,
+): boolean {
+  if (!isReliable || role !== 'client' || flights.length > 0 || next < singlyUpTo) return false
+  const isMuch = next < outboxFirst(outbox) || outboxEnd(outbox) - next > fewChanges
+  return (isMuch || isLarge(type, replica.state, largeEntries)) && contextsDisjoint(seen, replica.seen)
+}
+
+/** Starts a transfer in fragments, or leaves it to the `batch` timer if the extension is missing. */
+export function startFragments<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  peer: Peer,
+  out: OutStream,
+  nowMs: number,
+  lacking?: Lacking,
+): Next<T> {
+  if (!canUse(context, 'fragments')) return gather(context, state)
+  return context.extensions.fragments().begin(context, state, name, peer, out, nowMs, lacking)
 }

@@ -128,3 +128,8 @@ export function sentSingly(stream: OutStream, upTo: number): OutStream {
 export function stopped(stream: OutStream): OutStream {
   return streamWith(sentSingly(stream, 0), { isStopped: true })
 }
+
+/** Returns the shared stream at a later position, with no peer in step. */
+export function skippedTo({ sentMs }: Common, end: number): Common {
+  return { next: end, flights: [], first: end, sentMs }
+}

@@ -1,46 +1,47 @@
 /**
- * The machine of one class of data, from its options.
+ * The sync machine: its defaults, one step for each kind of event, and the timer for retries and heartbeats.
  */
+import { emptyContext, versionOf } from '../clock/causal-context'
+import { matrixClock } from '../clock/matrix-clock'
+import { replicaIdParts } from '../clock/replica-id'
+import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
+import { joinVersions } from '../clock/version-vector'
+import { orderedMap } from '../collections/ordered-map'
 import type { AnyCrdt } from '../crdt/contract'
+import { deltaOf, replica } from '../replica/replica'
+import type { Context, SyncExtensions, Times } from './extensions'
+import { acknowledgeOwed, greet, hearAck, hearHello, tellSaved } from './greet'
+import { hearChanges } from './hear-changes'
+import { hearRejected } from './hear-rejected'
 import { messageBytesDefault } from './item-size'
-import type { SyncMachine, SyncOptions, SyncView } from './sync'
-import { contextAt, type SyncState } from './sync-state'
-import { initial, step } from './sync-steps'
+import { isReachable } from './known'
+import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
+import type { Span } from './rejection'
+import type { Room } from './room'
+import { sendBatch, sendOrGather, sendTo, sendToAll } from './send'
+import { type Common, rewound, streamWith } from './stream'
+import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
+import {
+  after,
+  type Next,
+  none,
+  type Peer,
+  peerWith,
+  type SyncState,
+  sessionUnit,
+  stateWith,
+  unknownPeer,
+  withGrown,
+  withoutReader,
+  withPeer,
+  withRow,
+} from './sync-state'
 
-/**
- * The machine that keeps one class of data in step with peers, over a network that loses, doubles, reorders and delays.
- *
- * Concurrent changes of all replicas come to every one, and what comes of them is the rule of the type. With delivery `causal`
- * no replica ever has a change without everything that its author had seen; with `arrival` it may, for a while. Nothing that was
- * acknowledged in the lives of both is sent again. Bounded are the deltas kept, the bytes on their way to a peer, the bytes held,
- * and the peers known that are no members.
- *
- * A change costs O(1) while others are gathered or on their way, and O(peers) else; what is sent is joined and encoded once for
- * all who lack the same. A message costs what decoding and `merge` cost.
- *
- * Before `start` no other event means anything.
- *
- * @example
- * ```ts
- * import { change, pnCounter, replica, sync } from 'meldkit'
- * import { runMachine } from 'meldkit/quorum'
- *
- * const Likes = pnCounter()
- * const now = { wallMs: 0, monotonicMs: 0, random: 7 }
- * const alice = replica(Likes, 'alice')
- * const machine = sync({ type: Likes, delivery: 'causal' })
- * const { effects } = runMachine(machine, [
- *   { ...now, kind: 'start', replica: alice, members: ['alice', 'bob'], epoch: 1 },
- * ])
- * effects[0].kind === 'send' && [effects[0].to, effects[0].message.kind] // => ['bob', 'hello']
- * ```
- *
- * @see Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), algorithm 2. We differ: positions hold
- *   between one life of the sender and one of the receiver, so no counter needs to survive a crash.
- * @see Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019): no echo, and only what
- *   is news is passed on.
- */
-export function sync<T extends AnyCrdt>(options: SyncOptions<T>): SyncMachine<T, SyncView<T>> {
+/** Returns the machine that `sync` describes, with its optional code as an argument. */
+export function syncMachine<T extends AnyCrdt>(
+  options: SyncOptions<T>,
+  extensions: SyncExtensions,
+): SyncMachine<T, SyncView<T>> {
   const { isReliable = false } = options
   const all = {
     isReliable,
@@ -59,8 +60,329 @@ export function sync<T extends AnyCrdt>(options: SyncOptions<T>): SyncMachine<T,
     clockAheadMs: Number.POSITIVE_INFINITY,
     fits: undefined,
     ...options,
+    extensions,
   }
-  const context = contextAt<T>(all, 0, undefined, undefined)
+  const context = contextAt<T>(all, false)
   // Of its state others see the view alone.
   return { initial: initial(context), step: (state, event) => step(context, state as SyncState<T>, event) }
+}
+
+/** Returns the context for a step. The fields are written out, so that all contexts share a hidden class. */
+function contextAt<T extends AnyCrdt>(
+  context: Omit<Context<T>, 'mayLoad' | 'elsewhere' | 'room' | 'now'>,
+  mayLoad: boolean,
+  elsewhere = 0,
+  room?: Room,
+  now?: Span,
+): Context<T> {
+  const { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions } = context // biome-ignore format: one line
+  return { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions, mayLoad, elsewhere, room, now } // biome-ignore format: one line
+}
+
+type Of<T extends AnyCrdt, Kind extends SyncEvent<T>['kind']> = Extract<SyncEvent<T>, { readonly kind: Kind }>
+
+/** Nothing was sent to anybody. */
+const nothingCommon: Common = { next: 1, flights: [], first: 1, sentMs: Number.NEGATIVE_INFINITY }
+
+/** Before the start nothing is known, and nothing but the start means anything. */
+function initial<T extends AnyCrdt>({ type, outboxMax }: Context<T>): SyncState<T> {
+  return {
+    self: '',
+    session: 0,
+    members: none,
+    epoch: 0,
+    replica: replica(type, 'unstarted'),
+    peers: orderedMap(),
+    matrix: matrixClock(0),
+    saved: emptyReplicaMap(),
+    outbox: emptyOutbox(emptyContext(), outboxMax),
+    common: nothingCommon,
+    barred: none,
+    copied: undefined,
+    begin: undefined,
+    isGathering: false,
+    owed: none,
+    tellMs: Number.POSITIVE_INFINITY,
+    authors: none,
+    authorsBefore: none,
+    isWarming: false,
+    tickMs: Number.POSITIVE_INFINITY,
+    hello: undefined,
+    whole: undefined,
+  }
+}
+
+/** One step. */
+function step<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: SyncEvent<T>): Next<T> {
+  if (event.kind === 'start') return timed(context, start(context, state, event), event.monotonicMs)
+  if (state.session === 0) return { state, effects: [] }
+  if (event.kind === 'made') return made(context, state, event)
+  if (event.kind === 'message' && event.message.kind === 'ack' && state.peers.get(event.from)?.out?.isInStep) {
+    const told = context.extensions.broadcast().receiveAck(state, event.from, event.message, event.monotonicMs)
+    if (told !== undefined) return { state: told, effects: [] }
+  }
+  const peer = event.kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
+  const apart = peer === undefined ? state : withoutStep(context, state, peer)
+  return timed(context, taken(context, apart, event), event.monotonicMs)
+}
+
+function taken<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  event: Exclude<SyncEvent<T>, { readonly kind: 'start' | 'made' }>,
+): Next<T> {
+  switch (event.kind) {
+    case 'message':
+      return message(context, state, event)
+    case 'timer':
+      return timer(context, state, event)
+    case 'saved':
+      return saved(context, state, event)
+    case 'members':
+      return members(context, state, event)
+    case 'connected':
+      return found(context, state, event)
+    case 'pressed':
+      return pressed(context, state, event)
+    case 'disconnected':
+      return { state: lost(state, event.peer), effects: [] }
+  }
+}
+
+/** A new life: with what the disk holds, nobody heard, and everybody said hello. */
+function start<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, event: Of<T, 'start'>): Next<T> {
+  const { replica: held, members: names, epoch, random, wallMs } = event
+  const saved = versionOf(event.saved ?? held.seen)
+  const isEmpty = held.seen === emptyContext() && held.ahead === emptyContext()
+  // What all machines of a type begin with is there once.
+  const unstarted = before.session === 0 ? before : initial(context)
+  const state: SyncState<T> = {
+    ...unstarted,
+    self: replicaIdParts(held.id).name,
+    // 53 bits, and never 0: the random number, and the wall clock for lives that draw the same.
+    session: random * sessionUnit + (Math.abs(wallMs) % (sessionUnit - 1)) + 1,
+    replica: held,
+    saved,
+    outbox: isEmpty ? unstarted.outbox : emptyOutbox(held.seen, context.outboxMax),
+    barred: event.barred ?? none,
+    copied: event.copied,
+    begin: context.judge === undefined || event.copied ? deltaOf(held) : undefined,
+  }
+  return members(context, state, { ...event, kind: 'members', members: names, epoch })
+}
+
+/** The members are others now: what was told in an earlier epoch does not count, and all are said hello. */
+function members<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'members'>): Next<T> {
+  const { members: names, epoch, monotonicMs: nowMs } = event
+  if (epoch < state.epoch) return { state, effects: [] }
+  const isNew = epoch > state.epoch || state.members.length === 0
+  const matrix = isNew ? matrixClock(epoch) : state.matrix
+  const moved: SyncState<T> = stateWith(state, { members: names, epoch, matrix })
+  let next: Next<T> = {
+    state: stateWith(moved, { matrix: withRow(moved, state.self, epoch, state.saved) }),
+    effects: [],
+  }
+  if (hasNothing(context)) return next
+  // Whoever is not connected is greeted when it is.
+  const known = [...state.peers.keys()]
+  const peers = context.isReliable ? known.filter(name => isReachable(state, name)) : new Set([...names, ...known])
+  for (const name of peers) if (name !== state.self) next = after(next, now => greet(now, name, nowMs))
+  return next
+}
+
+/** A change made here: noted, and sent if somebody waits for nothing else. */
+function made<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'made'>): Next<T> {
+  const { replica: changed, delta, bytes, from, monotonicMs } = event
+  if (countReplicas(delta.seen) === 0) return { state: stateWith(state, { replica: changed }), effects: [] }
+  const outbox = outboxPush(context.type, state.outbox, { delta, bytes, from, life: 0 }, state.replica.seen)
+  const next = withGrown(state, changed, outbox)
+  // While a batch is gathered, this is all; half an outbox is gathered at most.
+  const isDue = outboxEnd(outbox) % Math.max(1, context.outboxMax >> 1) === 0
+  if (next.peers.size === 0 || (state.isGathering && !isDue)) return { state: next, effects: [] }
+  return timed(context, sendToAll(context, next, monotonicMs, isDue), monotonicMs)
+}
+
+function message<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, event: Of<T, 'message'>): Next<T> {
+  const { from, message: said, wallMs, time, elsewhere = 0, room } = event
+  if (from === state.self) return { state, effects: [] }
+  const isTimed = options.clockAheadMs < Number.POSITIVE_INFINITY
+  const now = isTimed ? (time ?? { fromMs: wallMs, toMs: wallMs }) : undefined
+  // Only what brings data needs to know.
+  const context = 'bytes' in said ? contextAt(options, false, elsewhere, room, now) : options
+  switch (said.kind) {
+    case 'hello':
+      return hearHello(context, state, from, said, event)
+    case 'changes':
+      return hearChanges(context, state, from, said, event)
+    case 'ack':
+      return hearAck(context, state, from, said, event)
+    case 'rejected':
+      return hearRejected(context, state, from, said, event)
+    case 'fragment':
+    case 'part':
+    case 'had':
+    case 'had part':
+      return context.extensions.fragments().receive(context, state, from, said, event)
+    case 'ask':
+    case 'answer':
+      return context.extensions.ranges().receive(context, state, from, said, event)
+  }
+}
+
+function timer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'timer'>): Next<T> {
+  const { timer: name, monotonicMs: nowMs } = event
+  if (name === 'tick') return tick(context, state, nowMs)
+  if (name === 'warm') return context.extensions.ranges().warm(context, state)
+  if (name === 'batch') return sendBatch(contextAt(context, true), state, nowMs)
+  return name === 'saved' ? acknowledgeOwed(state, nowMs) : { state, effects: [] }
+}
+
+/** The disk holds more. It is told soon, with what will have been saved by then. */
+function saved<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'saved'>): Next<T> {
+  const vector = joinVersions(state.saved, versionOf(event.seen))
+  if (vector === state.saved) return { state, effects: [] }
+  const moved: SyncState<T> = stateWith(state, {
+    saved: vector,
+    matrix: withRow(state, state.self, state.epoch, vector),
+  })
+  return tellSaved(context, moved, event.monotonicMs)
+}
+
+/**
+ * Whether a schema has no causal data: then nobody is said hello for them, but who has some is answered. The other class says it always, so
+ * that peers are known.
+ */
+function hasNothing<T extends AnyCrdt>({ type, delivery }: Context<T>): boolean {
+  return delivery === 'causal' && type.isOpen === true && type.children.length === 0
+}
+
+/** There is a new way to a peer: what was on its way to it by another is sent again. */
+function found<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'connected'>): Next<T> {
+  const { peer: name, role, monotonicMs: nowMs } = event
+  if (name === state.self || hasNothing(context)) return { state, effects: [] }
+  const peer = state.peers.get(name) ?? unknownPeer
+  const out = peer.out && streamWith(rewound(peer.out), { retries: 0, isStopped: false, isSlow: false })
+  const greeted = greet(withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })), name, nowMs)
+  return after(greeted, now => sendTo(context, now, name, nowMs, false))
+}
+
+/** A connection is slow, or has caught up: then its peer gets what has gathered. */
+function pressed<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'pressed'>): Next<T> {
+  const { peer: name, isSlow, monotonicMs: nowMs } = event
+  const peer = state.peers.get(name)
+  if (peer?.out === undefined) return { state, effects: [] }
+  const next = withPeer(state, name, peerWith(peer, { out: streamWith(peer.out, { isSlow }) }))
+  return isSlow ? { state: next, effects: [] } : sendOrGather(context, next, name, nowMs)
+}
+
+/** A peer cannot be reached: it is left alone until it is heard. A stranger is forgotten. */
+function lost<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
+  const peer = state.peers.get(name)
+  if (peer === undefined) return state
+  const isMember = state.members.includes(name)
+  let peers = isMember ? state.peers.with(name, peerWith(peer, { isLost: true })) : state.peers.without(name)
+  // What others rejected, since this server would tell them itself, they are sent again.
+  if (peer.role === 'server')
+    for (const [other, known] of peers)
+      if (known.out?.isStopped === true)
+        peers = peers.with(other, peerWith(known, { out: streamWith(known.out, { isStopped: false }) }))
+  return stateWith(state, { peers, whole: withoutReader(state.whole, name) })
+}
+
+/** How often a waiting time doubles at most. */
+const doublingsMax = 5
+/** After how many unanswered hellos somebody who is no member is forgotten. */
+const hellosMax = 12
+
+/** Says hello to whom it is due, sends again what was not acknowledged, and sets the timer for the next time. */
+function tick<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
+  let next: Next<T> = { state: stateWith(state, { tickMs: Number.POSITIVE_INFINITY }), effects: [] }
+  for (const name of state.peers.keys()) {
+    const peer = state.peers.get(name) as Peer
+    if (peer.isLost) continue
+    if (peer.unanswered > hellosMax && !state.members.includes(name)) {
+      next = { state: without(next.state, name), effects: next.effects }
+      continue
+    }
+    if (retryDue(context, state, peer) <= nowMs) next = after(next, now => again(context, now, name, nowMs))
+    if (helloDue(context, peer) <= nowMs) next = after(next, now => greet(now, name, nowMs))
+  }
+  return after(next, now => setTick(now, firstDue(context, now), nowMs))
+}
+
+function without<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
+  return stateWith(state, { peers: state.peers.without(name) })
+}
+
+/** Sends what is on its way to a peer once more, as one. */
+function again<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
+  const alone = withoutStep(context, state, name)
+  const peer = alone.peers.get(name)
+  if (peer?.out === undefined) return { state, effects: [] }
+  const ready = withPeer(alone, name, peerWith(peer, { out: rewound(peer.out) }))
+  return after({ state: ready, effects: [{ kind: 'note', note: 'sent again' }] }, now =>
+    sendTo(context, now, name, nowMs, false),
+  )
+}
+
+/**
+ * The same step, with the timer set if something was sent that may have to be sent again. O(1): nothing is due before the shortest waiting
+ * time is over, and only then are all peers looked at.
+ */
+function timed<T extends AnyCrdt>(context: Context<T>, next: Next<T>, nowMs: number): Next<T> {
+  const dueMs = nowMs + Math.min(context.retryMs, context.heartbeatMs)
+  if (next.state.tickMs <= dueMs || !next.effects.some(isAwaited)) return next
+  return after(next, state => setTick(state, dueMs, nowMs))
+}
+
+function isAwaited(effect: SyncEffect<AnyCrdt>): boolean {
+  return effect.kind === 'broadcast' || (effect.kind === 'send' && effect.message.kind !== 'ack')
+}
+
+function firstDue<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): number {
+  let dueMs = Number.POSITIVE_INFINITY
+  for (const name of state.peers.keys()) {
+    const peer = state.peers.get(name) as Peer
+    if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(context, peer), retryDue(context, state, peer))
+  }
+  return dueMs
+}
+
+function setTick<T extends AnyCrdt>(state: SyncState<T>, dueMs: number, nowMs: number): Next<T> {
+  if (dueMs >= state.tickMs) return { state, effects: [] }
+  const effect: SyncEffect<T> = { kind: 'timer', timer: 'tick', afterMs: Math.max(1, dueMs - nowMs) }
+  return { state: stateWith(state, { tickMs: dueMs }), effects: [effect] }
+}
+
+function helloDue({ isReliable, heartbeatMs, retryMs }: Times, { helloMs, unanswered }: Peer): number {
+  // Where none is lost, a hello needs no answer.
+  const waitMs =
+    unanswered === 0 || isReliable
+      ? heartbeatMs
+      : Math.min(retryMs * doubled(unanswered), heartbeatMs * doubled(doublingsMax))
+  return helloMs + waitMs
+}
+
+function retryDue({ retryMs, extensions }: Times, { common }: SyncState<AnyCrdt>, { out }: Peer): number {
+  if (out?.isInStep === true)
+    return (extensions.broadcast().waitingSince(out, common) ?? Number.POSITIVE_INFINITY) + retryMs
+  // What a slow connection holds is not sent again.
+  if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
+  return out.sinceMs + retryMs * doubled(out.retries)
+}
+
+function doubled(times: number): number {
+  return 1 << Math.min(times, doublingsMax)
+}
+
+/** The state in which a peer is not in step, since something concerns it alone. */
+function withoutStep<T extends AnyCrdt>(
+  { extensions, windowBytes }: Times,
+  state: SyncState<T>,
+  name: string,
+): SyncState<T> {
+  const peer = state.peers.get(name)
+  if (peer?.out?.isInStep !== true) return state
+  const out = extensions.broadcast().detach(peer.out, state.common, windowBytes)
+  return stateWith(state, { peers: state.peers.with(name, peerWith(peer, { out })) })
 }

@@ -136,3 +136,6 @@ export type SyncMessage =
       readonly head: Uint8Array | undefined
       readonly bytes: Uint8Array
     }
+
+/** The message of one kind. */
+export type MessageOf<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>

@@ -14,10 +14,9 @@ import { type Delta, type Replica, replicaOf } from '../replica/replica'
 import type { Asked, Given, Giving, Taking, Whole } from './far'
 import type { Inbox } from './inbox'
 import { type Outbox, outboxFirst } from './outbox'
-import type { Barred, Copied, Span } from './rejection'
-import type { Room } from './room'
+import type { Barred, Copied } from './rejection'
 import type { Common, OutStream } from './stream'
-import type { PeerKnowledge, SyncEffect, SyncOptions, SyncView } from './sync'
+import type { PeerKnowledge, SyncEffect, SyncView } from './sync'
 import type { SyncMessage, SyncSession } from './sync-message'
 
 /** A peer: what is known of it, told to it, and heard from it. */
@@ -73,33 +72,6 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   /** What clients are given that have nothing; undefined while there are none. */
   readonly whole: Whole<T> | undefined
 }
-
-/** Options with their defaults. */
-export interface Context<T extends AnyCrdt> extends Required<Omit<SyncOptions<T>, 'canApply' | 'judge' | 'fits'>> {
-  /** The memory that there is for a message, while it is taken in. */
-  readonly room?: Room | undefined
-  readonly canApply: SyncOptions<T>['canApply']
-  readonly judge: SyncOptions<T>['judge']
-  readonly fits: SyncOptions<T>['fits']
-  /** The bytes of memory that the node's other data take, while a message is taken in. */
-  readonly elsewhere: number
-  /** The time while a message is taken in, where clocks are judged. */
-  readonly now?: Span | undefined
-}
-
-/** The options while a message is taken in. Written out like the state: all contexts share a hidden class. */
-export function contextAt<T extends AnyCrdt>(
-  context: Omit<Context<T>, 'elsewhere' | 'room' | 'now'>,
-  elsewhere: number,
-  room: Room | undefined,
-  now: Span | undefined,
-): Context<T> {
-  const { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs } = context // biome-ignore format: one line
-  return { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, elsewhere, room, now } // biome-ignore format: one line
-}
-
-/** The part of the context that is the same for every type. */
-export type Times = Omit<Context<AnyCrdt>, 'type' | 'canApply' | 'judge' | 'fits' | 'elsewhere'>
 
 /** What a step gives. */
 export type Next<T extends AnyCrdt> = Step<SyncState<T>, SyncEffect<T>>
@@ -221,4 +193,9 @@ export function after<T extends AnyCrdt>(first: Next<T>, then: (state: SyncState
         state: second.state,
         effects: first.effects.length === 0 ? second.effects : [...first.effects, ...second.effects],
       }
+}
+
+/** What is left of it when a peer needs it no more. */
+export function withoutReader<T extends AnyCrdt>(whole: Whole<T> | undefined, name: string): Whole<T> | undefined {
+  return whole?.last === name ? undefined : whole
 }

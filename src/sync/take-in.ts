@@ -10,6 +10,7 @@ import { decode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf, type Replica } from '../replica/replica'
 import { type Brief, deltaOfBrief } from './brief'
+import type { Context } from './extensions'
 import { type Answer, answerTo, barredIn, isTooFarAhead } from './judge'
 import { outboxPush } from './outbox'
 import { placesOf } from './place'
@@ -17,7 +18,7 @@ import type { Rejection } from './rejection'
 import { limitsOf } from './room'
 import type { SyncEffect } from './sync'
 import type { SyncSession } from './sync-message'
-import { type Context, type SyncState, withGrown } from './sync-state'
+import { type SyncState, withGrown } from './sync-state'
 
 /** What came of bytes: the next state and what they had seen; or why they were not joined. */
 export type TakenIn<T extends AnyCrdt> =

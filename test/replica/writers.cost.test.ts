@@ -10,7 +10,7 @@ import { decode, encode } from '../../src/replica/encode'
 import { merge } from '../../src/replica/merge'
 import { type Replica, replica } from '../../src/replica/replica'
 import { text } from '../../src/sequence/text'
-import { decodeState, encodeState } from '../../src/sync/fragment'
+import { decodeState, encodeState } from '../../src/sync/fragments/fragment'
 import { growth, stepsOf } from '../support/steps'
 
 /** A type, and an edit of the i-th of several writers. */

@@ -4,8 +4,7 @@ import { type AnyCrdt, type Delta, encode } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clock/causal-context'
 import { makeDelta } from '../../src/replica/replica'
-import { cuttingOf } from '../../src/sequence/cut'
-import { decodeState, encodeState } from '../../src/sync/fragment'
+import { decodeState, encodeState } from '../../src/sync/fragments/fragment'
 import { history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'
 
@@ -14,7 +13,7 @@ function partsOf(type: AnyCrdt, state: unknown, most: number): Uint8Array[] {
   const parts: Uint8Array[] = []
   let at: unknown
   do {
-    const [part, next] = cuttingOf(type)?.next(state, at, most) ?? []
+    const [part, next] = type.cutting?.next(state, at, most) ?? []
     parts.push(encodeState(type, part))
     at = next
   } while (at !== undefined)

@@ -3,7 +3,6 @@
 import { equal, type ListEdit, list, lwwMap, type TextEdit, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import type { Writer } from '../../src/codec/format'
-import { cuttingOf } from '../../src/sequence/cut'
 import type { SyncState } from '../../src/sync/sync-state'
 import { network } from './support/by-hand'
 
@@ -83,7 +82,7 @@ describe('10 clients that join a long text or list', () => {
     const counting = {
       ...type,
       write(writer: Writer, state: never) {
-        if ('done' in writer) encoded += cuttingOf(counting)?.size(state) ?? 0
+        if ('done' in writer) encoded += counting.cutting?.size(state) ?? 0
         type.write(writer, state)
       },
     } as unknown as typeof Rows
@@ -102,6 +101,6 @@ describe('10 clients that join a long text or list', () => {
     net.run()
     expect(names.slice(0, 10).every(isWith)).toBe(true)
     // Once for those that were there, and once for the newcomers.
-    expect(encoded / cuttingOf(counting)!.size(net.replica('server').state)).toBeLessThan(2.5)
+    expect(encoded / counting.cutting!.size(net.replica('server').state)).toBeLessThan(2.5)
   })
 })

@@ -15,7 +15,6 @@ import {
 import { expect, test } from 'vitest'
 import { hashWriter } from '../../src/codec/hash-writer'
 import type { AnyChamp } from '../../src/collections/champ'
-import { fingerprinterOf, samePrint } from '../../src/sync/fingerprint'
 import {
   type Assembly,
   assembled,
@@ -25,7 +24,8 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/sync/fragment'
+} from '../../src/sync/fragments/fragment'
+import { fingerprinterOf, samePrint } from '../../src/sync/ranges/fingerprint'
 import { history, typeOf } from '../codec/golden'
 import { findOut, type RangeSteps, rightSteps } from './support/ranges'
 import { same } from './support/same'

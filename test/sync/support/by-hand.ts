@@ -37,8 +37,9 @@ export function network<T extends AnyCrdt>(
   names: readonly string[],
   delivery: SyncOptions<T>['delivery'],
   options: Partial<SyncOptions<T>> = {},
+  machineOf: typeof sync = sync,
 ) {
-  const machine: Machine<SyncView<T>, SyncEvent<T>, SyncEffect<T>> = sync({ type, delivery, ...options })
+  const machine: Machine<SyncView<T>, SyncEvent<T>, SyncEffect<T>> = machineOf({ type, delivery, ...options })
   const nodes = new Map<string, NodeByHand<T>>()
   const letters: Letter[] = []
   let nowMs = 0

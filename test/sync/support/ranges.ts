@@ -1,9 +1,16 @@
 // Two versions that find out where they differ, with every message in the hands of a test.
 
 import type { AnyCrdt, Delta } from 'meldkit'
-import { encodeHead } from '../../../src/sync/fragment'
-import { answerRanges } from '../../../src/sync/range-answer'
-import { askRanges, isAsking, type RangeAsker, rangeAsker, reconciled, withAnswer } from '../../../src/sync/range-asker'
+import { encodeHead } from '../../../src/sync/fragments/fragment'
+import { answerRanges } from '../../../src/sync/ranges/range-answer'
+import {
+  askRanges,
+  isAsking,
+  type RangeAsker,
+  rangeAsker,
+  reconciled,
+  withAnswer,
+} from '../../../src/sync/ranges/range-asker'
 
 export interface Found<T extends AnyCrdt> {
   /** The other version, as far as it came to that. */

@@ -5,21 +5,20 @@
  * that nobody sees a half. Left out: loss and order; fragments may come in any order and twice, and the receiver knows which
  * are missing.
  */
-import { heapSize } from '../base/heap-size'
-import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
-import { quickWriter } from '../codec/byte-writer'
-import { DecodeError } from '../codec/decode-error'
-import { seal, unseal } from '../codec/envelope'
-import type { Limits } from '../codec/format'
-import type { AnyChamp } from '../collections/champ'
-import { champSlice } from '../collections/champ-part'
-import type { AnyCrdt, State } from '../crdt/contract'
-import { fingerprintOf, shapeOf } from '../crdt/shape'
-import { decode, encode } from '../replica/encode'
-import { type Delta, makeDelta } from '../replica/replica'
-import { cuttingOf } from '../sequence/cut'
-import { bytesOf } from './item-size'
-import { placesOf } from './place'
+import { heapSize } from '../../base/heap-size'
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clock/causal-context'
+import { quickWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
+import { seal, unseal } from '../../codec/envelope'
+import type { Limits } from '../../codec/format'
+import type { AnyChamp } from '../../collections/champ'
+import { champSlice } from '../../collections/champ-part'
+import type { AnyCrdt, State } from '../../crdt/contract'
+import { fingerprintOf, shapeOf } from '../../crdt/shape'
+import { decode, encode } from '../../replica/encode'
+import { type Delta, makeDelta } from '../../replica/replica'
+import { bytesOf } from '../item-size'
+import { placesOf } from '../place'
 
 /** A fragment is at most so large where its entries allow it. */
 const bytesMax = 64 * 1024
@@ -84,7 +83,7 @@ function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'pla
   for (const places = placesOf(type); place < places.length && left > 0; ) {
     const { type: of, get, put } = places[place] as (typeof places)[number]
     const whole = get(version.state)
-    const cutting = cuttingOf(of)
+    const cutting = of.cutting
     if (of.isKeyed === true) {
       const upTo = Math.min(entry + left, (whole as AnyChamp).size)
       if (upTo > entry) part = put(part, champSlice(whole as AnyChamp, entry, upTo))

@@ -3,15 +3,15 @@
  *
  * All questions of one reconciliation are to be answered from one version, which the caller keeps while it is asked.
  */
-import type { Limits } from '../codec/format'
-import { type AnyChamp, champEntries } from '../collections/champ'
-import { champUnder } from '../collections/champ-part'
-import { champOf } from '../collections/champ-update'
-import type { Scalar } from '../collections/key'
-import type { AnyCrdt } from '../crdt/contract'
-import type { Delta } from '../replica/replica'
+import type { Limits } from '../../codec/format'
+import { type AnyChamp, champEntries } from '../../collections/champ'
+import { champUnder } from '../../collections/champ-part'
+import { champOf } from '../../collections/champ-update'
+import type { Scalar } from '../../collections/key'
+import type { AnyCrdt } from '../../crdt/contract'
+import type { Delta } from '../../replica/replica'
+import { type Place, placesOf } from '../place'
 import { type Fingerprint, fingerprinterOf, printOf, samePrint } from './fingerprint'
-import { type Place, placesOf } from './place'
 import {
   type AnswerWriter,
   type AskedRange,

@@ -1,27 +1,47 @@
 /**
  * Fragments of all that a peer has, put together beside the replica and joined at once; and what a peer has of ours.
  */
-import type { Moment } from '../base/protocol'
-import type { MemoryLimits } from '../codec/format'
-import type { AnyCrdt } from '../crdt/contract'
-import type { Delta } from '../replica/replica'
-import type { Taking } from './far'
+import { heapSize } from '../../base/heap-size'
+import type { Moment } from '../../base/protocol'
+import type { MemoryLimits } from '../../codec/format'
+import type { AnyCrdt } from '../../crdt/contract'
+import type { Delta } from '../../replica/replica'
+import type { Context, FragmentsExtension, Times } from '../extensions'
+import type { Taking } from '../far'
+import { acknowledge, greetAnew } from '../greet'
+import { joinWhole, notUnderstood, passedOn, peerOf } from '../hear-changes'
+import { emptyInbox } from '../inbox'
+import { limitsOf } from '../room'
+import type { SyncMessage } from '../sync-message'
+import { heard, type Next, peerWith, type SyncState, withPeer } from '../sync-state'
+import { attempt, type TakenIn, takeDelta } from '../take-in'
 import { assembled, assemblyOf, fragmentsHad, withFragment } from './fragment'
-import { moreFragments, moreParts } from './give-fragments'
-import { acknowledge, greetAnew } from './greet'
-import { joinWhole, notUnderstood, passedOn, peerOf } from './hear-changes'
-import { emptyInbox } from './inbox'
 import { type Fragment, type Part, wholeOf, withPart } from './part'
-import { limitsBeside } from './room'
-import type { SyncMessage } from './sync-message'
-import { type Context, heard, type Next, peerWith, type SyncState, withPeer } from './sync-state'
-import { attempt, type TakenIn, takeDelta } from './take-in'
+import { beginFragments, fragmentsAgain, moreFragments, moreParts } from './send-fragments'
 
 type HadPart = Extract<SyncMessage, { kind: 'had part' }>
 type Had = Extract<SyncMessage, { kind: 'had' }>
 
+/** The extension. */
+export const fragments: FragmentsExtension = {
+  begin: beginFragments,
+  resend: fragmentsAgain,
+  receive(context, state, name, message, moment) {
+    switch (message.kind) {
+      case 'fragment':
+        return hearFragment(context, state, name, message, moment)
+      case 'part':
+        return hearPart(context, state, name, message, moment)
+      case 'had':
+        return hearHad(context, state, name, message, moment)
+      case 'had part':
+        return hearHadPart(state, name, message, moment)
+    }
+  },
+}
+
 /** A fragment has come. */
-export function hearFragment<T extends AnyCrdt>(
+function hearFragment<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -50,7 +70,7 @@ export function hearFragment<T extends AnyCrdt>(
 }
 
 /** A part of a long fragment has come: with the last one the fragment has. */
-export function hearPart<T extends AnyCrdt>(
+function hearPart<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -117,7 +137,7 @@ function tellHad<T extends AnyCrdt>(
 }
 
 /** A peer has the first fragments: it gets the next. */
-export function hearHad<T extends AnyCrdt>(
+function hearHad<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -132,7 +152,7 @@ export function hearHad<T extends AnyCrdt>(
 }
 
 /** A peer has so much of a fragment that comes in parts: it gets the next. */
-export function hearHadPart<T extends AnyCrdt>(
+function hearHadPart<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   { session, by, upTo, number, had }: HadPart,
@@ -143,4 +163,15 @@ export function hearHadPart<T extends AnyCrdt>(
   const { giving, out } = peer
   const isOther = giving?.kind !== 'fragments' || giving.upTo !== upTo || giving.sending?.fragment.number !== number
   return isOther ? { state, effects: [] } : moreParts(state, name, heard(peer, nowMs), out, giving, had, nowMs)
+}
+
+/** The limits for one more part of a state that is put together beside the replica, with all such parts. O(peers + what is new). */
+export function limitsBeside({ limits, room }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
+  if (room === undefined) return limits
+  let { bytes } = room
+  for (const { taking, giving } of peers.values()) {
+    if (taking !== undefined) bytes -= heapSize(taking.assembly.version.state)
+    if (giving?.kind === 'ranges') bytes -= Math.max(0, heapSize(giving.asker.state) - heapSize(giving.asker.own.state))
+  }
+  return limitsOf({ limits, room: { ...room, bytes } })
 }

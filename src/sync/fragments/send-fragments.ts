@@ -1,19 +1,18 @@
 /**
  * Giving all there is in fragments, to a peer that has nothing of it: some at a time, so that no step takes long.
  */
-import { memoByIdentity } from '../base/memo'
-import type { AnyCrdt } from '../crdt/contract'
-import { merge } from '../replica/merge'
-import { type Delta, deltaOf, emptyDelta } from '../replica/replica'
-import type { Giving } from './far'
+import { memoByIdentity } from '../../base/memo'
+import type { AnyCrdt } from '../../crdt/contract'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf, emptyDelta } from '../../replica/replica'
+import type { Context } from '../extensions'
+import type { GivingFragments, Lacking } from '../far'
+import { outboxEnd } from '../outbox'
+import { type OutStream, sent } from '../stream'
+import type { SyncEffect } from '../sync'
+import { type Next, type Peer, peerWith, type SyncState, withPeer } from '../sync-state'
 import { encodeHead, type Fragments, fragmentsOf, nextFragment } from './fragment'
-import { outboxEnd } from './outbox'
 import { partsAfter, partsOf } from './part'
-import { type OutStream, sent } from './stream'
-import type { SyncEffect } from './sync'
-import { type Context, type Next, type Peer, peerWith, type SyncState, withPeer } from './sync-state'
-
-type GivingFragments = Extract<Giving, { kind: 'fragments' }>
 
 /** How many fragments are on their way at most, and where connections are reliable; and how many are made in one step. */
 const underWayMax = 6
@@ -31,14 +30,6 @@ const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
     fragmentsOf(type, delta.names ? merge(type, { ...emptyDelta(type), names: false }, delta) : delta),
   ),
 )
-
-/** What stands for all that a peer lacks before a position of the outbox. */
-export interface Lacking {
-  readonly upTo: number
-  readonly delta: Delta<AnyCrdt>
-  /** Whether it is one long change, and the peer has all before. */
-  readonly isChange?: boolean
-}
 
 /** Begins with the first fragment; where messages may be lost, the second follows when the peer has that. It gives all there is if `lacking` is left out. */
 export function beginFragments<T extends AnyCrdt>(
@@ -102,7 +93,7 @@ export function moreFragments<T extends AnyCrdt>(
   if (had === giving.had)
     return giving.again === had || giving.sent <= had + 1
       ? { state, effects: [] }
-      : fragmentsAgain(context, state, name, peer, { ...out, retries: 0 }, giving, nowMs)
+      : fragmentsAgain(context, state, name, peer, { ...out, retries: 0 }, nowMs, giving)
   const sending = giving.sending && giving.sending.fragment.number >= had ? giving.sending : undefined
   const next = { ...giving, had, sending }
   return giveFragments(context, state, name, peer, { ...out, sinceMs: nowMs, retries: 0 }, next, stepMax, nowMs)
@@ -131,8 +122,8 @@ export function fragmentsAgain<T extends AnyCrdt>(
   name: string,
   peer: Peer,
   out: OutStream,
-  giving: GivingFragments,
   nowMs: number,
+  giving: GivingFragments,
 ): Next<T> {
   const from = giving.count === undefined ? giving.had : Math.min(giving.had, giving.count - 1)
   return giveFragments(

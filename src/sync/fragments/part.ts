@@ -4,9 +4,9 @@
  * The first part asks whether the peer takes parts: earlier releases get the whole fragment in its place (`node/connection-codec.ts`). The
  * others follow when the peer says how much it has. Left out: networks that lose messages, where fragments are sent as they are.
  */
-import { DecodeError } from '../codec/decode-error'
-import { type MemoryLimits, sizeMaxDefault } from '../codec/format'
-import type { SyncMessage } from './sync-message'
+import { DecodeError } from '../../codec/decode-error'
+import { type MemoryLimits, sizeMaxDefault } from '../../codec/format'
+import type { SyncMessage } from '../sync-message'
 
 export type Fragment = Extract<SyncMessage, { kind: 'fragment' }>
 export type Part = Extract<SyncMessage, { kind: 'part' }>

@@ -6,12 +6,12 @@
  * computed anew. 64 bits keep accidents away, and nothing is kept from an adversary who crafts states to collide: ask only
  * peers that are trusted to relay.
  */
-import { memoByIdentity } from '../base/memo'
-import { hashWriter } from '../codec/hash-writer'
-import { type AnyChamp, champNode, dataLength } from '../collections/champ'
-import type { Scalar } from '../collections/key'
-import type { AnyCrdt } from '../crdt/contract'
-import { placesOf } from './place'
+import { memoByIdentity } from '../../base/memo'
+import { hashWriter } from '../../codec/hash-writer'
+import { type AnyChamp, champNode, dataLength } from '../../collections/champ'
+import type { Scalar } from '../../collections/key'
+import type { AnyCrdt } from '../../crdt/contract'
+import { placesOf } from '../place'
 
 /** 64 bits as two halves. */
 export interface Fingerprint {

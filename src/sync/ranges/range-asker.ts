@@ -9,17 +9,17 @@
  * there already and its shape is agreed on; only one side remembers anything; the states of entries are told, so that a
  * removal is known from the dots seen and not from absence.
  */
-import { type CausalContext, emptyContext } from '../clock/causal-context'
-import type { Limits } from '../codec/format'
-import { type AnyChamp, champEach, champEntries } from '../collections/champ'
-import { champUnder } from '../collections/champ-part'
-import { champUpdate } from '../collections/champ-update'
-import type { Scalar } from '../collections/key'
-import type { AnyCrdt, State } from '../crdt/contract'
-import { decode } from '../replica/encode'
-import { type Delta, makeDelta } from '../replica/replica'
+import { type CausalContext, emptyContext } from '../../clock/causal-context'
+import type { Limits } from '../../codec/format'
+import { type AnyChamp, champEach, champEntries } from '../../collections/champ'
+import { champUnder } from '../../collections/champ-part'
+import { champUpdate } from '../../collections/champ-update'
+import type { Scalar } from '../../collections/key'
+import type { AnyCrdt, State } from '../../crdt/contract'
+import { decode } from '../../replica/encode'
+import { type Delta, makeDelta } from '../../replica/replica'
+import { type Place, placesOf } from '../place'
 import { type Fingerprint, fingerprinterOf, printOf, samePrint } from './fingerprint'
-import { type Place, placesOf } from './place'
 import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-body'
 import { childrenOf, eachChild, listMax } from './range-tree'
 

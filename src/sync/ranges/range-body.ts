@@ -4,17 +4,17 @@
  * A range is all entries of one place whose keys' hashes begin with a prefix. Places are named, with their types, since the
  * other side may run another schema.
  */
-import type { CausalContext } from '../clock/causal-context'
-import { counterMax } from '../clock/dot'
-import { byteWriter } from '../codec/byte-writer'
-import { seal, unseal } from '../codec/envelope'
-import type { Limits, Reader, Writer } from '../codec/format'
-import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
-import { popcount } from '../collections/champ'
-import type { AnyCrdt } from '../crdt/contract'
-import { fingerprintOf, shapeOf } from '../crdt/shape'
+import type { CausalContext } from '../../clock/causal-context'
+import { counterMax } from '../../clock/dot'
+import { byteWriter } from '../../codec/byte-writer'
+import { seal, unseal } from '../../codec/envelope'
+import type { Limits, Reader, Writer } from '../../codec/format'
+import { readReplicaMap, writeReplicaMap } from '../../codec/replica-map'
+import { popcount } from '../../collections/champ'
+import type { AnyCrdt } from '../../crdt/contract'
+import { fingerprintOf, shapeOf } from '../../crdt/shape'
+import { type Place, placesOf } from '../place'
 import type { Fingerprint } from './fingerprint'
-import { type Place, placesOf } from './place'
 
 /** Five bits of a hash a step, from the root of a map. */
 export type Prefix = readonly number[]
