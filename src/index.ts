@@ -45,7 +45,6 @@ export { type MaxRegister, type MaxRegisterEdit, maxRegister } from './crdt/max-
 export { type MinRegister, type MinRegisterEdit, minRegister } from './crdt/min-register'
 export { type MvMap, type MvMapEdit, mvMap } from './crdt/mv-map'
 export { type MvRegister, type MvRegisterEdit, mvRegister } from './crdt/mv-register'
-export { type OpenStruct, openStruct } from './crdt/open-struct'
 export { type OrMap, type OrMapEdit, orMap } from './crdt/or-map'
 export { type PnCounter, type PnCounterEdit, pnCounter } from './crdt/pn-counter'
 export { type Presence, type PresenceEdit, presence, presentSince } from './crdt/presence'
@@ -53,7 +52,15 @@ export { type Register, type RegisterEdit, register } from './crdt/register'
 export { type RemoveWinsSet, type RemoveWinsSetEdit, removeWinsSet } from './crdt/remove-wins-set'
 export { type ResettableCounter, type ResettableCounterEdit, resettableCounter } from './crdt/resettable-counter'
 export type { SchemaOptions, StandardSchema } from './crdt/schema'
-export { type Fields, type Struct, type StructEdit, type StructValue, struct } from './crdt/struct'
+export {
+  type Fields,
+  type OpenStruct,
+  openStruct,
+  type Struct,
+  type StructEdit,
+  type StructValue,
+  struct,
+} from './crdt/struct'
 export { type Upcast, upcast } from './crdt/upcast'
 export { assume } from './development/weaker-reads'
 export { type Bounded, type BoundedOptions, bounded } from './policy/bounded'
@@ -82,7 +89,7 @@ export { type ChangeOptions, change } from './replica/change'
 export { compact } from './replica/compact'
 export { type Changes, changesSince, diff } from './replica/diff'
 export { type Draftable, type DraftResult, draft, type MutableView } from './replica/draft'
-export { type DeltaJson, decode, type EncodeOptions, encode, fromJson, toJson } from './replica/encode'
+export { decode, type EncodeOptions, encode } from './replica/encode'
 export {
   type RecordOptions,
   record,
@@ -92,6 +99,7 @@ export {
   type UndoStep,
   undoHistory,
 } from './replica/history'
+export { type DeltaJson, fromJson, toJson } from './replica/json'
 export { merge } from './replica/merge'
 export { equal, leq } from './replica/order'
 export { type Overhead, overhead } from './replica/overhead'

@@ -32,23 +32,12 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'text, lists and trees',
     mayImport: [
       ...toContract,
-      'crdt/child-scope',
-      'crdt/plain',
-      ...[
-        'check-type',
-        'dot-fun',
-        'dot-fun-type',
-        'dot-map',
-        'dot-set',
-        'enable-wins-flag',
-        'lww-register',
-        'product',
-      ].map(file => `crdt/${file}`),
+      ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `crdt/${file}`),
     ],
   },
   replica: {
     holds: 'the verbs on replicas',
-    mayImport: [...toContract, 'crdt/facets', 'crdt/shape', 'sequence'],
+    mayImport: [...toContract, 'crdt/facets', 'crdt/reasons', 'crdt/shape', 'sequence'],
     packages: { immer: 'replica/draft' },
   },
   view: {

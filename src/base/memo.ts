@@ -21,3 +21,12 @@ export function memoByIdentity<Key extends object, Result>(compute: (key: Key) =
     return result
   }
 }
+
+/** Returns a function that calls `make` on first use, so unused constants cost nothing. `make` must be pure. */
+export function once<Made extends object>(make: () => Made): () => Made {
+  let made: Made | undefined
+  return () => {
+    made ??= make()
+    return made
+  }
+}

@@ -79,3 +79,17 @@ const loneSurrogate = /\p{Surrogate}/u
 export function isWellFormed(text: string): boolean {
   return !loneSurrogate.test(text)
 }
+
+/** Where `id` stands in sorted `ids`, or the bitwise complement of where it would be inserted. O(log w). */
+export function findReplica(ids: readonly ReplicaId[], id: ReplicaId): number {
+  let low = 0
+  let high = ids.length - 1
+  while (low <= high) {
+    const middle = (low + high) >> 1
+    const at = ids[middle] as ReplicaId
+    if (at === id) return middle
+    if (at < id) low = middle + 1
+    else high = middle - 1
+  }
+  return ~low
+}

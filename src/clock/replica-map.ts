@@ -8,14 +8,13 @@
  */
 import { heapPart } from '../base/heap-size'
 import { memoByIdentity } from '../base/memo'
-import type { ReplicaId } from './replica-id'
+import { findReplica, type ReplicaId } from './replica-id'
 import {
   type Branch,
   changeIn,
   entriesOf,
   everyDifference,
   everyLeaf,
-  findReplica,
   firstIn,
   getIn,
   type Leaf,

@@ -5,7 +5,7 @@
  * skips what they share, and what was computed for a node is known in all versions that have it. A node may hold few entries after
  * others were left out, but never none. Left out: equal content in equal nodes; compare entries.
  */
-import type { ReplicaId } from './replica-id'
+import { findReplica, type ReplicaId } from './replica-id'
 
 /** Entries ascending by id; `values[i]` belongs to `ids[i]`. */
 export interface Leaf<Value> {
@@ -47,20 +47,6 @@ function heightOf(node: Node<unknown>): number {
 
 function startOf(node: Node<unknown>): ReplicaId {
   return (node.kids === undefined ? node.ids : node.starts)[0] as ReplicaId
-}
-
-/** Where `id` stands in sorted `ids`, or the bitwise complement of where it would be inserted. O(log w). */
-export function findReplica(ids: readonly ReplicaId[], id: ReplicaId): number {
-  let low = 0
-  let high = ids.length - 1
-  while (low <= high) {
-    const middle = (low + high) >> 1
-    const at = ids[middle] as ReplicaId
-    if (at === id) return middle
-    if (at < id) low = middle + 1
-    else high = middle - 1
-  }
-  return ~low
 }
 
 /** The value of `id`, or undefined. O(log w). */

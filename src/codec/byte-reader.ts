@@ -5,13 +5,21 @@
  * The format is described in `byte-writer.ts`. Memory stays below 128 times the input, no list being longer than the bytes
  * that are left, and a key unfolding to at most 127 shared units; packed parts may unfold to more, all together to `sizeMax`.
  */
-import { type CausalContext, emptyContext } from '../clock/causal-context'
+
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  hasRange,
+  inRuns,
+  type Runs,
+} from '../clock/causal-context'
 import { compareDots, counterMax, dotText } from '../clock/dot'
 import { stampMax } from '../clock/hlc'
 import { isReplicaId, type ReplicaId, replicaIdForm } from '../clock/replica-id'
 import { countReplicas, eachReplica, getOf } from '../clock/replica-map'
-import { hasRange, inRuns, type Runs } from '../clock/runs'
-import { type CollectedDots, collectDot, contextOfDots } from './ahead'
 import { noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
 import { type DecodeCode, DecodeError } from './decode-error'
@@ -79,7 +87,7 @@ export interface ReusableReader extends ByteReader {
 }
 
 /** A reader of nothing, until it begins. */
-export function emptyReader(failAs?: Fail): ReusableReader {
+function emptyReader(failAs?: Fail): ReusableReader {
   let bytes: Uint8Array = nothing
   let end = 0
   let limits = noLimits
@@ -376,4 +384,35 @@ export function emptyReader(failAs?: Fail): ReusableReader {
     },
   }
   return reader
+}
+
+// One reader for many messages: to make a reader takes longer than to read a small message.
+
+/** Calls `use` with a reader of bytes, which is valid until it returns. */
+export type ReaderLender = <Made>(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  limits: MemoryLimits,
+  known: readonly ReplicaId[],
+  use: (reader: ByteReader) => Made,
+) => Made
+
+/** Lends the same reader again and again. */
+export function readerLender(): ReaderLender {
+  const lent = emptyReader()
+  let isFree = true
+  return (bytes, start, end, limits, known, use) => {
+    // What is read may hold a message of its own.
+    if (!isFree) return use(byteReader(bytes, start, end, limits, known))
+    isFree = false
+    try {
+      lent.begin(bytes, start, end, limits, known)
+      return use(lent)
+    } finally {
+      // Its bytes must not stay in memory.
+      lent.begin()
+      isFree = true
+    }
+  }
 }

@@ -17,8 +17,8 @@
  * - value: one tag byte, see `value-writer.ts`. list: varint count, then the items. text: varint length in bytes, UTF-8.
  */
 import { withPrototype } from '../base/prototype'
+import { type CollectedDots, collectDot, contextOfDots } from '../clock/causal-context'
 import { isWellFormed, type ReplicaId } from '../clock/replica-id'
-import { type CollectedDots, collectDot, contextOfDots } from './ahead'
 import { noDots, noValue, packMin, zigzag } from './byte-format'
 import { type Ahead, goneStamp, type Packer, type Writer } from './format'
 import {

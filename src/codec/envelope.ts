@@ -3,12 +3,10 @@
  *
  * The checksum finds corruption, not attacks. Nothing inside is looked at before the frame is right.
  */
-import type { ByteReader } from './byte-reader'
-import { checksum } from './checksum'
+import { type ByteReader, readerLender } from './byte-reader'
+import { checksum, putUint32, uint32At } from './checksum'
 import { DecodeError } from './decode-error'
 import { type Limits, sizeMaxDefault } from './format'
-import { readerLender } from './reader-lender'
-import { putUint32, uint32At } from './uint32'
 
 /** The letter M. */
 const magic = 0x4d

@@ -4,8 +4,8 @@
  * It takes the same calls as the other writers, so equal states give equal hashes on every platform.
  */
 import { withPrototype } from '../base/prototype'
+import { type CollectedDots, collectDot, contextOfDots } from '../clock/causal-context'
 import { mix } from '../collections/key'
-import { type CollectedDots, collectDot, contextOfDots } from './ahead'
 import { type Ahead, goneStamp, type Writer } from './format'
 
 /** A writer of hashes. */

@@ -1,12 +1,19 @@
 /**
  * Reads the canonical JSON form, with the same checks as `byte-reader.ts`: order, bounds, ids, depth.
  */
-import { type CausalContext, emptyContext, hasSeen, hasSeenAll } from '../clock/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  hasSeen,
+  hasSeenAll,
+} from '../clock/causal-context'
 import { compareDots, dotText, isCounter } from '../clock/dot'
 import { stampMax } from '../clock/hlc'
 import { isReplicaId, isWellFormed, type ReplicaId, replicaIdForm } from '../clock/replica-id'
 import { compareKeys, type Scalar } from '../collections/key'
-import { type CollectedDots, collectDot, contextOfDots } from './ahead'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type Limits, type ReadDot, type Reader, sizeMaxDefault } from './format'
 import { checkValue } from './value'

@@ -3,7 +3,7 @@
  *
  * The format stands in docs/internals/codec.md. All arithmetic is of integers, so equal bytes pack equally on every engine.
  */
-import { codeLengths } from './pack-code'
+import type { Packer } from './format'
 import {
   allSymbols,
   codeBits,
@@ -20,6 +20,7 @@ import {
   repeatMin,
 } from './pack-format'
 import { chains, parse, skim, symbolOf } from './pack-match'
+import { unpack } from './unpack'
 
 /** Fewer bytes are stored: the lengths of the codes alone take some fifty. */
 const packedMin = 64
@@ -130,3 +131,32 @@ function write(bytes: Uint8Array, steps: Int32Array, codes: Uint8Array): Uint8Ar
   put(0, -held & 7)
   return length < out.length ? out.slice(0, length) : undefined
 }
+
+// Makes a Huffman code of bounded length, as the lengths of its codes: how many bits each symbol takes when it occurs so often.
+//
+// If a code is too long, the rarest symbols count as more. That is not optimal as package-merge would be, but loses only a few
+// bytes in 25,000.
+//
+// @see Huffman, A Method for the Construction of Minimum-Redundancy Codes, 1952; ours has codes of at most 10 bits.
+
+/** The lengths of a complete code of at most 10 bits, 0 for a symbol without code. Symbols 0 and 1 always have one. */
+export function codeLengths(counts: Int32Array, floor = 1): Uint8Array {
+  const lengths = new Uint8Array(counts.length)
+  const groups: (readonly [weight: number, symbols: readonly number[]])[] = []
+  const add = (weight: number, symbols: readonly number[]): void => {
+    // Before all that are as heavy, so that it is taken after them: then the longest code is short.
+    const at = groups.findIndex(group => group[0] <= weight)
+    groups.splice(at < 0 ? groups.length : at, 0, [weight, symbols])
+  }
+  counts.forEach((count, symbol) => {
+    if (count > 0 || symbol < 2) add(Math.max(count, floor), [symbol])
+  })
+  while (groups.length > 1) {
+    const [[a, some], [b, others]] = groups.splice(-2) as [(typeof groups)[0], (typeof groups)[0]]
+    add(a + b, some.concat(others))
+    for (const symbol of some.concat(others)) (lengths[symbol] as number)++
+  }
+  return lengths.some(length => length > codeBits) ? codeLengths(counts, 2 * floor) : lengths
+}
+
+export const packer: Packer = { pack, unpack }

@@ -4,9 +4,7 @@
  * The value is searched only once it was refused, so that checking a fine one keeps no path. Left out: what is fine, which
  * `value.ts` says.
  */
-import { InvariantError, show } from '../base/error'
-import { kindOf } from '../base/kind'
-import { pathText } from '../base/path-text'
+import { InvariantError, kindOf, pathText, show } from '../base/error'
 import { isWellFormed } from '../clock/replica-id'
 import { isBytes } from './byte-values'
 

@@ -4,8 +4,17 @@
  * With `d` entries that differ and shared structure the cost is O(d log n) nodes; without shared structure it is O(n).
  * The result is built from `a`'s nodes wherever they still fit, so a merge keeps what the local side already holds.
  */
-import { type AnyChamp, type Champ, champNode, childAt, dataIndex, dataLength, emptyChamp, pairNode } from './champ'
-import { champUpdateAt } from './champ-update'
+import {
+  type AnyChamp,
+  type Champ,
+  champNode,
+  champUpdateAt,
+  childAt,
+  dataIndex,
+  dataLength,
+  emptyChamp,
+  pairNode,
+} from './champ'
 import type { Scalar } from './key'
 
 /** What becomes of an entry by where it stands; undefined leaves it out. */

@@ -4,8 +4,7 @@
  * To set one of n values costs O(log n). To add or remove a name also copies the list of names.
  */
 import { withPrototype } from '../base/prototype'
-import { type Champ, champGet, emptyChamp } from './champ'
-import { champDelete, champUpdate } from './champ-update'
+import { type Champ, champDelete, champGet, champUpdate, emptyChamp } from './champ'
 
 /** One version of the map. */
 export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {

@@ -3,12 +3,9 @@
  */
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
-import { emitClear } from './child-scope'
-import type { Crdt, Facets, FacetsOf, Scope } from './contract'
-import { hasLive, overwrite } from './dot-fun'
-import { type DotMap, dotMapFacets, dotMapParts, keyScope } from './dot-map'
-import type { DotSet } from './dot-set'
-import { checkElement, reconcileSet } from './elements'
+import { type Crdt, emitClear, type Scope } from './contract'
+import { type DotSet, hasLive, overwrite } from './dot-fun'
+import { checkElement, type DotMap, dotMapParts, keyScope } from './dot-map'
 import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 
 /** What an add-wins set remembers: for each element the dots of its adds that no remove has seen. */
@@ -90,13 +87,5 @@ export function addWinsSet<Element extends Scalar>(): AddWinsSet<Element> {
     isKeyed: true,
     view,
     edit,
-  }
-}
-
-/** The facets of {@link addWinsSet}. */
-export function addWinsSetFacets(type: AddWinsSet<Scalar>, facetsOf: FacetsOf): Facets<AddWinsSetState<Scalar>> {
-  return {
-    ...dotMapFacets<Scalar, EnableWinsFlag>(enableWinsFlag(), facetsOf(enableWinsFlag())),
-    reconcile: reconcileSet(type),
   }
 }

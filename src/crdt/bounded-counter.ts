@@ -21,7 +21,7 @@ import {
 import type { Reader } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { recordOf } from '../codec/value'
-import type { Crdt, Facets, Scope } from './contract'
+import type { Crdt, Scope } from './contract'
 import { checkStep } from './counter-rows'
 
 /** What one replica has done up to its dot `at`; only the replica itself changes its row, and no sum ever falls. */
@@ -157,31 +157,6 @@ function editOf(scope: Scope<BoundedCounterState>): BoundedCounterEdit {
   }
 }
 
-/** The facets of {@link boundedCounter}; a plain next value is a number, or what the view gives. */
-export function boundedCounterFacets(type: BoundedCounter): Facets<BoundedCounterState> {
-  const shown = (state: BoundedCounterState) => type.view(state).value
-  return {
-    reconcile(scope, next) {
-      const wanted = typeof next === 'number' ? next : (next as BoundedCounterValue).value
-      const by = wanted - shown(scope.peek())
-      if (by > 0) return type.edit(scope).increment(by)
-      const spent = type.edit(scope).decrement(-by)
-      invariant(spent.kind === 'ok', 'value', () => {
-        return `A decrement by ${-by} needs as many rights, and ${scope.writer} holds fewer. Get them by transfer first.`
-      })
-    },
-    inverse(scope, before, after) {
-      const by = shown(after) - shown(before)
-      const { increment, decrement } = type.edit(scope)
-      // Rights that were spent or given away since then stay where they went.
-      if (by > 0) decrement(Math.min(by, rightsHeld(scope)))
-      else increment(-by)
-    },
-    // The value is a sum of sums, and a delta may hold rows of dots that it does not count as seen: no write is named.
-    why: () => ({ winners: [], losers: [] }),
-  }
-}
-
 const noRow: BoundedCounterRow = { at: 0, granted: 0, used: 0, given: /* @__PURE__ */ emptyReplicaMap() }
 
 function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow {
@@ -221,7 +196,7 @@ function withBacking(
 }
 
 /** The rights that the writer may spend. */
-function rightsHeld(scope: Scope<BoundedCounterState>): number {
+export function rightsHeld(scope: Scope<BoundedCounterState>): number {
   return rightsOf(scope.peek()).get(scope.writer) ?? 0
 }
 

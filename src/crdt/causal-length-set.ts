@@ -3,15 +3,12 @@
  */
 import { invariant } from '../base/error'
 import { emptyContext } from '../clock/causal-context'
-import { counterMax, type Dot } from '../clock/dot'
-import type { ReplicaId } from '../clock/replica-id'
+import { counterMax } from '../clock/dot'
 import type { Champ } from '../collections/champ'
-import { eachDifference } from '../collections/champ-diff'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
-import type { Crdt, Facets, Scope } from './contract'
-import { dotMapParts, keyScope } from './dot-map'
-import { checkElement, reconcileSet } from './elements'
+import type { Crdt, Scope } from './contract'
+import { checkElement, dotMapParts, keyScope } from './dot-map'
 
 /** What a causal-length set remembers: for each element ever added its length, which is odd while it is present. */
 export type CausalLengthSetState<Element extends Scalar> = Champ<Element, number>
@@ -86,7 +83,7 @@ export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Eleme
       const at = (element: Element): Scope<number> => keyScope(scope, lengths, checkElement(element))
       const turn = (element: Element, on: boolean): void => {
         const length = at(element)
-        if (isOdd(length.peek()) !== on) step(length)
+        if (isOdd(length.peek()) !== on) incrementLength(length)
       }
       const remove = (element: Element): void => turn(element, false)
       return {
@@ -105,28 +102,8 @@ export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Eleme
   }
 }
 
-/** The facets of {@link causalLengthSet}. Lengths do not tell who wrote them, so `why` has nothing to say. */
-export function causalLengthSetFacets(type: CausalLengthSet<Scalar>): Facets<CausalLengthSetState<Scalar>> {
-  return {
-    reconcile: reconcileSet(type),
-    inverse: (scope, before, after, restored) =>
-      eachDifference(before, after, (key, was = 0, became = 0) => {
-        const at = keyScope(scope, lengths, key)
-        const now = at.peek()
-        // Nothing to undo where somebody has gone on from what the change left, but by undoing what came after it.
-        if (now !== became && now !== restored.find(lengthAt(key, became)).counter) return
-        if (isOdd(was) !== isOdd(became)) step(at)
-        const from = restored.find(lengthAt(key, was))
-        const to = lengthAt(key, at.peek())
-        // Only ever upwards, so that what is noted has no circles.
-        if (from.counter < to.counter) restored.note(from, to)
-      }),
-    why: () => ({ winners: [], losers: [] }),
-  }
-}
-
 /** What stands under an element: a number from 1 on, joined by maximum. */
-const lengths: Crdt<number, boolean, unknown, 'causal'> = {
+export const lengths: Crdt<number, boolean, unknown, 'causal'> = {
   tag: 'causalLength',
   version: 1,
   // For the dot map, which asks for causal children; the set itself is a lattice, and is never cleared.
@@ -147,11 +124,11 @@ const lengths: Crdt<number, boolean, unknown, 'causal'> = {
   },
 }
 
-function isOdd(length: number): boolean {
+export function isOdd(length: number): boolean {
   return length % 2 === 1
 }
 
-function step(scope: Scope<number>): void {
+export function incrementLength(scope: Scope<number>): void {
   const length = scope.peek()
   invariant(
     length < counterMax,
@@ -159,9 +136,4 @@ function step(scope: Scope<number>): void {
     () => `An element can come and go 2^50 - 1 times, got ${length}. Put it under another name.`,
   )
   scope.emit(length + 1)
-}
-
-/** A length as `Restored` takes it, in the form of a dot: no replica's, since no replica id has an "@". */
-function lengthAt(key: Scalar, length: number): Dot {
-  return { id: `@${JSON.stringify(key)}` as ReplicaId, counter: length }
 }

@@ -14,7 +14,6 @@ import { counterMax } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import {
   emptyReplicaMap,
-  everyDifferentReplica,
   everyReplica,
   foldReplicasOnce,
   getOf,
@@ -26,8 +25,7 @@ import {
 } from '../clock/replica-map'
 import type { Reader, Writer } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
-import type { AnyCrdt, Crdt, Explanation, Gap, Restored, Scope } from './contract'
-import { refuse } from './plain'
+import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
 /** What one replica counted up to its dot `at`, and how much of that was cleared away, as of its dot `baseAt`; 0 for never. */
 export interface CounterRow {
@@ -78,7 +76,7 @@ export function counterType<Edit>(
 export function countOf(state: CounterState): number {
   const { sum, moved } = totalOf(state)
   // Beyond exact numbers the order of addition matters, and it must be the same everywhere.
-  return moved <= Number.MAX_SAFE_INTEGER ? sum : state.values.reduce((total, row) => total + shown(row), 0)
+  return moved <= Number.MAX_SAFE_INTEGER ? sum : state.values.reduce((total, row) => total + countOfRow(row), 0)
 }
 
 /** The sum of what rows show, and of their amounts without signs. */
@@ -91,7 +89,7 @@ const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
   rows => {
     let [sum, moved] = [0, 0]
     for (const row of rows) {
-      const count = shown(row)
+      const count = countOfRow(row)
       sum += count
       moved += Math.abs(count)
     }
@@ -144,65 +142,13 @@ export function checkStep(by: number): number {
   return by
 }
 
-/** Makes a counter show a plain number, by counting the difference. */
-export function reconcileCount(scope: Scope<CounterState>, next: unknown): void {
-  if (!Number.isSafeInteger(next)) refuse('a safe integer', next)
-  addCount(scope, (next as number) - countOf(scope.peek()))
-}
-
 /** Adds to the writer's row, also a negative number; nothing for 0. */
 export function addCount(scope: Scope<CounterState>, by: number): void {
-  if (by !== 0) count(scope, by)
-}
-
-/**
- * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes as
- * far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
- */
-export function undoCount(
-  scope: Scope<CounterState>,
-  before: CounterState,
-  after: CounterState,
-  restored: Restored,
-): void {
-  const id = scope.writer
-  const was = getOf(before, id) ?? noRow
-  const did = getOf(after, id) ?? noRow
-  const now = getOf(scope.peek(), id) ?? noRow
-  const isCleared = did.baseAt > was.baseAt
-  let cleared = 0
-  everyDifferentReplica(after, before, (row, old = noRow) => {
-    if (row.baseAt > old.baseAt) cleared += shown(old)
-    return true
-  })
-  const from = isCleared ? did.baseAt : was.at
-  const standsAs = restored.find({ id, counter: did.at }).counter
-  const stands = did.at > from && isOpen(now) && standsAs > now.baseAt
-  // Of changes that are undone together, somebody may have cleared the first ones only.
-  const isCut = now.baseAt > from && now.baseAt < did.at
-  const counted = stands ? did.sum - (isCut ? now.baseSum : isCleared ? did.baseSum : was.sum) : 0
-  // Whether what the row held before the change stands, or does so again.
-  const isBack = isOpen(was) && (isCleared || was.at > now.baseAt || standsAs > did.at)
-  if (!stands && cleared === 0 && !(isCleared && isBack)) return
-  if (cleared === 0 && !isBack && shown(now) === counted) {
-    // Nothing of this writer is left, so its row does not keep a key present.
-    scope.emit({ ids: [id], values: [makeRow(0, 0, now.at, now.sum)] })
-    return
-  }
-  count(scope, cleared - counted)
-  if (isBack) restored.note({ id, counter: was.at }, { id, counter: (getOf(scope.peek(), id) as CounterRow).at })
-}
-
-/** The rows that make the value. */
-export function whyCount(state: CounterState): Explanation {
-  const winners = state.values.flatMap((row, i) =>
-    isOpen(row) ? [{ dot: `${row.at}@${state.ids[i]}`, value: shown(row) }] : [],
-  )
-  return { winners, losers: [] }
+  if (by !== 0) emitCount(scope, by)
 }
 
 /** Adds to the writer's own row, under a fresh dot. */
-function count(scope: Scope<CounterState>, by: number): void {
+export function emitCount(scope: Scope<CounterState>, by: number): void {
   const sum = (getOf(scope.peek(), scope.writer) ?? noRow).sum + by
   invariant(
     Number.isSafeInteger(sum),
@@ -212,9 +158,9 @@ function count(scope: Scope<CounterState>, by: number): void {
   scope.emit({ ids: [scope.writer], values: [makeRow(scope.take(), sum, 0, 0)] })
 }
 
-const noRow: CounterRow = /* @__PURE__ */ makeRow(0, 0, 0, 0)
+export const noRow: CounterRow = /* @__PURE__ */ makeRow(0, 0, 0, 0)
 
-function makeRow(at: number, sum: number, baseAt: number, baseSum: number): CounterRow {
+export function makeRow(at: number, sum: number, baseAt: number, baseSum: number): CounterRow {
   return { at, sum, baseAt, baseSum }
 }
 
@@ -228,11 +174,11 @@ function joinRows(a: CounterRow, b: CounterRow): CounterRow {
 }
 
 /** Whether something counts since the baseline; a baseline may be ahead of the sum that arrived here. */
-function isOpen(row: CounterRow): boolean {
+export function isOpen(row: CounterRow): boolean {
   return row.at > row.baseAt
 }
 
-function shown(row: CounterRow): number {
+export function countOfRow(row: CounterRow): number {
   return isOpen(row) ? row.sum - row.baseSum : 0
 }
 

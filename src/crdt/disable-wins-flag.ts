@@ -1,10 +1,8 @@
 /**
  * A flag that is off when somebody turned it off and nobody who saw that turned it on.
  */
-import type { Crdt, Facets } from './contract'
-import { hasLive } from './dot-fun'
-import type { DotSet } from './dot-set'
-import { flagFacets, flagType } from './flag'
+import type { Crdt } from './contract'
+import { type DotSet, flagType, hasLive } from './dot-fun'
 
 /** What a disable-wins flag remembers: the dots of the disables that no enable has seen. */
 export type DisableWinsFlagState = DotSet
@@ -50,9 +48,4 @@ export function disableWinsFlag(): DisableWinsFlag {
 
 function isOn(state: DisableWinsFlagState): boolean {
   return !hasLive(state)
-}
-
-/** The facets of {@link disableWinsFlag}. */
-export function disableWinsFlagFacets(type: DisableWinsFlag): Facets<DisableWinsFlagState> {
-  return flagFacets(type)
 }

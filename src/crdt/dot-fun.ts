@@ -9,11 +9,12 @@
  * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotFun). We differ in keeping a removal apart from `seen`: a
  * replica that learns of a removal has not thereby seen the change that it removes from, which may have done more.
  */
-import { emptyContext, hasSeen } from '../clock/causal-context'
+
+import { type CausalContext, hasSeen } from '../clock/causal-context'
 import { compareDots, type Dot, dotText } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
-import { goneStamp, type Reader } from '../codec/format'
-import { type Contribution, type Gap, keepsShared, type Restored, type Scope, type Seen } from './contract'
+import { goneStamp, type Reader, type Writer } from '../codec/format'
+import { type Contribution, type Crdt, emitClear, type Gap, keepsShared, type Scope, type Seen } from './contract'
 
 /** One dot with what it wrote; `stamp` is -1 for a gone dot and 0 where no stamp is kept. */
 export interface DotEntry<Value> {
@@ -169,46 +170,6 @@ function goneEntry<Value>({ id, counter }: Dot): DotEntry<Value> {
   return dotEntry<Value>(id, counter, goneStamp, undefined)
 }
 
-/**
- * Undoes a change of one store: takes back what it wrote and still stands, and puts back, under fresh dots, what it
- * replaced. Does nothing where somebody has written over the change, or anew since it removed something.
- *
- * What comes back has the stamp that it had, and the winner of it that of the write in whose place it stands again: so
- * it wins over nothing that had won over either.
- */
-export function restore<Value>(
-  scope: Scope<DotFun<Value>>,
-  before: DotFun<Value>,
-  after: DotFun<Value>,
-  restored: Restored,
-): void {
-  const now = liveEntries(scope.read())
-  const left = liveEntries(after)
-  const find = (entry: Dot): Dot => restored.find(entry)
-  const wrote = left.filter(entry => !holds(before, entry)).map(find)
-  const stands = now.filter(entry => holds(wrote, entry))
-  const replaced = liveEntries(before).filter(entry => !holds(after, entry))
-  const isAnew = (): boolean => {
-    const known = left.map(find)
-    return now.some(entry => !holds(known, entry))
-  }
-  if (wrote.length > 0 ? stands.length === 0 : replaced.length === 0 || isAnew()) return
-  // Ascending by stamp, since of equal stamps the later dot wins: what won before wins again.
-  const back = [...replaced].sort((a, b) => a.stamp - b.stamp)
-  const fresh = back.map((entry, i) => {
-    const rank = i === back.length - 1 ? stands : []
-    const stamp = rank.reduce((most, { stamp }) => Math.max(most, stamp), entry.stamp)
-    const written = dotEntry(scope.writer, scope.take(), stamp, entry.value)
-    restored.note(entry, written)
-    return written
-  })
-  scope.emit(joinDotFuns(removeLive(stands), fresh, emptyContext(), emptyContext()))
-}
-
-function holds(store: readonly Dot[], dot: Dot): boolean {
-  return store.some(entry => entry.counter === dot.counter && entry.id === dot.id)
-}
-
 /** Reads the entries, strictly ascending; `readLive` reads what a live one holds besides its dot and stamp. */
 export function readDotFun<Value>(
   reader: Reader,
@@ -241,4 +202,80 @@ function walkDots<Value>(
     const order = orderAt(a, i, b, j)
     visit(order <= 0 ? a[i++] : undefined, order >= 0 ? b[j++] : undefined)
   }
+}
+
+// Makes a descriptor whose whole state is one dot store: registers and flags.
+//
+// Such a type says only what it shows, how it is edited and what a live entry holds; joining, clearing, differences and
+// the codec's frame are the same for all of them. `dotFunFacets` makes the facets.
+
+/** What is particular to one such type. */
+export interface DotFunParts<Payload, Value, Edit> {
+  readonly tag: string
+  view(state: DotFun<Payload>): Value
+  edit(scope: Scope<DotFun<Payload>>): Edit
+  /** Whether entries keep the stamp of their change; else their stamp is 0. */
+  readonly stamped: boolean
+  writeValue(writer: Writer, value: Payload): void
+  readValue(reader: Reader): Payload
+  /** Drops entries that causal stability allows to drop; nothing if left out. */
+  compact?(state: DotFun<Payload>, horizon: CausalContext): DotFun<Payload>
+}
+
+/** The descriptor. */
+export function dotFunType<Payload, Value, Edit>(
+  parts: DotFunParts<Payload, Value, Edit>,
+): Crdt<DotFun<Payload>, Value, Edit, 'causal'> {
+  const bottom = emptyDotFun<Payload>()
+  // One function for all states, since writing is part of every change.
+  const writeEntry = (entry: DotEntry<Payload>, writer: Writer): void =>
+    parts.writeValue(writer, entry.value as Payload)
+  return {
+    tag: parts.tag,
+    version: 1,
+    kind: 'causal',
+    children: [],
+    bottom,
+    join: joinDotFuns,
+    view: parts.view,
+    edit: parts.edit,
+    clear: removeLive,
+    alive: hasLive,
+    compact(state, horizon) {
+      const kept = parts.compact?.(state, horizon) ?? state
+      return kept.length === 0 ? bottom : kept
+    },
+    since: dotFunSince,
+    write: (writer, state) => writer.dots(state, parts.stamped, writeEntry),
+    read: reader => readDotFun(reader, parts.stamped, parts.readValue),
+  }
+}
+
+/** A set of dots, ascending: a dot store without values. */
+export type DotSet = DotFun<undefined>
+
+// What `enableWinsFlag` and `disableWinsFlag` share: a set of dots, and whether there is one.
+//
+// The side that wins is the one that writes dots; the other side takes away the dots that it has seen.
+
+const flagStore = { bottom: /* @__PURE__ */ emptyDotFun<undefined>(), clear: removeLive<undefined> }
+
+/** The descriptor; `turn` writes a dot, `back` takes away those that were seen. */
+export function flagType<Edit>(
+  tag: string,
+  view: (state: DotSet) => boolean,
+  edit: (turn: () => void, back: () => void) => Edit,
+): Crdt<DotSet, boolean, Edit, 'causal'> {
+  return dotFunType<undefined, boolean, Edit>({
+    tag,
+    view,
+    edit: scope =>
+      edit(
+        () => overwrite(scope, undefined, 0),
+        () => emitClear(scope, flagStore),
+      ),
+    stamped: false,
+    writeValue: () => undefined,
+    readValue: () => undefined,
+  })
 }

@@ -7,31 +7,32 @@
  *
  * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotMap).
  */
-import { InvariantError, show } from '../base/error'
+
+import { InvariantError, show, showKind } from '../base/error'
 import { isWellFormed } from '../clock/replica-id'
 import {
   type Champ,
   champEach,
   champEntries,
   champGet,
+  champOf,
   champSingle,
+  champUpdate,
   emptyChamp,
   sortedEntries,
 } from '../collections/champ'
 import { champFrom } from '../collections/champ-build'
 import { eachDifference } from '../collections/champ-diff'
 import { joinChamps } from '../collections/champ-join'
-import { champOf, champUpdate } from '../collections/champ-update'
 import type { Scalar } from '../collections/key'
-import { scopeAt } from './child-scope'
 import {
   type AnyCausalCrdt,
-  type Contribution,
+  type AnyCrdt,
   type Crdt,
-  type Facets,
   keepsShared,
   type Scope,
   type State,
+  scopeAt,
   touchesOnlyNamed,
 } from './contract'
 
@@ -43,6 +44,8 @@ export type DotMapParts<Key extends Scalar, ChildState> = Omit<
   Crdt<DotMap<Key, ChildState>, unknown, unknown>,
   'tag' | 'version' | 'kind' | 'children' | 'view' | 'edit' | 'facets' | 'join'
 > & {
+  /** The type under each key. */
+  readonly cell?: AnyCrdt
   /** The causal join; `visit` is called for each pair of nodes looked into, for complexity tests. */
   join(
     ...args: [...Parameters<Crdt<DotMap<Key, ChildState>, unknown, unknown>['join']>, visit?: () => void]
@@ -67,6 +70,7 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
     return changed
   }
   return {
+    cell: child,
     bottom,
     join(a, b, seenByA, seenByB, owner, visit) {
       if (b.size === 1 && touchesOnlyNamed(seenByB) && seenByA.names !== true) {
@@ -159,35 +163,6 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
   }
 }
 
-/** All facets of a dot map but `reconcile`. */
-export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
-  child: Child,
-  facets: Facets<State<Child>>,
-): Omit<Facets<DotMap<Key, State<Child>>>, 'reconcile'> {
-  type S = State<Child>
-  const none = child.bottom as S
-  return {
-    inverse: (scope, before, after, restored) =>
-      eachDifference(before, after, (key, old: S = none, now: S = none) =>
-        facets.inverse(keyScope(scope, child, key), old, now, restored),
-      ),
-    why(state) {
-      const winners: Contribution[] = []
-      const losers: Contribution[] = []
-      for (const [key, part] of champEntries(state)) {
-        const inside = facets.why(part)
-        for (const winner of inside.winners) winners.push({ ...winner, key: winner.key ?? key })
-        for (const loser of inside.losers) losers.push({ ...loser, key: loser.key ?? key })
-      }
-      return { winners, losers }
-    },
-    part(state, step) {
-      const part = champGet(state, step as Key)
-      return part === undefined || !child.alive(part) ? undefined : [child, part]
-    },
-  }
-}
-
 /** Whether a key is text, as the keys of maps are. */
 export function isText(key: Scalar): key is string {
   return typeof key === 'string'
@@ -220,4 +195,20 @@ function stateAt<Key extends Scalar, S>(state: DotMap<Key, S>, { key, bottom }: 
 
 function deltaAt<Key extends Scalar, S>(delta: S, { key }: Place<Key, S>): DotMap<Key, S> {
   return champSingle(key, delta)
+}
+
+/** The element as a key: -0 as 0, everything that is not a scalar refused. */
+export function checkElement<Element extends Scalar>(element: Element): Element {
+  const fine =
+    typeof element === 'string'
+      ? isWellFormed(element)
+      : typeof element === 'number'
+        ? Number.isFinite(element)
+        : typeof element === 'boolean' || element === null
+  if (!fine)
+    throw new InvariantError(
+      'value',
+      `An element must be a well-formed string, a finite number, a boolean or null, got ${showKind(element)}. Keep records in an orMap keyed by their id.`,
+    )
+  return element === 0 ? (0 as Element) : element
 }

@@ -1,10 +1,8 @@
 /**
  * A flag that is on when somebody turned it on and nobody who saw that turned it off.
  */
-import type { Crdt, Facets } from './contract'
-import { hasLive } from './dot-fun'
-import type { DotSet } from './dot-set'
-import { flagFacets, flagType } from './flag'
+import type { Crdt } from './contract'
+import { type DotSet, flagType, hasLive } from './dot-fun'
 
 /** What an enable-wins flag remembers: the dots of the enables that no disable has seen. */
 export type EnableWinsFlagState = DotSet
@@ -45,9 +43,4 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
  */
 export function enableWinsFlag(): EnableWinsFlag {
   return flagType('enableWinsFlag', hasLive, (turn, back) => ({ enable: turn, disable: back }))
-}
-
-/** The facets of {@link enableWinsFlag}. */
-export function enableWinsFlagFacets(type: EnableWinsFlag): Facets<EnableWinsFlagState> {
-  return flagFacets(type)
 }

@@ -1,40 +1,43 @@
 /**
  * Finds the facets of a type: plain values in, undo, reasons.
  *
- * A type may bring its own, as types from outside do. Meldkit's types keep theirs beside the type, in functions that a
- * bundler leaves out of a program that never asks for facets; this table names them. One line for each type.
+ * A custom type brings its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, apart from the types, so that a
+ * bundler can leave them out or load them later. The table has one line for each type.
  */
-import { InvariantError } from '../base/error'
+
 import { memoByIdentity } from '../base/memo'
-import { addWinsSetFacets } from './add-wins-set'
-import { boundedCounterFacets } from './bounded-counter'
-import { causalLengthSetFacets } from './causal-length-set'
 import type { AnyCrdt, Facets, FacetsOf, State } from './contract'
-import { disableWinsFlagFacets } from './disable-wins-flag'
-import { enableWinsFlagFacets } from './enable-wins-flag'
-import { gCounterFacets } from './g-counter'
-import { growOnlySetFacets } from './grow-only-set'
-import { lwwMapFacets } from './lww-map'
-import { lwwRegisterFacets } from './lww-register'
-import { maxRegisterFacets } from './max-register'
-import { minRegisterFacets } from './min-register'
-import { mvMapFacets } from './mv-map'
-import { mvRegisterFacets } from './mv-register'
-import { orMapFacets } from './or-map'
-import { pnCounterFacets } from './pn-counter'
-import { presenceFacets } from './presence'
-import { registerFacets } from './register'
-import { removeWinsSetFacets } from './remove-wins-set'
-import { structFacets } from './struct'
+import { boundedCounterFacets, gCounterFacets, pnCounterFacets } from './facets-counters'
+import {
+  addWinsSetFacets,
+  causalLengthSetFacets,
+  growOnlySetFacets,
+  lwwMapFacets,
+  mvMapFacets,
+  orMapFacets,
+  removeWinsSetFacets,
+  structFacets,
+} from './facets-keyed'
+import type { EditFacets } from './facets-shared'
+import {
+  flagFacets,
+  lwwRegisterFacets,
+  maxRegisterFacets,
+  minRegisterFacets,
+  mvRegisterFacets,
+  presenceFacets,
+  registerFacets,
+} from './facets-values'
+import { noFacets, reasonsOf } from './reasons'
 
 // Descriptors are told apart by their tags here, and each function knows its own.
 // biome-ignore lint/suspicious/noExplicitAny: see above
-const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => Facets<any> } = {
+const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditFacets<any> } = {
   addWinsSet: addWinsSetFacets,
   boundedCounter: boundedCounterFacets,
-  disableWinsFlag: disableWinsFlagFacets,
+  disableWinsFlag: flagFacets,
   causalLengthSet: causalLengthSetFacets,
-  enableWinsFlag: enableWinsFlagFacets,
+  enableWinsFlag: flagFacets,
   lwwMap: lwwMapFacets,
   lwwRegister: lwwRegisterFacets,
   maxRegister: maxRegisterFacets,
@@ -56,8 +59,8 @@ const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => Facet
 const builtIn: FacetsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
   if (type.facetsFrom !== undefined) return type.facetsFrom(find)
   const make = Object.hasOwn(makers, type.tag) ? makers[type.tag] : undefined
-  if (make !== undefined) return make(type, find)
-  throw new InvariantError('argument', `The type ${type.tag} has no facets. Give its descriptor "facets" to use it so.`)
+  if (make === undefined) throw noFacets(type)
+  return { ...make(type, find), ...reasonsOf(type) }
 })
 
 const find: FacetsOf = type => type.facets ?? builtIn(type)

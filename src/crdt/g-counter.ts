@@ -1,10 +1,8 @@
 /**
  * A counter that only goes up; every replica adds to its own row.
  */
-import { invariant, show } from '../base/error'
-import type { Crdt, Facets } from './contract'
-import { addCount, type CounterState, checkStep, counterType, countOf, whyCount } from './counter-rows'
-import { refuse } from './plain'
+import type { Crdt } from './contract'
+import { addCount, type CounterState, checkStep, counterType } from './counter-rows'
 
 /** What a grow-only counter remembers: a row for each replica that ever counted. */
 export type GCounterState = CounterState
@@ -52,20 +50,3 @@ const descriptor: GCounter = /* @__PURE__ */ counterType(
   scope => ({ increment: (by = 1) => addCount(scope, checkStep(by)) }),
   0,
 )
-
-/** The facets of {@link gCounter}. */
-export function gCounterFacets(): Facets<CounterState> {
-  return {
-    reconcile(scope, next) {
-      const now = countOf(scope.peek())
-      if (!Number.isSafeInteger(next)) refuse('a safe integer', next)
-      invariant((next as number) >= now, 'value', () => {
-        return `A grow-only counter cannot go from ${show(now)} down to ${show(next)}. Use a pnCounter.`
-      })
-      addCount(scope, (next as number) - now)
-    },
-    // What was counted stays counted.
-    inverse: () => undefined,
-    why: whyCount,
-  }
-}

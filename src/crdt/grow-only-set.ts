@@ -1,25 +1,22 @@
 /**
  * A set that only grows.
  */
-import { invariant, show } from '../base/error'
 import {
   type Champ,
   champEach,
-  champEntries,
   champGet,
   champSingle,
+  champUpdate,
   emptyChamp,
   sortedEntries,
 } from '../collections/champ'
 import { champFrom } from '../collections/champ-build'
 import { eachDifference } from '../collections/champ-diff'
 import { joinChamps } from '../collections/champ-join'
-import { champUpdate } from '../collections/champ-update'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
-import type { Crdt, Facets } from './contract'
-import { checkElement } from './elements'
-import { readSet } from './plain'
+import type { Crdt } from './contract'
+import { checkElement } from './dot-map'
 
 /** What a grow-only set remembers: its elements. */
 export type GrowOnlySetState<Element extends Scalar> = Champ<Element, true>
@@ -130,23 +127,4 @@ function setOf<Element extends Scalar>(elements: readonly Element[]): GrowOnlySe
 
 function isThere(): true {
   return true
-}
-
-/** The facets of {@link growOnlySet}. */
-export function growOnlySetFacets(type: GrowOnlySet<Scalar>): Facets<GrowOnlySetState<Scalar>> {
-  return {
-    reconcile(scope, next) {
-      const wanted = readSet(next)
-      for (const [element] of champEntries(scope.read()))
-        invariant(wanted.has(element), 'value', () => {
-          return `A grow-only set cannot lose ${show(element)}. Use an addWinsSet.`
-        })
-      const { add } = type.edit(scope)
-      for (const element of wanted.keys()) add(element)
-    },
-    // What was added stays.
-    inverse: () => undefined,
-    // Elements keep no dots, so there is no write to name.
-    why: () => ({ winners: [], losers: [] }),
-  }
 }

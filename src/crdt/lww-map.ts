@@ -1,17 +1,15 @@
 /**
  * A map from text keys to plain values in which the last write of a key wins, be it a set or a delete.
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import { hasSeen } from '../clock/causal-context'
-import { type Json, valuesEqual } from '../codec/value'
+import type { Json } from '../codec/value'
 import { champEntries, champGet, champSingle } from '../collections/champ'
 import { mapView } from './champ-view'
-import type { Crdt, Facets, Scope } from './contract'
-import { type DotFun, dotEntry, emptyDotFun, isLive, latestEntry, liveEntries, replacing } from './dot-fun'
-import { dotFunFacets, dotFunType } from './dot-fun-type'
-import { checkKey, type DotMap, dotMapFacets, dotMapParts, isText } from './dot-map'
+import type { Crdt, Scope } from './contract'
+import { type DotFun, dotEntry, dotFunType, emptyDotFun, isLive, latestEntry, liveEntries, replacing } from './dot-fun'
+import { checkKey, type DotMap, dotMapParts, isText } from './dot-map'
 import { withoutLosers } from './lww-register'
-import { changedKeys, readMap, reconcilePart } from './plain'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** What a last-writer-wins map remembers, by key: the writes that no later write has seen; a delete writes undefined. */
@@ -84,7 +82,7 @@ const plainMap = /* @__PURE__ */ once(() => makeMap<Json>(undefined))
 
 function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   const rule = valueRule<T>(options?.schema)
-  const cell = cellType<T>(rule)
+  const cell = { ...cellType<T>(rule), schema: options?.schema }
   const parts = dotMapParts<string, typeof cell>(cell, isText)
   const shows = (state: Cell<T>): boolean => cell.view(state) !== undefined
   const type: LwwMap<T> = {
@@ -125,31 +123,6 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   return options === undefined ? type : { ...type, schema: options.schema }
 }
 
-/** The facets of {@link lwwMap}: a plain next value is a `Map` or a plain object. */
-export function lwwMapFacets(type: LwwMap<Json>): Facets<LwwMapState<Json>> {
-  const rule = valueRule<Json>(type.schema)
-  const cell = cellType<Json>(rule)
-  const ofCell = dotFunFacets<Json | undefined, Json | undefined, unknown>(cell, {
-    assign: () => undefined,
-    winners: live => live.filter(entry => entry === latestEntry(shown(live, rule))),
-  })
-  return {
-    ...dotMapFacets<string, typeof cell>(cell, ofCell),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      const { set, delete: remove } = type.edit(scope)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) remove(key)
-          else if (!now.has(checkKey(key)) || !valuesEqual(now.get(key), wanted.get(key)))
-            set(key, wanted.get(key) as Json)
-        })
-    },
-  }
-}
-
 type Cell<T> = DotFun<T | undefined>
 
 function write<T>(scope: Scope<LwwMapState<T>>, key: string, value: T | undefined): void {
@@ -158,7 +131,7 @@ function write<T>(scope: Scope<LwwMapState<T>>, key: string, value: T | undefine
 }
 
 /** What stands under a key: a register that a delete sets to undefined. */
-function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
+export function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
   return dotFunType<T | undefined, T | undefined, unknown>({
     tag: 'lwwMapCell',
     view: state => latestEntry(shown(state, rule))?.value,

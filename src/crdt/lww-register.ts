@@ -3,9 +3,8 @@
  */
 import { type CausalContext, hasSeen } from '../clock/causal-context'
 import { checkValue, type Json } from '../codec/value'
-import type { Crdt, Facets } from './contract'
-import { type DotFun, latestEntry, liveEntries, overwrite } from './dot-fun'
-import { dotFunFacets, dotFunType } from './dot-fun-type'
+import type { Crdt } from './contract'
+import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** What a last-writer-wins register remembers: the writes that no later write has seen. */
@@ -93,13 +92,4 @@ export function withoutLosers<T>(
   if (stable.length < 2) return state
   const winners = [latestEntry(stable), latestEntry(shown(stable, rule))]
   return state.filter(entry => winners.includes(entry) || !stable.includes(entry))
-}
-
-/** The facets of {@link lwwRegister}. */
-export function lwwRegisterFacets(type: LwwRegister<Json>): Facets<LwwRegisterState<Json>> {
-  const rule = valueRule<Json>(type.schema)
-  return dotFunFacets(type, {
-    assign: (edit, next) => edit.set(next as Json),
-    winners: live => live.filter(entry => entry === latestEntry(shown(live, rule))),
-  })
 }

@@ -1,8 +1,8 @@
 /**
  * A register that only shows the largest number written.
  */
-import type { Crdt, Facets } from './contract'
-import { type OrderedRegisterState, orderedRegister, orderedRegisterFacets } from './ordered-register'
+import type { Crdt } from './contract'
+import { type OrderedRegisterState, orderedRegister } from './ordered-register'
 
 /** What a max register remembers: the writes that no larger write has seen. */
 export type MaxRegisterState = OrderedRegisterState
@@ -42,9 +42,4 @@ export interface MaxRegister extends Crdt<MaxRegisterState, number | undefined, 
  */
 export function maxRegister(): MaxRegister {
   return orderedRegister('maxRegister', 1, raise => ({ raise }))
-}
-
-/** The facets of {@link maxRegister}. */
-export function maxRegisterFacets(type: MaxRegister): Facets<MaxRegisterState> {
-  return orderedRegisterFacets(type, 1, (edit, value) => edit.raise(value))
 }

@@ -1,8 +1,8 @@
 /**
  * A register that only shows the smallest number written.
  */
-import type { Crdt, Facets } from './contract'
-import { type OrderedRegisterState, orderedRegister, orderedRegisterFacets } from './ordered-register'
+import type { Crdt } from './contract'
+import { type OrderedRegisterState, orderedRegister } from './ordered-register'
 
 /** What a min register remembers: the writes that no smaller write has seen. */
 export type MinRegisterState = OrderedRegisterState
@@ -42,9 +42,4 @@ export interface MinRegister extends Crdt<MinRegisterState, number | undefined, 
  */
 export function minRegister(): MinRegister {
   return orderedRegister('minRegister', -1, lower => ({ lower }))
-}
-
-/** The facets of {@link minRegister}. */
-export function minRegisterFacets(type: MinRegister): Facets<MinRegisterState> {
-  return orderedRegisterFacets(type, -1, (edit, value) => edit.lower(value))
 }

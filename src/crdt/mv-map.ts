@@ -3,12 +3,10 @@
  */
 import type { Json } from '../codec/value'
 import { mapView } from './champ-view'
-import { emitClear } from './child-scope'
-import type { Crdt, Facets, FacetsOf, Scope } from './contract'
+import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
-import { checkKey, type DotMap, dotMapFacets, dotMapParts, isText, keyScope } from './dot-map'
+import { checkKey, type DotMap, dotMapParts, isText, keyScope } from './dot-map'
 import { type MvRegister, mvRegister } from './mv-register'
-import { changedKeys, readMap, reconcilePart } from './plain'
 import type { SchemaOptions, StandardSchema } from './schema'
 
 /** What a multi-value map remembers, by key: the writes that no later write or delete has seen. */
@@ -104,24 +102,6 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
 }
 
 /** The register that stands under a key. */
-function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
+export function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
   return schema === undefined ? (mvRegister() as unknown as MvRegister<T>) : mvRegister({ schema } as SchemaOptions<T>)
-}
-
-/** The facets of {@link mvMap}: a plain next value is a `Map` or a plain object of arrays of one. */
-export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): Facets<MvMapState<Json>> {
-  const cell = registerOf<Json>(type.schema)
-  return {
-    ...dotMapFacets<string, MvRegister<Json>>(cell, facetsOf(cell)),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) return type.edit(scope).delete(key)
-          facetsOf(cell).reconcile(keyScope(scope, cell, checkKey(key)), wanted.get(key), keyOf)
-        })
-    },
-  }
 }

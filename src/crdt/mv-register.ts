@@ -3,10 +3,8 @@
  */
 import { memoByIdentity } from '../base/memo'
 import type { Json } from '../codec/value'
-import type { Crdt, Facets } from './contract'
-import { type DotFun, liveEntries, overwrite } from './dot-fun'
-import { dotFunFacets, dotFunType } from './dot-fun-type'
-import { refuse } from './plain'
+import type { Crdt } from './contract'
+import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
 /** What a multi-value register remembers: the writes that no later write has seen. */
@@ -73,16 +71,4 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
     readValue: reader => reader.value() as T,
   })
   return options === undefined ? type : { ...type, schema: options.schema }
-}
-
-/** The facets of {@link mvRegister}. */
-export function mvRegisterFacets(type: MvRegister<Json>): Facets<MvRegisterState<Json>> {
-  // A plain next value is an array of one: several siblings are never written by a single writer.
-  return dotFunFacets(type, {
-    assign(edit, next) {
-      if (!Array.isArray(next) || next.length !== 1) refuse('an array of the one value to write', next)
-      edit.set(next[0] as Json)
-    },
-    winners: live => live.filter(valueRule(type.schema).shows),
-  })
 }

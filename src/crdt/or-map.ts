@@ -1,19 +1,21 @@
 /**
  * A map from text keys to replicated children, in which a remove takes away what it has seen and nothing more.
  */
-import { isPlainObject } from '../codec/value'
-import { eachDifference } from '../collections/champ-diff'
 import { mapView } from './champ-view'
-import { checkType } from './check-type'
-import { childScope, emitClear } from './child-scope'
-import type { AnyCausalCrdt, AnyCrdt, Crdt, Edit, Facets, FacetsOf, Scope, Value } from './contract'
-import { dotEntry, emptyDotFun, hasLive, overwrite } from './dot-fun'
-import { checkKey, type DotMap, dotMapFacets, dotMapParts, isText, keyScope } from './dot-map'
-import type { DotSet } from './dot-set'
+import {
+  type AnyCausalCrdt,
+  type Crdt,
+  checkType,
+  childScope,
+  type Edit,
+  emitClear,
+  type Scope,
+  type Value,
+} from './contract'
+import { type DotSet, dotEntry, emptyDotFun, hasLive, overwrite } from './dot-fun'
+import { checkKey, type DotMap, dotMapParts, isText, keyScope } from './dot-map'
 import { enableWinsFlag } from './enable-wins-flag'
-import { changedKeys, readMap, reconcilePart } from './plain'
-import { type ProductState, partScope, productFacets, productParts } from './product'
-import { isStruct } from './shape'
+import { type ProductState, partScope, productParts } from './product'
 
 /** What an observed-remove map remembers, by key: the key's own presence and the child's state, as a pair. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
@@ -109,49 +111,11 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
   }
 }
 
-/** The facets of {@link orMap}: a plain next value is a `Map`, a plain object, or an array of records with a key. */
-export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Facets<OrMapState> {
-  const [, child] = type.children[0] as (typeof type.children)[number]
-  const slot = slotType(child as AnyCausalCrdt)
-  const ofSlot = productFacets([enableWinsFlag(), child], facetsOf)
-  const facets = dotMapFacets<string, typeof slot>(slot, ofSlot as Facets<Slot>)
-  return {
-    ...facets,
-    inverse(scope, before, after, restored) {
-      facets.inverse(scope, before, after, restored)
-      // A key that the change removed is there again, even if all that it held was a counter at 0.
-      eachDifference(before, after, (key, old = slot.bottom, now = slot.bottom) => {
-        const at = keyScope(scope, slot, key)
-        if (slot.alive(old) && !slot.alive(now) && !slot.alive(at.peek())) type.edit(scope).create(key)
-      })
-    },
-    part(state, step) {
-      const found = facets.part?.(state as DotMap<string, Slot>, step)
-      return found && [child, (found[1] as Slot)[1]]
-    },
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      const isRecords = Array.isArray(next)
-      const { remove, create } = type.edit(scope)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) return remove(key)
-          if (!now.has(checkKey(key))) create(key)
-          const value = wanted.get(key)
-          const part = isRecords ? withoutKey(child, value, keyOf.field) : value
-          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key)), part, keyOf)
-        })
-    },
-  }
-}
-
-type Slot = ProductState
+export type Slot = ProductState
 type SlotType = Crdt<Slot, unknown, unknown, 'causal'>
 
 /** What stands under a key: its presence and the child, a product like a struct. */
-function slotType(child: AnyCausalCrdt): SlotType {
+export function slotType(child: AnyCausalCrdt): SlotType {
   return productParts([enableWinsFlag(), child]) as unknown as SlotType
 }
 
@@ -161,7 +125,7 @@ function removeShown<S>(scope: Scope<S>, type: Pick<Crdt<S, unknown, unknown>, '
 }
 
 /** The child's scope; its first edit makes the key present. */
-function childAt(scope: Scope<Slot>): Scope<unknown> {
+export function childAt(scope: Scope<Slot>): Scope<unknown> {
   return childScope(
     scope,
     state => state[1],
@@ -170,12 +134,4 @@ function childAt(scope: Scope<Slot>): Scope<unknown> {
       delta,
     ],
   )
-}
-
-/** A record out of an array without the field that holds its key, unless its struct declares that field. */
-function withoutKey(child: AnyCrdt, item: unknown, field: string | undefined): unknown {
-  if (field === undefined || !isStruct(child) || child.children.some(([name]) => name === field)) return item
-  if (!isPlainObject(item)) return item
-  const { [field]: _, ...rest } = item as Record<string, unknown>
-  return rest
 }

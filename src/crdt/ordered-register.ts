@@ -6,10 +6,8 @@
  */
 import { invariant, show } from '../base/error'
 import { checkValue } from '../codec/value'
-import type { Crdt, Facets } from './contract'
-import { type DotFun, liveEntries, overwrite } from './dot-fun'
-import { dotFunFacets, dotFunType } from './dot-fun-type'
-import { refuse } from './plain'
+import type { Crdt } from './contract'
+import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 
 /** What an ordered register remembers: the writes that no write that goes further has seen. */
 export type OrderedRegisterState = DotFun<number>
@@ -42,25 +40,7 @@ export function orderedRegister<Edit>(
   })
 }
 
-/** The facets; `write` makes an edit. */
-export function orderedRegisterFacets<Edit>(
-  type: Crdt<OrderedRegisterState, number | undefined, Edit>,
-  way: 1 | -1,
-  write: (edit: Edit, value: number) => void,
-): Facets<OrderedRegisterState> {
-  return dotFunFacets(type, {
-    assign(edit, next, now) {
-      if (!Number.isFinite(next)) refuse('a finite number', next)
-      invariant(now === undefined || way * (next as number) > way * now, 'value', () => {
-        return `A ${type.tag} cannot go back from ${show(now)} to ${show(next)}. Remove its key, or use an lwwRegister.`
-      })
-      write(edit, next as number)
-    },
-    winners: live => live.filter(entry => entry.value === furthest(live, way)),
-  })
-}
-
-function furthest(state: OrderedRegisterState, way: 1 | -1): number | undefined {
+export function furthest(state: OrderedRegisterState, way: 1 | -1): number | undefined {
   let best: number | undefined
   for (const { value } of liveEntries(state) as readonly { readonly value: number }[])
     if (best === undefined || way * value > way * best) best = value

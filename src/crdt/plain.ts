@@ -4,8 +4,7 @@
  * The facets of types share this, so that each wrong shape is refused in one way, and parts that are the very object
  * that the view holds are not looked into. Left out: the values that registers hold, see `codec/value.ts`.
  */
-import { InvariantError, show } from '../base/error'
-import { showKind } from '../base/kind'
+import { InvariantError, show, showKind } from '../base/error'
 import { checkValue, isPlainObject } from '../codec/value'
 import type { Scalar } from '../collections/key'
 import type { KeyOf } from './contract'

@@ -1,16 +1,8 @@
 /**
  * A counter that goes up and down; every replica adds to its own row.
  */
-import type { Crdt, Facets } from './contract'
-import {
-  addCount,
-  type CounterState,
-  checkStep,
-  counterType,
-  reconcileCount,
-  undoCount,
-  whyCount,
-} from './counter-rows'
+import type { Crdt } from './contract'
+import { addCount, type CounterState, checkStep, counterType } from './counter-rows'
 
 /** What a PN-counter remembers: a row for each replica that ever counted. */
 export type PnCounterState = CounterState
@@ -62,12 +54,3 @@ const descriptor: PnCounter = /* @__PURE__ */ counterType('pnCounter', scope => 
   increment: (by = 1) => addCount(scope, checkStep(by)),
   decrement: (by = 1) => addCount(scope, -checkStep(by)),
 }))
-
-/** The facets of {@link pnCounter}, and of all counters that go down as well. */
-export function pnCounterFacets(): Facets<CounterState> {
-  return {
-    reconcile: reconcileCount,
-    inverse: undoCount,
-    why: whyCount,
-  }
-}

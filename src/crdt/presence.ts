@@ -1,27 +1,22 @@
 /**
  * Who is here, and with what: one slot for each writer, which only the writer itself fills.
  */
-import { InvariantError, show } from '../base/error'
 import { memoByIdentity } from '../base/memo'
 import { hlcTick, type Stamp, stamp } from '../clock/hlc'
 import type { ReplicaId } from '../clock/replica-id'
 import { frozenMap } from '../codec/frozen-map'
-import { checkValue, type Json, valuesEqual } from '../codec/value'
-import { childScope, emitClear } from './child-scope'
-import type { Crdt, Facets, Scope } from './contract'
+import { checkValue, type Json } from '../codec/value'
+import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import {
-  contribution,
   type DotEntry,
   type DotFun,
+  dotFunType,
   emptyDotFun,
   isLive,
   liveEntries,
   overwrite,
   removeLive,
-  restore,
 } from './dot-fun'
-import { dotFunType } from './dot-fun-type'
-import { changedKeys, readMap } from './plain'
 
 /** What presence remembers: the slots that are filled, each with the stamp of the change that filled it. */
 export type PresenceState<T> = DotFun<T>
@@ -131,40 +126,6 @@ export function presentSince<T extends Json>(
   return type.view(oldest === undefined ? type.bottom : (notOlder(state)(oldest) as PresenceState<T>))
 }
 
-/** The facets of {@link presence}. A plain next value is a `Map` or a plain object. */
-export function presenceFacets(type: Presence<Json>): Facets<PresenceState<Json>> {
-  return {
-    reconcile(scope, next, keyOf) {
-      const { writer } = scope
-      const wanted = readMap(next, keyOf)
-      const now = type.view(scope.read()) as ReadonlyMap<string, unknown>
-      if (next === now) return
-      const differing = [...changedKeys(now, wanted, keyOf)].filter(id => !valuesEqual(now.get(id), wanted.get(id)))
-      const foreign = differing.find(id => id !== writer)
-      if (foreign !== undefined)
-        throw new InvariantError(
-          'value',
-          `Expected the slot of ${foreign} to be ${show(now.get(foreign))}, got ${show(wanted.get(foreign))}. ${writer} can change its own slot only.`,
-        )
-      if (differing.length === 0) return
-      const { set, leave } = type.edit(scope)
-      if (wanted.has(writer)) set(wanted.get(writer) as Json)
-      else leave()
-    },
-    // Slots of others that the change evicted do not come back: only their owners can fill them.
-    inverse: (scope, before, after, restored) =>
-      restore(ownSlot(scope), slotOf(before, scope.writer), slotOf(after, scope.writer), restored),
-    why(state) {
-      const live = liveEntries(state)
-      const of = (isNewest: boolean) =>
-        live
-          .filter((entry, i) => (live[i + 1]?.id !== entry.id) === isNewest)
-          .map(entry => ({ ...contribution(entry), key: entry.id }))
-      return { winners: of(true), losers: of(false) }
-    },
-  }
-}
-
 const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
   <T>(state: PresenceState<T>) => {
     // Entries ascend by id, then counter, so the newest of an id comes last and takes the place of the first.
@@ -182,12 +143,12 @@ function firstStamp(ms: number): Stamp {
   return hlcTick(stamp(0), ms)
 }
 
-function slotOf<T>(state: PresenceState<T>, id: ReplicaId): PresenceState<T> {
+export function slotOf<T>(state: PresenceState<T>, id: ReplicaId): PresenceState<T> {
   return state.filter(entry => entry.id === id)
 }
 
 /** The scope of what the writer itself has written. */
-function ownSlot<T>(scope: Scope<PresenceState<T>>): Scope<PresenceState<T>> {
+export function ownSlot<T>(scope: Scope<PresenceState<T>>): Scope<PresenceState<T>> {
   return childScope(
     scope,
     state => slotOf(state, scope.writer),

@@ -5,9 +5,7 @@
  * State Replicated Data Types" (JPDC 2018), section 4.
  */
 import type { CausalContext } from '../clock/causal-context'
-import { childScope } from './child-scope'
-import type { AnyCrdt, Crdt, Facets, FacetsOf, Scope } from './contract'
-import { keepsShared } from './contract'
+import { type AnyCrdt, type Crdt, childScope, keepsShared, type Scope } from './contract'
 
 /** The children's states, in the children's order; bottom, one object, when all of them are. */
 export type ProductState = readonly unknown[]
@@ -65,26 +63,6 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
       writer.end()
     },
     read: reader => reader.tuple(() => build(bottom, child => child.read(reader))),
-  }
-}
-
-/** All facets of a product but `reconcile`. */
-export function productFacets(
-  children: readonly AnyCrdt[],
-  facetsOf: FacetsOf,
-): Omit<Facets<ProductState>, 'reconcile'> {
-  const facets = children.map(facetsOf)
-  const bottom: ProductState = children.map(child => child.bottom as unknown)
-  return {
-    inverse(scope, before, after, restored) {
-      facets.forEach((facet, i) => {
-        if (before[i] !== after[i]) facet.inverse(partScope(scope, bottom, i), before[i], after[i], restored)
-      })
-    },
-    why(state) {
-      const parts = facets.map((facet, i) => facet.why(state[i]))
-      return { winners: parts.flatMap(part => part.winners), losers: parts.flatMap(part => part.losers) }
-    },
   }
 }
 

@@ -5,9 +5,9 @@
  * whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
  */
 import { compareDots } from '../clock/dot'
-import { checkValue, type Json, valuesEqual } from '../codec/value'
-import type { Crdt, Facets, Scope } from './contract'
-import { contribution, type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
+import { checkValue, type Json } from '../codec/value'
+import type { Crdt, Scope } from './contract'
+import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
 /** What a register remembers: the write that wins, or none. */
@@ -90,7 +90,7 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
   return options === undefined ? type : { ...type, schema: options.schema }
 }
 
-function emitWrite<T>(scope: Scope<RegisterState<T>>, value: T): void {
+export function emitWrite<T>(scope: Scope<RegisterState<T>>, value: T): void {
   scope.emit([dotEntry(scope.writer, scope.take(), scope.stamp, value)])
 }
 
@@ -98,29 +98,4 @@ function emitWrite<T>(scope: Scope<RegisterState<T>>, value: T): void {
 function wins<T>([a]: RegisterState<T>, [b]: RegisterState<T>): boolean {
   if (a === undefined || b === undefined) return a !== undefined
   return a.stamp > b.stamp || (a.stamp === b.stamp && compareDots(a, b) > 0)
-}
-
-/** The facets of {@link register}. */
-export function registerFacets(type: Register<Json>): Facets<RegisterState<Json>> {
-  return {
-    reconcile(scope, next) {
-      if (!valuesEqual(type.view(scope.peek()), next)) type.edit(scope).set(next as Json)
-    },
-    inverse(scope, before, after, restored) {
-      const [wrote] = after
-      const [now] = scope.peek()
-      // Only while the write of the change stands, or one that an undo put in its place.
-      if (wrote === undefined || now === undefined || wrote === before[0]) return
-      if (compareDots(restored.find(wrote), now) !== 0) return
-      // As it was, whatever a schema says of it: what does not validate does not show.
-      emitWrite(scope, before[0] === undefined ? type.view(before) : (before[0].value as Json))
-      const back = scope.peek()[0]
-      if (before[0] !== undefined && back !== undefined) restored.note(before[0], back)
-    },
-    why(state) {
-      const { shows } = valueRule(type.schema)
-      const [winners, losers] = [state.filter(shows), state.filter(write => !shows(write))]
-      return { winners: winners.map(contribution), losers: losers.map(contribution) }
-    },
-  }
 }

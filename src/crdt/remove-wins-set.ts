@@ -4,11 +4,9 @@
 import { hasSeen } from '../clock/causal-context'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
-import type { Crdt, Facets, Scope } from './contract'
-import { type DotFun, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
-import { dotFunFacets, dotFunType } from './dot-fun-type'
-import { type DotMap, dotMapFacets, dotMapParts, keyScope } from './dot-map'
-import { checkElement, reconcileSet } from './elements'
+import type { Crdt, Scope } from './contract'
+import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
+import { checkElement, type DotMap, dotMapParts, keyScope } from './dot-map'
 
 /** What a remove-wins set remembers: for each element the adds (true) and removes (false) that no later one has seen. */
 export type RemoveWinsSetState<Element extends Scalar> = DotMap<Element, DotFun<boolean>>
@@ -98,23 +96,12 @@ export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> 
   }
 }
 
-/** The facets of {@link removeWinsSet}. */
-export function removeWinsSetFacets(type: RemoveWinsSet<Scalar>): Facets<RemoveWinsSetState<Scalar>> {
-  const flag = removeWinsFlag()
-  const ofFlag = dotFunFacets(flag, {
-    assign: (write, next) => write(next === true),
-    // One remove is enough to hide the element.
-    winners: live => (isOn(live) ? live : live.filter(entry => entry.value === false)),
-  })
-  return { ...dotMapFacets<Scalar, RemoveWinsFlag>(flag, ofFlag), reconcile: reconcileSet(type) }
-}
-
-type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
+export type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
 
 /** What stands under an element. */
-function removeWinsFlag(): RemoveWinsFlag {
+export function removeWinsFlag(): RemoveWinsFlag {
   return dotFunType<boolean, boolean, (on: boolean) => void>({
-    tag: 'removeWinsFlag',
+    tag: 'removeWinsSetCell',
     view: isOn,
     edit: scope => on => overwrite(scope, on, 0),
     stamped: false,

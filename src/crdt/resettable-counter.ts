@@ -2,8 +2,7 @@
  * A counter that goes up and down, and whose counts can be taken away by who has seen them.
  */
 import { emptyReplicaMap } from '../clock/replica-map'
-import { emitClear } from './child-scope'
-import type { Crdt } from './contract'
+import { type Crdt, emitClear } from './contract'
 import { addCount, type CounterRow, type CounterState, checkStep, clearRows, counterType } from './counter-rows'
 
 /** What a resettable counter remembers: a row for each replica that ever counted. */

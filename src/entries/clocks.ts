@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { Runs } from '../clock/causal-context'
 export {
   addRange,
   type CausalContext,
@@ -55,7 +56,6 @@ export {
   replicaMapOf,
   setOf,
 } from '../clock/replica-map'
-export type { Runs } from '../clock/runs'
 export {
   compareVectorClocks,
   type VectorClock,

@@ -6,7 +6,6 @@
 
 export {
   type BTree,
-  type BTreeNode,
   type BTreeReading,
   bTree,
   bTreeGet,
@@ -15,15 +14,24 @@ export {
   bTreeReplace,
   bTreeSize,
   bTreeSplice,
-  type Measure,
 } from '../collections/b-tree'
 export { bTreeConcat, bTreeSlice } from '../collections/b-tree-concat'
 export { type BTreeChange, bTreeDiff } from '../collections/b-tree-diff'
 export { type BTreeEditor, bTreeEditor } from '../collections/b-tree-editor'
 export { bTreeItems, bTreeItemsBackward } from '../collections/b-tree-items'
+export type { BTreeNode, Measure } from '../collections/b-tree-node'
 export { bTreeBisect, bTreeSearch, bTreeSum, type Found } from '../collections/b-tree-search'
-export { type Champ, champEach, champEntries, champGet, emptyChamp } from '../collections/champ'
+export {
+  type Champ,
+  champDelete,
+  champEach,
+  champEntries,
+  champGet,
+  champOf,
+  champSet,
+  champUpdate,
+  emptyChamp,
+} from '../collections/champ'
 export { eachDifference } from '../collections/champ-diff'
 export { champsEqual, type JoinCases, joinChamps } from '../collections/champ-join'
-export { champDelete, champOf, champSet, champUpdate } from '../collections/champ-update'
 export { emptyLog, type Log, logDropFirst, logFindLast, logFrom, logGet, logItems, logPush } from '../collections/log'

@@ -11,10 +11,11 @@ export { checkValue } from '../codec/value'
 export type { AddWinsSetState } from '../crdt/add-wins-set'
 export type { BoundedCounterRow, BoundedCounterState } from '../crdt/bounded-counter'
 export type { CausalLengthSetState } from '../crdt/causal-length-set'
-export { childScope, emitClear } from '../crdt/child-scope'
 export {
   type AnyCausalCrdt,
   type Crdt,
+  childScope,
+  emitClear,
   type Facets,
   type FacetsOf,
   type Gap,
@@ -28,12 +29,15 @@ export {
 } from '../crdt/contract'
 export type { CounterRow, CounterState } from '../crdt/counter-rows'
 export type { DisableWinsFlagState } from '../crdt/disable-wins-flag'
+export type { DotSet } from '../crdt/dot-fun'
 export {
   contribution,
   type DotEntry,
   type DotFun,
+  type DotFunParts,
   dotEntry,
   dotFunSince,
+  dotFunType,
   emptyDotFun,
   hasLive,
   isLive,
@@ -44,13 +48,11 @@ export {
   readDotFun,
   removeLive,
   replacing,
-  restore,
 } from '../crdt/dot-fun'
-export { type DotFunFacetParts, type DotFunParts, dotFunFacets, dotFunType } from '../crdt/dot-fun-type'
-export { type DotMap, type DotMapParts, dotMapFacets, dotMapParts, keyScope } from '../crdt/dot-map'
-export type { DotSet } from '../crdt/dot-set'
+export { type DotMap, type DotMapParts, dotMapParts, keyScope } from '../crdt/dot-map'
 export type { EnableWinsFlagState } from '../crdt/enable-wins-flag'
 export { facetsOf, hasFacets } from '../crdt/facets'
+export { type DotFunFacetParts, dotFunFacets, dotMapFacets, productFacets, restore } from '../crdt/facets-shared'
 export type { GCounterState } from '../crdt/g-counter'
 export type { GrowOnlySetState } from '../crdt/grow-only-set'
 export {
@@ -75,7 +77,7 @@ export type { OrMapState } from '../crdt/or-map'
 export type { OrderedRegisterState } from '../crdt/ordered-register'
 export type { PnCounterState } from '../crdt/pn-counter'
 export type { PresenceState } from '../crdt/presence'
-export { type ProductParts, type ProductState, partScope, productFacets, productParts } from '../crdt/product'
+export { type ProductParts, type ProductState, partScope, productParts } from '../crdt/product'
 export type { RegisterState } from '../crdt/register'
 export type { RemoveWinsSetState } from '../crdt/remove-wins-set'
 export type { ResettableCounterState } from '../crdt/resettable-counter'
@@ -84,8 +86,8 @@ export { shapeOf } from '../crdt/shape'
 export type { StructKind, StructState } from '../crdt/struct'
 export type { ClassOf, FieldsOf, NamesOf } from '../policy/schema'
 export type { Chains, Mark } from '../replica/chain'
-export type { CanonicalJson } from '../replica/encode'
-export type { DeltaLink, DeltaLog } from '../replica/log'
+export type { CanonicalJson } from '../replica/json'
+export type { DeltaLink, DeltaLog } from '../replica/replica'
 export type { RestoredDot, RestoredDots } from '../replica/restored'
 export type { ListState } from '../sequence/list-edit'
 export type { Anchor, MarkOp, MarkState } from '../sequence/mark-op'

@@ -5,7 +5,7 @@
  * nothing is missing that the member had when it was asked. So no clock is compared with another's. Left out: who is asked when
  * (`age-steps.ts`), and what it means for a node (`age.ts`).
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import type { Moment } from '../base/protocol'
 import { type CausalContext, contextLeq, subtractContexts } from '../clock/causal-context'
 import type { DataClass } from './node-message'

@@ -3,11 +3,10 @@
  *
  * So a delta is put into a message, and taken out of it, without being looked at.
  */
-import type { ByteReader } from '../codec/byte-reader'
+import { type ByteReader, readerLender } from '../codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../codec/byte-writer'
 import { DecodeError } from '../codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../codec/format'
-import { readerLender } from '../codec/reader-lender'
 
 /** Writes a head, and puts blobs behind it. */
 export interface BlobWriter {

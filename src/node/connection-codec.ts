@@ -8,11 +8,10 @@
  */
 import { isReplicaId, type ReplicaId } from '../clock/replica-id'
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
-import type { ByteReader } from '../codec/byte-reader'
+import { type ByteReader, readerLender } from '../codec/byte-reader'
 import { byteWriter } from '../codec/byte-writer'
 import { DecodeError } from '../codec/decode-error'
 import type { Limits } from '../codec/format'
-import { readerLender } from '../codec/reader-lender'
 import { stateStart } from '../sync/brief'
 import type { Broadcast } from '../sync/sync'
 import type { SyncMessage, SyncSession } from '../sync/sync-message'

@@ -1,9 +1,8 @@
 /**
  * What was seen, as a part of a message.
  */
-import type { CausalContext } from '../clock/causal-context'
+import type { CausalContext, Runs } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
-import type { Runs } from '../clock/runs'
 import type { ByteReader } from '../codec/byte-reader'
 import type { ByteWriter } from '../codec/byte-writer'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'

@@ -4,7 +4,7 @@
  *
  * So reading costs what the state costs, and no write costs the state. Left out: when to write (`class-data.ts`), and the start (`load.ts`).
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import { type CausalContext, emptyContext } from '../clock/causal-context'
 import type { AnyCrdt } from '../crdt/contract'
 import { encode, encodeQuickly } from '../replica/encode'

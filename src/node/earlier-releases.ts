@@ -2,7 +2,7 @@
  * Messages for peers of earlier releases, which cannot read bytes among values and would close the connection.
  *
  * Weak data go without slots that hold bytes. Any other message that holds some becomes one of a kind that these releases do not know, and
- * pass over: to them it is lost. Left out: deltas, which say by themselves that they need a newer program (`crdt/open-struct.ts`).
+ * pass over: to them it is lost. Left out: deltas, which say by themselves that they need a newer program (`crdt/struct.ts`).
  */
 import { holdsBytes } from '../codec/json-bytes'
 import type { CasState } from '../quorum/cas-state'

@@ -11,9 +11,8 @@ import { collectIds } from '../codec/id-collector'
 import type { AnyCrdt } from '../crdt/contract'
 import { type CounterState, closedRows, isFoldable, wholeRow, withSum } from '../crdt/counter-rows'
 import { joinChains } from '../replica/chain'
-import { emptyDeltaLog } from '../replica/log'
 import { merge } from '../replica/merge'
-import { type Delta, deltaOf, makeDelta, type Replica, replicaOf } from '../replica/replica'
+import { type Delta, deltaOf, emptyDeltaLog, makeDelta, type Replica, replicaOf } from '../replica/replica'
 import { placesOf } from '../sync/place'
 
 /** The name of all summary writers. */

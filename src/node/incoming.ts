@@ -5,6 +5,9 @@
  */
 import {
   type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
   contextsDisjoint,
   emptyContext,
   highestOf,
@@ -12,7 +15,6 @@ import {
   subtractContexts,
 } from '../clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../clock/replica-id'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import type { DotWithStamp, Writer } from '../codec/format'
 import { sizeWriter } from '../codec/size-writer'
 import type { AnyCrdt } from '../crdt/contract'

@@ -1,7 +1,7 @@
 /**
  * What a node remembers of peers with which it does not share all fields, and who of all machines synchronizes with a peer.
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import type { AnyCrdt } from '../crdt/contract'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
 import type { ClassState } from './class-state'

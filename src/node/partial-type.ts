@@ -6,11 +6,17 @@
  */
 import { contextsDisjoint } from '../clock/causal-context'
 import type { AnyCrdt } from '../crdt/contract'
-import { openStruct } from '../crdt/open-struct'
-import type { StructState } from '../crdt/struct'
-import { emptyDeltaLog, logDelta, loggedDeltas } from '../replica/log'
+import { openStruct, type StructState } from '../crdt/struct'
 import { merge } from '../replica/merge'
-import { type Delta, makeDelta, type Replica, replicaOf } from '../replica/replica'
+import {
+  type Delta,
+  emptyDeltaLog,
+  logDelta,
+  loggedDeltas,
+  makeDelta,
+  type Replica,
+  replicaOf,
+} from '../replica/replica'
 import { newsFor } from '../sync/take-in'
 
 /** A type, and the same without some fields. */

@@ -1,7 +1,7 @@
 /**
  * What a node remembers of quorum data: its copies, and the operations that it runs for itself.
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import type { OperationId } from '../base/operation-id'
 import type { Dot } from '../clock/dot'
 import { emptyChamp } from '../collections/champ'

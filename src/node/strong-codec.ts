@@ -6,9 +6,8 @@
 
 import type { ByteReader } from '../codec/byte-reader'
 import { copyBytes } from '../codec/byte-values'
-import { checksum } from '../codec/checksum'
+import { checksum, putUint32, uint32At } from '../codec/checksum'
 import { DecodeError } from '../codec/decode-error'
-import { putUint32, uint32At } from '../codec/uint32'
 import { recordOf } from '../codec/value'
 import { type Ballot, ballotOf } from '../quorum/ballot'
 import { type CasRow, type CasState, emptyCasState } from '../quorum/cas-state'

@@ -3,7 +3,7 @@
  *
  * Left out: votes (`strong-acceptor.ts`), what members do for peers without a vote (`strong-client.ts`), and how they change (`membership.ts`).
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 import { operationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
 import type { ProtocolEvent } from '../base/protocol'

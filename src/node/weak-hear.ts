@@ -6,8 +6,7 @@
  * taken from that writer alone.
  */
 import { valuesEqual } from '../codec/value'
-import { champEach, champEntries, champGet } from '../collections/champ'
-import { champDelete } from '../collections/champ-update'
+import { champDelete, champEach, champEntries, champGet } from '../collections/champ'
 import type { Judge } from './incoming'
 import { hiddenFor, syncWith } from './partial-state'
 import { note, type Turn } from './turn'

@@ -4,8 +4,7 @@
  * They have a few seconds to say again what they said, in which nothing changes for others. After that it is taken back in their
  * name. Left out: writers that were never connected here. What they said expires, or the peer that lost them takes it back.
  */
-import { champEach, champGet } from '../collections/champ'
-import { champSet } from '../collections/champ-update'
+import { champEach, champGet, champSet } from '../collections/champ'
 import type { Turn } from './turn'
 import { sendBy } from './weak-send'
 import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, type WeakTimes, weakWith } from './weak-state'

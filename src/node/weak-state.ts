@@ -5,8 +5,7 @@
  */
 import { memoByIdentity } from '../base/memo'
 import type { Json } from '../codec/value'
-import { type Champ, champEach, emptyChamp } from '../collections/champ'
-import { champDelete, champSet } from '../collections/champ-update'
+import { type Champ, champDelete, champEach, champSet, emptyChamp } from '../collections/champ'
 import type { SyncSession } from '../sync/sync-message'
 
 /** A weak datum as it was declared. */

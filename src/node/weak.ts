@@ -5,8 +5,7 @@
  */
 import type { OperationId } from '../base/operation-id'
 import { failed, ok } from '../base/outcome'
-import { champEach, champGet } from '../collections/champ'
-import { champDelete } from '../collections/champ-update'
+import { champDelete, champEach, champGet } from '../collections/champ'
 import type { WeakRequest } from './node-request'
 import type { NodeState } from './node-state'
 import { syncWith } from './partial-state'

@@ -14,9 +14,8 @@ import type { VersionVector } from '../clock/version-vector'
 import { fromBase64Url, toBase64Url } from '../codec/base64url'
 import { byteReader } from '../codec/byte-reader'
 import { byteWriter } from '../codec/byte-writer'
-import { checksum } from '../codec/checksum'
+import { checksum, putUint32, uint32At } from '../codec/checksum'
 import { DecodeError } from '../codec/decode-error'
-import { putUint32, uint32At } from '../codec/uint32'
 import { keyHash } from '../quorum/key-hash'
 
 /** The text of a token. Opaque: `read` and `change` of session data make one. */

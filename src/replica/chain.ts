@@ -8,7 +8,7 @@
  * fork, which no mark covers, is found when the histories are compared change by change, or not at all.
  */
 import { InvariantError } from '../base/error'
-import type { CausalContext } from '../clock/causal-context'
+import type { CausalContext, Runs } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import {
   eachReplica,
@@ -19,7 +19,6 @@ import {
   type ReplicaMap,
   setOf,
 } from '../clock/replica-map'
-import type { Runs } from '../clock/runs'
 
 /** The end of one change: its last counter, its chain hash (42 bits), its stamp. */
 export interface Mark {

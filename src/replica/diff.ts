@@ -8,15 +8,14 @@ import {
   contextsDisjoint,
   emptyContext,
   subtractContexts,
+  subtractRuns,
 } from '../clock/causal-context'
 import { countReplicas, mapDifferentReplicas } from '../clock/replica-map'
-import { subtractRuns } from '../clock/runs'
 import { hashWriter } from '../codec/hash-writer'
 import type { AnyCrdt, State } from '../crdt/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
-import { loggedDeltas } from './log'
 import { merge } from './merge'
-import { type Delta, deltaOf, emptyDelta, makeDelta, type Replica } from './replica'
+import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 
 /**
  * The smallest delta that, merged into `older`, has the effect of merging `newer` into it.

@@ -1,10 +1,11 @@
 /**
  * Verbs on a sequence that may lie deep in a datum: what changed in a text, and places that stay.
  */
+
 import { InvariantError, show } from '../base/error'
 import type { Scalar } from '../collections/key'
 import type { AnyCrdt } from '../crdt/contract'
-import { facetsOf } from '../crdt/facets'
+import { reasonsOf } from '../crdt/reasons'
 import { isStruct } from '../crdt/shape'
 import { type Cursor, cursorOf, indexOf } from '../sequence/cursor'
 import { emptyState, type SequenceState } from '../sequence/state'
@@ -119,7 +120,7 @@ function sequenceIn<T extends AnyCrdt>(type: T, version: Delta<T>, path: Path, i
   let part: readonly [AnyCrdt, unknown] = [type, version.state]
   for (const step of path) {
     const [parent, state]: readonly [AnyCrdt, unknown] = part
-    const found: typeof part | undefined = facetsOf(parent).part?.(state, step)
+    const found: typeof part | undefined = reasonsOf(parent).part?.(state, step)
     // A key that is not there holds nothing yet; a struct has all its fields.
     if (found === undefined && !isStruct(parent) && parent.children.length > 0) return emptyState()
     if (found === undefined) throw notThere(isText, path, 'nothing')

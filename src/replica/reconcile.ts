@@ -1,8 +1,7 @@
 /**
  * The verb that assigns: a plain next value becomes the edits that lead to it.
  */
-import { named } from '../base/named'
-import { pathText } from '../base/path-text'
+import { named, pathText } from '../base/error'
 import type { AnyCrdt, KeyOf } from '../crdt/contract'
 import { facetsOf } from '../crdt/facets'
 import { type ChangeOptions, changeInScope } from './change'

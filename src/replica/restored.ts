@@ -8,8 +8,7 @@
  * that reaches one of them finds that it does not stand, and leaves it.
  */
 import { type Dot, dotText } from '../clock/dot'
-import { type Champ, champGet, emptyChamp } from '../collections/champ'
-import { champDelete, champSet } from '../collections/champ-update'
+import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../collections/champ'
 
 /** The dots of one write. */
 export interface RestoredDot {

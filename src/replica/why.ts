@@ -1,10 +1,11 @@
 /**
  * The verb that explains a view: which writes make it, which lost, under which dots and stamps.
  */
+
 import { InvariantError, show } from '../base/error'
 import type { Scalar } from '../collections/key'
 import type { AnyCrdt, Explanation } from '../crdt/contract'
-import { facetsOf } from '../crdt/facets'
+import { reasonsOf } from '../crdt/reasons'
 import type { Delta } from './replica'
 
 /**
@@ -33,9 +34,9 @@ export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonl
   let at: readonly [type: AnyCrdt, state: unknown] = [type, version.state]
   path.forEach((step, i) => {
     const [parent, state] = at
-    at = facetsOf(parent).part?.(state as never, step) ?? lost(parent, path, i)
+    at = reasonsOf(parent).part?.(state as never, step) ?? lost(parent, path, i)
   })
-  return facetsOf(at[0]).why(at[1] as never)
+  return reasonsOf(at[0]).why(at[1] as never)
 }
 
 function lost(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
@@ -43,7 +44,7 @@ function lost(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
   const has =
     names.length > 0
       ? `It has the fields ${names.join(', ')}`
-      : facetsOf(parent).part === undefined
+      : reasonsOf(parent).part === undefined
         ? 'It has no parts'
         : 'It holds nothing there'
   throw new InvariantError(

@@ -1,8 +1,14 @@
 /**
  * What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped it.
  */
-import { type CausalContext, emptyContext, joinContexts, sameContexts, subtractContexts } from '../clock/causal-context'
-import { subtractRuns } from '../clock/runs'
+import {
+  type CausalContext,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+  subtractRuns,
+} from '../clock/causal-context'
 import { type Seen, touchesOnlyNamed } from '../crdt/contract'
 import { dotsOfPieces, within } from './bury'
 import type { Editor } from './editor'

@@ -1,11 +1,19 @@
 /**
  * Deletes by element: tombstones where the elements are placed, a note where they are not.
  */
-import { addRange, type CausalContext, eachDotRange, emptyContext } from '../clock/causal-context'
+import {
+  addRange,
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  eachDotRange,
+  emptyContext,
+  type Runs,
+  runReaching,
+} from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { getOf } from '../clock/replica-map'
-import { type Runs, runReaching } from '../clock/runs'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import { bury, type Editor, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
 import { seekElement } from './seek'

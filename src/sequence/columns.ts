@@ -8,10 +8,10 @@
  *
  * Source: Vuillemin, "A Unifying Look at Data Structures" (CACM 1980), section 3: Cartesian trees.
  */
+
+import type { Runs } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
-import type { ReplicaMap } from '../clock/replica-map'
-import { countReplicas, eachReplica } from '../clock/replica-map'
-import type { Runs } from '../clock/runs'
+import { countReplicas, eachReplica, type ReplicaMap } from '../clock/replica-map'
 import { type Run, rootRun } from './run'
 import { eachRun, type RunIndex } from './run-index'
 import type { Content } from './span'

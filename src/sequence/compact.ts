@@ -5,11 +5,17 @@
  * first that stands behind an element that shows. So the first of each row of tombstones stays, as does whatever an element
  * that stays hangs on. The others cannot be named again.
  */
-import { type CausalContext, emptyContext, prefixOf } from '../clock/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  prefixOf,
+} from '../clock/causal-context'
 import type { Dot } from '../clock/dot'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../clock/replica-map'
 import type { VersionVector } from '../clock/version-vector'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import type { Horizon } from '../crdt/contract'
 import { within } from './bury'
 import { deletionsWithin } from './delete-log'

@@ -3,7 +3,7 @@
  */
 
 import type { Reader, Writer } from '../codec/format'
-import { packer } from '../codec/packer'
+import { packer } from '../codec/pack'
 import type { ElementRules } from './element-rules'
 import type { Content } from './span'
 

@@ -5,12 +5,12 @@
  * dots that are neither, those of other parts of a datum, are told, as skipped.
  */
 
+import type { Runs } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
-import type { Runs } from '../clock/runs'
 import { unzigzag, zigzag } from '../codec/byte-format'
 import type { Reader, Writer } from '../codec/format'
-import { packer } from '../codec/packer'
+import { packer } from '../codec/pack'
 import { placesOf } from './columns'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, makeDeletion } from './delete-log'
 import { runLengthMax } from './run'

@@ -7,15 +7,16 @@
 import {
   addRange,
   type CausalContext,
+  type CollectedDots,
+  collectDot,
   hasSeen,
   joinContexts,
   sameContexts,
   subtractContexts,
+  subtractRuns,
 } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { mapReplicas } from '../clock/replica-map'
-import { subtractRuns } from '../clock/runs'
-import { type CollectedDots, collectDot } from '../codec/ahead'
 import type { Seen } from '../crdt/contract'
 import { within } from './bury'
 import { type Editor, flush } from './editor'

@@ -3,8 +3,7 @@
  */
 import type { Dot } from '../clock/dot'
 import { emptyReplicaMap, getOf } from '../clock/replica-map'
-import { scopeAt } from '../crdt/child-scope'
-import type { AnyCrdt, Scope } from '../crdt/contract'
+import { type AnyCrdt, type Scope, scopeAt } from '../crdt/contract'
 import type { ListState } from './list-edit'
 import type { Items } from './list-view'
 import { findRun } from './run-index'

@@ -2,10 +2,17 @@
  * Time travel: a sequence as it was when just some dots had been seen, and a sequence without its past.
  */
 import { InvariantError } from '../base/error'
-import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '../clock/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  prefixOf,
+  subtractContexts,
+  subtractRuns,
+} from '../clock/causal-context'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../clock/replica-map'
-import { subtractRuns } from '../clock/runs'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import { dotsOfPieces, within } from './bury'
 import { type Deletion, deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { dropElements } from './drop'

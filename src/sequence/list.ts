@@ -2,8 +2,7 @@
  * Lists: elements in one order that all replicas agree on, each a plain value or replicated data.
  */
 import type { Json } from '../codec/value'
-import { checkType } from '../crdt/check-type'
-import type { AnyCrdt } from '../crdt/contract'
+import { type AnyCrdt, checkType } from '../crdt/contract'
 import { type ListOf, listOfChildren } from './list-of'
 import { type List, listOfValues } from './list-values'
 

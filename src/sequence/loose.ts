@@ -1,10 +1,9 @@
 /**
  * What waits: pieces whose parents have not arrived, and what is known of elements that have not.
  */
-import { contextsDisjoint, emptyContext, rangeContext, subtractContexts } from '../clock/causal-context'
+import { contextsDisjoint, emptyContext, type Runs, rangeContext, subtractContexts } from '../clock/causal-context'
 import { compareDots, type Dot } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
-import type { Runs } from '../clock/runs'
 import { buryAll, buryRange, within } from './bury'
 import { type Editor, flush } from './editor'
 import type { ElementRules } from './element-rules'

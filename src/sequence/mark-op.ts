@@ -12,8 +12,7 @@ import type { Json } from '../codec/value'
 import { champEach } from '../collections/champ'
 import { champFrom } from '../collections/champ-build'
 import type { Crdt } from '../crdt/contract'
-import { type DotEntry, type DotFun, isLive, readDotFun } from '../crdt/dot-fun'
-import { dotFunType } from '../crdt/dot-fun-type'
+import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../crdt/dot-fun'
 import { type DotMap, dotMapParts, isText } from '../crdt/dot-map'
 
 /** How one kind of mark behaves. */

@@ -4,12 +4,9 @@
  * All of them make deltas and leave the rest to the join.
  */
 import { compareDots, type Dot, dotText } from '../clock/dot'
-import { champGet, champSingle } from '../collections/champ'
-import { champOf } from '../collections/champ-update'
-import { scopeAt } from '../crdt/child-scope'
-import type { Scope } from '../crdt/contract'
-import { type DotFun, dotEntry, emptyDotFun, isLive, replacing } from '../crdt/dot-fun'
-import type { DotSet } from '../crdt/dot-set'
+import { champGet, champOf, champSingle } from '../collections/champ'
+import { type Scope, scopeAt } from '../crdt/contract'
+import { type DotFun, type DotSet, dotEntry, emptyDotFun, isLive, replacing } from '../crdt/dot-fun'
 import type { ProductState } from '../crdt/product'
 import { indexAtPath } from './cursor'
 import { type Deletion, deletionOf } from './delete-log'

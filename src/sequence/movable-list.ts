@@ -4,8 +4,15 @@
 import { memoByIdentity } from '../base/memo'
 import { checkValue, type Json } from '../codec/value'
 import { champGet } from '../collections/champ'
-import { checkType } from '../crdt/check-type'
-import type { AnyCausalCrdt, Crdt, Edit, FacetsOf, Scope, Value } from '../crdt/contract'
+import {
+  type AnyCausalCrdt,
+  type Crdt,
+  checkType,
+  type Edit,
+  type FacetsOf,
+  type Scope,
+  type Value,
+} from '../crdt/contract'
 import { dotEntry } from '../crdt/dot-fun'
 import { lwwRegister } from '../crdt/lww-register'
 import { checkIndex, checkRange } from './list-edit'

@@ -9,13 +9,19 @@
 import { addRange, type CausalContext, emptyContext, hasSeen } from '../clock/causal-context'
 import { type Dot, dotText } from '../clock/dot'
 import { countReplicas } from '../clock/replica-map'
-import { champEach, champGet } from '../collections/champ'
-import { champUpdate } from '../collections/champ-update'
+import { champEach, champGet, champUpdate } from '../collections/champ'
 import { type AnyCausalCrdt, type Crdt, touchesOnlyNamed } from '../crdt/contract'
-import { type DotEntry, type DotFun, emptyDotFun, hasLive, isLive, latestEntry } from '../crdt/dot-fun'
-import { dotFunType } from '../crdt/dot-fun-type'
+import {
+  type DotEntry,
+  type DotFun,
+  type DotSet,
+  dotFunType,
+  emptyDotFun,
+  hasLive,
+  isLive,
+  latestEntry,
+} from '../crdt/dot-fun'
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../crdt/dot-map'
-import type { DotSet } from '../crdt/dot-set'
 import { enableWinsFlag } from '../crdt/enable-wins-flag'
 import { type ProductParts, type ProductState, productParts } from '../crdt/product'
 import { buryAll } from './bury'

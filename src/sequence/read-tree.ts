@@ -2,13 +2,13 @@
  * Reads the placed part of a sequence: columns into runs, spans and a tree. Linear in the spans.
  */
 
+import type { Runs } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { getOf, type ReplicaMap, sortedReplicaMap } from '../clock/replica-map'
-import type { Runs } from '../clock/runs'
 import { unzigzag } from '../codec/byte-format'
 import type { Reader } from '../codec/format'
-import { packer } from '../codec/packer'
+import { packer } from '../codec/pack'
 import { impliedParents, insertedBy, orderedRuns, type Parents } from './columns'
 import type { ContentKind } from './content'
 import { comparePositions, left, makeRun, type Run, right, rootRun, runLengthMax } from './run'

@@ -7,7 +7,7 @@
  */
 import { type CausalContext, hasSeen } from '../clock/causal-context'
 import { type Dot, dotText } from '../clock/dot'
-import { champDelete } from '../collections/champ-update'
+import { champDelete } from '../collections/champ'
 import type { DotEntry } from '../crdt/dot-fun'
 import { compactSequence } from './compact'
 import { type MarkOp, type MarkRules, type MarkState, opsOf } from './mark-op'

@@ -1,9 +1,15 @@
 /**
  * All of a sequence's descriptor but its identity, view and mutators, for any kind of content.
  */
-import { hasSeen, joinContexts, subtractContexts } from '../clock/causal-context'
+import {
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  hasSeen,
+  joinContexts,
+  subtractContexts,
+} from '../clock/causal-context'
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import type { Reader, Writer } from '../codec/format'
 import type { Crdt } from '../crdt/contract'
 import { dotsOfPieces } from './bury'

@@ -13,10 +13,10 @@ import {
   joinContexts,
   rangeContext,
   subtractContexts,
+  subtractRuns,
 } from '../clock/causal-context'
 import { compareDots, type Dot } from '../clock/dot'
 import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../clock/replica-map'
-import { subtractRuns } from '../clock/runs'
 import { joinVersions } from '../clock/version-vector'
 import type { Gap } from '../crdt/contract'
 import { dotsOfPieces, eachPart, within } from './bury'

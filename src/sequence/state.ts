@@ -5,7 +5,14 @@
  * have not arrived; a delta of an edit is nothing but loose parts. Whatever can be placed is placed, so a state is a function
  * of the changes seen, deltas among them.
  */
-import { type CausalContext, joinContexts } from '../clock/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  joinContexts,
+  type Runs,
+} from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import {
   countReplicas,
@@ -14,9 +21,7 @@ import {
   everyDifferentReplica,
   type ReplicaMap,
 } from '../clock/replica-map'
-import type { Runs } from '../clock/runs'
 import type { VersionVector } from '../clock/version-vector'
-import { type CollectedDots, collectDot, contextOfDots } from '../codec/ahead'
 import { type DeleteLog, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
 import type { Side } from './run'
 import { countRuns, emptyRunIndex, type RunIndex } from './run-index'

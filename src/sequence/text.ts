@@ -2,8 +2,7 @@
  * Collaborative text: a sequence of UTF-16 units in Fugue order, every version of which is a value.
  */
 import { InvariantError, show } from '../base/error'
-import { memoByIdentity } from '../base/memo'
-import { once } from '../base/once'
+import { memoByIdentity, once } from '../base/memo'
 import { withPrototype } from '../base/prototype'
 import type { Crdt, Scope } from '../crdt/contract'
 import { refuse } from '../crdt/plain'

@@ -8,8 +8,7 @@
 
 import { type CausalContext, emptyContext, hasSeen } from '../clock/causal-context'
 import { dotText } from '../clock/dot'
-import { type Champ, champEach, champGet } from '../collections/champ'
-import { champUpdate } from '../collections/champ-update'
+import { type Champ, champEach, champGet, champUpdate } from '../collections/champ'
 import { isLive } from '../crdt/dot-fun'
 import type { TreeKind } from './tree-edit'
 import { opsOf, type Placed, placedBy, placeOf, replay } from './tree-log'

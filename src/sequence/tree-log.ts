@@ -8,8 +8,7 @@
  * Source: Kleppmann, Mulligan, Gomes & Beresford (IEEE TPDS 2021), section 3. We differ in keeping checkpoints of a persistent
  * map where they keep, for each move, what undoes it.
  */
-import { type Champ, champGet, emptyChamp } from '../collections/champ'
-import { champUpdate } from '../collections/champ-update'
+import { type Champ, champGet, champUpdate, emptyChamp } from '../collections/champ'
 import { compareOps, type NodeId, type Op, type Place } from './tree-moves'
 
 /** The newest moves, behind older ones. */

@@ -2,9 +2,8 @@
  * What an application reads of a tree: frozen objects, of which those that differ from the version before are made anew,
  * with all above them.
  */
-import { type Champ, champGet, emptyChamp } from '../collections/champ'
+import { type Champ, champGet, champUpdate, emptyChamp } from '../collections/champ'
 import { eachDifference } from '../collections/champ-diff'
-import { champUpdate } from '../collections/champ-update'
 import type { AnyCausalCrdt } from '../crdt/contract'
 import { type Placed, placeOf } from './tree-log'
 import type { NodeId, Op, Place } from './tree-moves'

@@ -4,8 +4,17 @@
 import { dotText } from '../clock/dot'
 import { bTreeSize } from '../collections/b-tree'
 import { champEntries, champGet } from '../collections/champ'
-import { checkType } from '../crdt/check-type'
-import type { AnyCausalCrdt, Contribution, Crdt, Edit, Explanation, Facets, FacetsOf, Value } from '../crdt/contract'
+import {
+  type AnyCausalCrdt,
+  type Contribution,
+  type Crdt,
+  checkType,
+  type Edit,
+  type Explanation,
+  type Facets,
+  type FacetsOf,
+  type Value,
+} from '../crdt/contract'
 import { liveEntries } from '../crdt/dot-fun'
 import { dotMapParts } from '../crdt/dot-map'
 import { productParts } from '../crdt/product'

@@ -5,13 +5,12 @@
  * written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
  */
 
-import type { CausalContext } from '../clock/causal-context'
-import { eachDotRange, hasSeen, subtractContexts } from '../clock/causal-context'
+import { type CausalContext, eachDotRange, hasSeen, subtractContexts } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { eachReplica, mapReplicas } from '../clock/replica-map'
 import { zigzag } from '../codec/byte-format'
 import type { Writer } from '../codec/format'
-import { packer } from '../codec/packer'
+import { packer } from '../codec/pack'
 import { writeReplicaMap } from '../codec/replica-map'
 import { dotsOfPieces } from './bury'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'

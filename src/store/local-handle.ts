@@ -1,7 +1,7 @@
 /**
  * The handle of a datum that is always here.
  */
-import { named } from '../base/named'
+import { named } from '../base/error'
 import type { Scalar } from '../collections/key'
 import type { AnyCrdt, Edit, Explanation, Value } from '../crdt/contract'
 import type { StructState } from '../crdt/struct'

@@ -3,8 +3,7 @@
  */
 import { invariant, show } from '../base/error'
 import type { AnyCrdt } from '../crdt/contract'
-import { type OpenStruct, openStruct } from '../crdt/open-struct'
-import type { Fields } from '../crdt/struct'
+import { type Fields, type OpenStruct, openStruct } from '../crdt/struct'
 import type { DataClass } from '../node/node-message'
 import type { Unreachable } from '../policy/guarantee'
 import { guarantees } from '../policy/guarantees'

@@ -3,7 +3,7 @@
  *
  * Left out: networks and disks, which are adapters (`adapter.ts`).
  */
-import { once } from '../base/once'
+import { once } from '../base/memo'
 
 /** Two clocks and timers. */
 export interface Clock {

@@ -1,7 +1,7 @@
 /**
  * The handles of quorum data: what they ask of the members, and what they make of the answer.
  */
-import { named } from '../base/named'
+import { named } from '../base/error'
 import { mapOutcome, type Outcome } from '../base/outcome'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import type { RegisterEdit } from '../crdt/register'

@@ -1,10 +1,8 @@
 /**
  * The handles of strong data: what they ask of the members, and what they make of the answer.
  */
-import { invariant, show } from '../base/error'
-import { named } from '../base/named'
-import type { Outcome } from '../base/outcome'
-import { failed, mapOutcome } from '../base/outcome'
+import { invariant, named, show } from '../base/error'
+import { failed, mapOutcome, type Outcome } from '../base/outcome'
 import { checkValue, type Json } from '../codec/value'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { checkData, checkSize, valueOfDatum, withChange } from '../node/datum'

@@ -1,8 +1,7 @@
 /**
  * The store that an application holds: handles by name, and the verbs that concern all data.
  */
-import { invariant, show } from '../base/error'
-import { named } from '../base/named'
+import { invariant, named, show } from '../base/error'
 import type { OperationId } from '../base/operation-id'
 import { failed, mapOutcome, type Outcome, ok } from '../base/outcome'
 import { type CausalContext, contextLeq } from '../clock/causal-context'

@@ -1,8 +1,7 @@
 /**
  * The handle of a weak datum: what it shows now, and what this store says under it.
  */
-import { InvariantError, invariant } from '../base/error'
-import { named } from '../base/named'
+import { InvariantError, invariant, named } from '../base/error'
 import { frozenMap } from '../codec/frozen-map'
 import { checkValue, type Json } from '../codec/value'
 import { weakerReads } from '../development/weaker-reads'

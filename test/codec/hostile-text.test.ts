@@ -3,7 +3,7 @@
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packer } from '../../src/codec/packer'
+import { packer } from '../../src/codec/pack'
 import {
   DecodeError,
   type Delta,

@@ -2,9 +2,8 @@
 
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
-import { byteReader } from '../../src/codec/byte-reader'
+import { byteReader, readerLender } from '../../src/codec/byte-reader'
 import { byteWriter } from '../../src/codec/byte-writer'
-import { readerLender } from '../../src/codec/reader-lender'
 
 const bytesOf = (...numbers: readonly number[]): Uint8Array => {
   const writer = byteWriter()

@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   type BTree,
-  type BTreeNode,
   bTree,
   bTreeGet,
   bTreeInsert,
@@ -10,12 +9,12 @@ import {
   bTreeReplace,
   bTreeSize,
   bTreeSplice,
-  type Measure,
 } from '../../src/collections/b-tree'
 import { bTreeConcat, bTreeSlice } from '../../src/collections/b-tree-concat'
 import { bTreeDiff } from '../../src/collections/b-tree-diff'
 import { bTreeEditor } from '../../src/collections/b-tree-editor'
 import { bTreeItems, bTreeItemsBackward } from '../../src/collections/b-tree-items'
+import type { BTreeNode, Measure } from '../../src/collections/b-tree-node'
 import { bTreeBisect, bTreeSearch, bTreeSum } from '../../src/collections/b-tree-search'
 
 const sum: Measure<number, number> = { zero: 0, of: n => n, plus: (a, b) => a + b }

@@ -1,9 +1,8 @@
 // What joins and floods of colliding keys cost, counted in nodes and in steps.
 
 import { describe, expect, test } from 'vitest'
-import { type Champ, champGet } from '../../src/collections/champ'
+import { type Champ, champDelete, champGet, champOf, champSet, champUpdate } from '../../src/collections/champ'
 import { joinChamps } from '../../src/collections/champ-join'
-import { champDelete, champOf, champSet, champUpdate } from '../../src/collections/champ-update'
 import { hashKey, type Scalar } from '../../src/collections/key'
 import { byDepth } from '../support/depth'
 import { stepsOf } from '../support/steps'

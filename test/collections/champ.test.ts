@@ -1,9 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Champ, champEach, champEntries, champGet, emptyChamp, sortedEntries } from '../../src/collections/champ'
+import {
+  type Champ,
+  champDelete,
+  champEach,
+  champEntries,
+  champGet,
+  champOf,
+  champSet,
+  champUpdate,
+  emptyChamp,
+  sortedEntries,
+} from '../../src/collections/champ'
 import { champFrom } from '../../src/collections/champ-build'
 import { champSlice } from '../../src/collections/champ-part'
-import { champDelete, champOf, champSet, champUpdate } from '../../src/collections/champ-update'
 import { compareKeys, type Scalar } from '../../src/collections/key'
 import { byDepth } from '../support/depth'
 import { doubleFlood, expectCanonical, flood, hardKeys, shape, slotMates } from './champ-support'

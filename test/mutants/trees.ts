@@ -9,8 +9,7 @@ import {
   type Tree,
   type TreeState,
 } from 'meldkit'
-import { champEach, champGet, champSingle, emptyChamp } from '../../src/collections/champ'
-import { champUpdate } from '../../src/collections/champ-update'
+import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/collections/champ'
 import { type TreeRules, treeWith } from '../../src/sequence/tree'
 import { type Chunk, isWithin, opsOf, type Placed, placedBy, replay } from '../../src/sequence/tree-log'
 import { compareOps, type NodeId, type Op, type Place } from '../../src/sequence/tree-moves'

@@ -71,7 +71,7 @@ describe('text that is no token is refused with one kind of error', () => {
 
   test('with a right checksum and wrong content', async () => {
     const { checksum } = await import('../../src/codec/checksum')
-    const { putUint32 } = await import('../../src/codec/uint32')
+    const { putUint32 } = await import('../../src/codec/checksum')
     const sealed = (...body: number[]) => {
       const bytes = new Uint8Array([...body, 0, 0, 0, 0])
       putUint32(bytes, body.length, checksum(bytes, 0, body.length, 1))

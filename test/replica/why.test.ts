@@ -1,4 +1,17 @@
-import { addWinsSet, type Crdt, change, InvariantError, merge, mvRegister, orMap, replica, struct, why } from 'meldkit'
+import {
+  addWinsSet,
+  type Crdt,
+  change,
+  InvariantError,
+  lwwMap,
+  merge,
+  mvRegister,
+  orMap,
+  removeWinsSet,
+  replica,
+  struct,
+  why,
+} from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { Board, Likes, Tags, Title } from './support'
 
@@ -51,6 +64,21 @@ describe('why', () => {
       [{ dot: '3@alice' }],
       [{ dot: '4@alice' }],
     ])
+  })
+
+  test('follows a key of an lwwMap and an element of a removeWinsSet', () => {
+    const Room = struct({ seats: lwwMap<string>(), guests: removeWinsSet<string>() })
+    const [ann] = change(Room, replica(Room, 'ann'), room => {
+      room.seats.set('a1', 'ann')
+      room.guests.add('eve')
+    })
+    const [ben] = change(Room, replica(Room, 'ben'), room => {
+      room.seats.set('a1', 'ben')
+      room.guests.delete('eve')
+    })
+    const room = merge(Room, ann, ben)
+    expect(why(Room, room, ['seats', 'a1']).losers).toEqual([{ dot: '1@ann', value: 'ann', stamp: 1 }])
+    expect(why(Room, room, ['guests', 'eve']).winners).toEqual([{ dot: '2@ben', value: false }])
   })
 
   test('goes through maps of maps', () => {

@@ -3,7 +3,7 @@
 import { change, lwwMap, replica, text, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { heapSize } from '../../src/base/heap-size'
-import { loggedDeltas } from '../../src/replica/log'
+import { loggedDeltas } from '../../src/replica/replica'
 import { sync } from '../../src/sync/full-sync'
 import type { SyncState } from '../../src/sync/sync-state'
 import { noise } from '../codec/pack-samples'

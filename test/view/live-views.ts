@@ -1,6 +1,6 @@
 // The incremental views with their naive twins, and variants with faults that somebody might make.
 
-import { champOf } from '../../src/collections/champ-update'
+import { champOf } from '../../src/collections/champ'
 import { compareKeys } from '../../src/collections/key'
 import { mapView } from '../../src/crdt/champ-view'
 import { count, filter, fold, mapValues, type Sorted, sortBy, sum } from '../../src/index'

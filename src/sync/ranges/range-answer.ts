@@ -4,9 +4,8 @@
  * All questions of one reconciliation are to be answered from one version, which the caller keeps while it is asked.
  */
 import type { Limits } from '../../codec/format'
-import { type AnyChamp, champEntries } from '../../collections/champ'
+import { type AnyChamp, champEntries, champOf } from '../../collections/champ'
 import { champUnder } from '../../collections/champ-part'
-import { champOf } from '../../collections/champ-update'
 import type { Scalar } from '../../collections/key'
 import type { AnyCrdt } from '../../crdt/contract'
 import type { Delta } from '../../replica/replica'

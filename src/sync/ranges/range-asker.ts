@@ -11,9 +11,8 @@
  */
 import { type CausalContext, emptyContext } from '../../clock/causal-context'
 import type { Limits } from '../../codec/format'
-import { type AnyChamp, champEach, champEntries } from '../../collections/champ'
+import { type AnyChamp, champEach, champEntries, champUpdate } from '../../collections/champ'
 import { champUnder } from '../../collections/champ-part'
-import { champUpdate } from '../../collections/champ-update'
 import type { Scalar } from '../../collections/key'
 import type { AnyCrdt, State } from '../../crdt/contract'
 import { decode } from '../../replica/encode'

@@ -1,8 +1,7 @@
 /**
  * Ranges of a persistent map: what both sides of a reconciliation compare.
  */
-import { type AnyChamp, champEntries, childAt } from '../../collections/champ'
-import { champOf } from '../../collections/champ-update'
+import { type AnyChamp, champEntries, champOf, childAt } from '../../collections/champ'
 import type { Fingerprint, Fingerprinter } from './fingerprint'
 import type { Children } from './range-body'
 

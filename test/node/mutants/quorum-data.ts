@@ -1,10 +1,9 @@
 // The usual mistakes with quorum data, each as a wrapper around a right node.
 
-import { champDelete } from '../../../src/collections/champ-update'
+import { champDelete } from '../../../src/collections/champ'
 import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
 import type { NodeState } from '../../../src/node/node-state'
-import type { QuorumClusterOptions } from '../support/quorum-cluster'
-import { quorumMembers } from '../support/quorum-cluster'
+import { type QuorumClusterOptions, quorumMembers } from '../support/quorum-cluster'
 
 export interface QuorumMutant extends QuorumClusterOptions {
   readonly name: string

@@ -1,7 +1,6 @@
 // Messages of nodes as bytes with a checksum, as links send them: the simulator flips bits.
 
-import { checksum } from '../../../src/codec/checksum'
-import { putUint32, uint32At } from '../../../src/codec/uint32'
+import { checksum, putUint32, uint32At } from '../../../src/codec/checksum'
 import type { NodeMessage } from '../../../src/node/node-message'
 import { decodeMessage, encodeMessage } from '../../../src/node/wire'
 
