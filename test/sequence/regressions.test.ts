@@ -82,3 +82,12 @@ test('what was between two dots of one change can be looked at, and is not writt
   expect(view(Text, past)).toBe('a')
   expect(() => encode(Text, past)).toThrow(expect.objectContaining({ code: 'argument' }))
 })
+
+test('compaction keeps the tombstones that a pending letter will need once its neighbour arrives', () => {
+  const [typed] = change(Text, replica(Text, 'alice'), edit => edit.insert(0, 'abc'))
+  const [alice, neighbour] = change(Text, typed, edit => edit.insert(3, 'd'))
+  const [, pending] = change(Text, alice, edit => edit.insert(4, 'e'))
+  const [bob] = change(Text, merge(Text, replica(Text, 'bob'), typed), edit => edit.delete(1, 2))
+  const [compacted] = compact(Text, merge(Text, bob, pending), versionOf(bob.seen))
+  expect(view(Text, merge(Text, compacted, neighbour))).toBe('ade')
+})
