@@ -104,7 +104,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     status = { ...status, ...change }
     settled()
   }
-  const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve, false))
+  const pause = (ms: number, holds = false) => new Promise<void>(resolve => void clock.after(ms, resolve, holds))
 
   /** Loads the snapshot, if there is one, and follows what comes after it. */
   async function join(): Promise<void> {
@@ -296,7 +296,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       isEnding = true
       while (status.problem === undefined && held.isBehind() === 'now' && clock.monotonicMs() < endMs) {
         if (status.isCaughtUp) void attempt(send)
-        await pause(2)
+        // Nothing else may keep the process alive until `close` resolves.
+        await pause(2, true)
       }
       isOver = true
       gathering.end()
