@@ -1,13 +1,14 @@
 // What each transport must do, told once; the tests of each say how two of its ends are made.
 
 import { expect } from 'vitest'
-import type { Connection, Transport, TransportHost } from '../../src/store/adapter'
+import type { CloseCode, Connection, Transport, TransportHost } from '../../src/store/adapter'
 
 /** A connection as a test sees it. */
 export interface Seen {
   readonly connection: Connection
   readonly frames: Uint8Array[]
   closed: string | undefined
+  code?: CloseCode | undefined
   readonly host: string
 }
 
@@ -26,9 +27,10 @@ export function recordingHost(name: string, more: Partial<TransportHost> = {}) {
           expect(entry.closed, 'a frame after the end').toBeUndefined()
           entry.frames.push(frame)
         },
-        closed(reason) {
+        closed(reason, code) {
           expect(entry.closed, `told twice of its end: ${reason}`).toBeUndefined()
           entry.closed = reason
+          entry.code = code
         },
       }
     },

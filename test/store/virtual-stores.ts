@@ -1,0 +1,74 @@
+// Stores with a field of every guarantee, in virtual time and with the default timeouts.
+
+import { addWinsSet, pnCounter, presence, quorum, register, strong, weak } from 'meldkit'
+import type { MemoryEngine } from 'meldkit/engine/memory'
+import { open, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
+import { expect } from 'vitest'
+import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
+import { localFields } from './support'
+
+const schema = {
+  ...localFields,
+  here: weak(presence<number>(), { expire: '30s' }),
+  stock: strong(register(0)),
+  seats: strong(addWinsSet<string>()),
+  orders: strong(register(0), { otherwise: 'queue' }),
+  motd: quorum(register(0)),
+  votes: quorum(pnCounter()),
+  visits: quorum(pnCounter(), { otherwise: 'queue' }),
+}
+
+export type FullStore = Store<typeof schema>
+
+export const members = ['a', 'b', 'c']
+
+/** Options of a store that keeps all it can in an engine. */
+export const onEngine = (engine: MemoryEngine) => ({
+  peers: [],
+  engine: { strong: engine.strong(), relay: engine.relay(), cache: engine.cache() },
+})
+
+function storesIn(time: VirtualTime) {
+  const hub = inProcessHub({ delayMs: 1 })
+  const opened: FullStore[] = []
+  const errors: unknown[] = []
+  let seed = 1
+  const random = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0)
+  async function openAs(replica: string, options: StoreOptions = {}): Promise<FullStore> {
+    const usual = { replica, clock: time.clock, random, peers: [hub.transport(replica)], onRefused() {} }
+    const store = await open(schema, { ...usual, onError: error => void errors.push(error), ...options })
+    opened.push(store)
+    return store
+  }
+  return {
+    ...time,
+    hub,
+    /** What `onError` received. A test removes the errors that it expects. */
+    errors,
+    open: openAs,
+    /** Opens the three members, and lets them connect. */
+    async openMembers(optionsOf: (name: string) => StoreOptions = () => ({})) {
+      const member = (name: string) => openAs(name, { members, ...optionsOf(name) })
+      const all = [await member('a'), await member('b'), await member('c')] as const
+      await time.pass(100)
+      return all
+    },
+    closeAll: () => time.wait(Promise.all(opened.map(store => store.close()))),
+  }
+}
+
+export type Stores = ReturnType<typeof storesIn>
+
+/** Wraps the body of a test. Afterwards it closes all stores, and checks that they keep no process alive and fall silent. */
+export const withStores = <Args extends unknown[]>(body: (stores: Stores, ...args: Args) => Promise<void>) =>
+  inVirtualTime<Args>(async (time, ...args) => {
+    const stores = storesIn(time)
+    await body(stores, ...args)
+    await stores.closeAll()
+    await time.pass(1)
+    expect(time.holding(), 'timers that keep the process alive').toEqual([])
+    await time.pass(61_000)
+    expect(time.pending(), 'timers that still repeat').toEqual([])
+    expect(stores.errors).toEqual([])
+  })
