@@ -54,7 +54,7 @@ export function answers(): Answers {
   return {
     within,
     interrupt,
-    pause: ms => within<void>(ms, () => new Promise(() => {})).catch(() => {}),
+    pause: ms => within<void>(isClosed ? 0 : ms, () => new Promise(() => {})).catch(() => {}),
     isClosed: () => isClosed,
     close() {
       isClosed = true

@@ -33,7 +33,7 @@ export function copiesOver(primary: Asking, standbys: readonly Asking[]): Engine
           return { entries: await findAll(ask, keys, 'copy'), position: String(now.at) }
         }, left())
         if (outcome.kind === 'ok' && outcome.value !== undefined) return { kind: 'ok', value: outcome.value }
-        if (performance.now() >= endMs) {
+        if (performance.now() >= endMs || !standby.isOpen()) {
           const reason = outcome.kind === 'failed' ? outcome.reason : 'No standby has what was seen before.'
           return { kind: 'failed', reason }
         }

@@ -27,6 +27,7 @@ export function wake(database: Database, everyMs: number): Wake {
   let isClosed = false
   let failures = 0
   let every: ReturnType<typeof setTimeout> | undefined
+  let retry: ReturnType<typeof setTimeout> | undefined
   let isAsked = false
   let ticks = 0
   /** Of several that were begun the last one counts, and none after a rest. */
@@ -46,7 +47,8 @@ export function wake(database: Database, everyMs: number): Wake {
     isListening = false
     if (isClosed || looking.size === 0) return
     const waitMs = Math.min(againMs.least * (1 << Math.min(failures++, 10)), againMs.most)
-    setTimeout(() => void listen(), waitMs)
+    clearTimeout(retry)
+    retry = setTimeout(() => void listen(), waitMs)
   }
 
   /** Listens before it looks, so that nothing falls between. */
@@ -93,7 +95,7 @@ export function wake(database: Database, everyMs: number): Wake {
       every ??= setTimeout(tick, everyMs)
       void listen()
       return () => {
-        all.delete(look)
+        if (!all.delete(look)) return
         if (all.size === 0) looking.delete(name)
         if (looking.size === 0) rest()
       }
@@ -107,6 +109,7 @@ export function wake(database: Database, everyMs: number): Wake {
 
   /** Nobody waits for anything: the connection is given back, and the process may end. */
   function rest(): void {
+    clearTimeout(retry)
     clearTimeout(every)
     every = undefined
     attempts++
