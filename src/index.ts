@@ -148,7 +148,7 @@ export type { SyncMessage, SyncSession } from './sync/sync-message'
 export { count, type Fold, fold, sum } from './view/fold'
 export type { Entries } from './view/incremental'
 export { filter, mapValues } from './view/map-values'
-export type { Rank } from './view/rank'
+export type { Rank } from './view/sort-by'
 export { type Sorted, type SortOptions, sortBy } from './view/sort-by'
 export { derive, select, view } from './view/view'
 

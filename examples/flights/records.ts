@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 // What every command of the project does with the files of its users.
-import { jsonOf } from '../../src/check/json-items'
+import { jsonOf } from '../../src/check/history-text'
 import { fileText } from '../../src/cli/file-text'
 import type { Flight } from './flight'
 

@@ -2,8 +2,7 @@
  * Collections as sequential objects: a set, a queue, and a list that only grows.
  */
 import type { Operation } from './history'
-import { illegal, type Model } from './model'
-import { answerOf, notOf } from './model-support'
+import { answerOf, illegal, type Model, notOf } from './model'
 import { valueText } from './value-text'
 
 /**

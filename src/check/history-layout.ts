@@ -6,8 +6,8 @@
  * around it is drawn.
  */
 import { endOf, type History, type Operation } from './history'
+import { countText, cutText, valueText } from './report-text'
 import type { Verdict } from './verdict'
-import { countText, cutText, valueText } from './words'
 
 /** An operation as a bar. */
 export interface HistoryBar {

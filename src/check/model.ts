@@ -1,7 +1,8 @@
 /**
  * A sequential specification: what one object answers when operations come one at a time. Searching checkers ask it.
  */
-import type { Operation } from './history'
+import { InvariantError } from '../base/error'
+import { type Operation, operationText } from './history'
 
 /** What `step` gives for an answer that the object never gives in that state. */
 export const illegal: unique symbol = /* @__PURE__ */ Symbol('illegal')
@@ -29,4 +30,20 @@ export interface Model<State> {
    * Only for smaller evidence; none if left out.
    */
   readonly about?: (operation: Operation) => readonly string[]
+}
+
+// What all models say the same way: which answers count, and that an operation is none of theirs.
+
+/** The answer that was told; undefined when none was, or none that counts, as the outcome is unknown. */
+export function answerOf({ outcome, output }: Operation): unknown {
+  return outcome === 'ok' ? output : undefined
+}
+
+/** Refuses an operation that the object does not have. */
+export function notOf(model: string, names: string, operation: Operation): never {
+  throw new InvariantError(
+    'argument',
+    `The model "${model}" has ${names}, got "${operationText(operation)}". Rename the operations, or write a model.`,
+    operation,
+  )
 }

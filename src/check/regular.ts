@@ -2,14 +2,14 @@
  * Regularity: a read gives what was written last, or what is being written; but two reads may see two concurrent writes in
  * either order. It is what quorums that overlap give without writing back.
  */
-import { clusterVerdict } from './cluster-verdict'
+
 import { impossibleRead } from './clusters'
 import { endOf, type History, type Operation, operationText } from './history'
 import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
-import { countWhere, sourcesOf } from './sources'
+import { clusterVerdict } from './register-zones'
 import type { Verdict } from './verdict'
 import { byCall } from './well-formed'
-import { regularZone } from './zones'
+import { countWhere, regularZone, sourcesOf } from './zones'
 
 /**
  * How much reads must agree.

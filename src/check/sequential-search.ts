@@ -12,7 +12,7 @@
 import type { Operation } from './history'
 import type { Progress } from './linear-search'
 import type { Model } from './model'
-import { groupsBy } from './smaller'
+import { groupsBy } from './shrink-history'
 import { type StateTable, stateTable } from './state-table'
 import { type Visited, visited } from './visited'
 

@@ -8,7 +8,7 @@ import { evidenceOf } from './evidence'
 import { type History, type Operation, operationText } from './history'
 import type { Model } from './model'
 import { type SequentialSearch, searchSequentially, sequentialSearch } from './sequential-search'
-import { groupsBy, removableGroups, withoutGroups } from './smaller'
+import { groupsBy, removableGroups, withoutGroups } from './shrink-history'
 import type { StateTable } from './state-table'
 import type { Verdict, Violation } from './verdict'
 

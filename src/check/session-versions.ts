@@ -5,7 +5,7 @@
  */
 import { type History, type Operation, operationText } from './history'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
-import { smallestPart } from './smallest'
+import { smallestPart } from './shrink-history'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
 

@@ -7,7 +7,7 @@
 import { invariant, show } from '../base/error'
 import { type History, type Operation, operationText } from './history'
 import { covers, dotText, firstMissing, hasSeen, lastUpTo, type Seen } from './seen'
-import { smallestPart } from './smallest'
+import { smallestPart } from './shrink-history'
 import type { Verdict, Violation } from './verdict'
 import { byProcess, wellFormed } from './well-formed'
 

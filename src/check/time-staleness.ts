@@ -2,13 +2,12 @@
  * How old reads are, in time: the least lag that explains all of them. To compare with the bound of a policy.
  */
 import { invariant, show } from '../base/error'
-import { explanationOf, operationsOf, smallestConflict } from './cluster-verdict'
 import { type Cluster, clustersByKey, type Impossible } from './clusters'
 import { endOf, type History, type Operation } from './history'
 import { type RegisterOptions, registerParts, valueIn, valueKey } from './register-history'
-import { countWhere } from './sources'
+import { explanationOf, operationsOf, smallestConflict } from './register-zones'
 import type { Verdict } from './verdict'
-import { type Conflict, conflictOf, laggingZone } from './zones'
+import { type Conflict, conflictOf, countWhere, laggingZone } from './zones'
 
 /** How stale the reads of one key are, in the unit of the history's clock. */
 export interface KeyStaleness {

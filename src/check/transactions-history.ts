@@ -5,9 +5,10 @@
  */
 import { InvariantError, invariant, show } from '../base/error'
 import { entryOf } from './causal-registers'
-import { type History, type Operation, operationText } from './history'
+import { endOf, type History, type Operation, operationText } from './history'
 import { valueKey } from './register-history'
-import { inOrder } from './well-formed'
+import type { Violation } from './verdict'
+import { byCall, inOrder } from './well-formed'
 
 /**
  * One step of a transaction: a value appended to the list of a key, or that list as it was read. As input, a read has null for
@@ -159,4 +160,30 @@ function refuseTwice(operation: Operation, other: Operation, key: string | numbe
     const texts = `"${operationText(operation)}" and "${operationText(other)}"`
     return `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in ${texts}. Append values that differ.`
   })
+}
+
+// What is wrong with transactions, in words.
+
+/** Transactions that no system of some level would have answered like this. */
+export type Anomaly = Pick<Violation, 'anomaly' | 'operations' | 'explanation'>
+
+/** Makes one; an operation may be named twice. */
+export function anomaly(name: string, operations: readonly Operation[], explanation: string): Anomaly {
+  return { anomaly: name, operations: byCall([...new Set(operations)]), explanation }
+}
+
+/** A transaction by who and when: its steps would make each sentence long, and stand beside it. */
+export function named(operation: Operation): string {
+  const end = endOf(operation)
+  return `${operation.process} (${operation.call} to ${end === Number.POSITIVE_INFINITY ? 'open' : end})`
+}
+
+/** A value and its list. */
+export function placeText(key: string | number, value: unknown): string {
+  return `${textOf(value)} in ${textOf(key)}`
+}
+
+/** A value or key as short JSON. */
+export function textOf(value: unknown): string {
+  return show(value)
 }

@@ -4,8 +4,18 @@
  */
 import type { Operation } from './history'
 import { valueKey } from './register-history'
-import type { Append, ListPart, ListRead, Transaction, Transactions } from './transactions-history'
-import { type Anomaly, anomaly, named, placeText, textOf } from './transactions-text'
+import {
+  type Anomaly,
+  type Append,
+  anomaly,
+  type ListPart,
+  type ListRead,
+  named,
+  placeText,
+  type Transaction,
+  type Transactions,
+  textOf,
+} from './transactions-history'
 
 /** A list with its order. */
 export interface ListOrder {

@@ -3,16 +3,32 @@
  *
  * Left out: registers, whose order of versions cannot be read from an answer, and predicates.
  */
+
 import { InvariantError, show } from '../base/error'
 import type { History, Operation } from './history'
-import { type Forbidden, forbiddenWalks, hasCycle, weakestCycle } from './transactions-cycles'
-import { cycleEvidence } from './transactions-evidence'
-import { type Dependencies, dependencies, type KeptOrder } from './transactions-graph'
-import { type Transaction, type Transactions, transactionsOf } from './transactions-history'
-import { type ListOrders, listOrders } from './transactions-lists'
-import { snapshotAnomalies } from './transactions-snapshots'
-import type { Anomaly } from './transactions-text'
-import type { Walks } from './transactions-walks'
+import {
+  type Cycle,
+  type CycleStep,
+  type Forbidden,
+  forbiddenWalks,
+  hasCycle,
+  type Walks,
+  weakestCycle,
+} from './transactions-cycles'
+import { type Dependencies, dependencies, edgeKind, type KeptOrder } from './transactions-graph'
+import {
+  type Anomaly,
+  type Append,
+  anomaly,
+  type ListRead,
+  named,
+  placeText,
+  type Transaction,
+  type Transactions,
+  textOf,
+  transactionsOf,
+} from './transactions-history'
+import { type ListOrder, type ListOrders, listOrders } from './transactions-lists'
 import type { Verdict } from './verdict'
 
 /**
@@ -199,4 +215,116 @@ function sortedBy(
   const placeOf = ({ at }: Transaction) => component[2 * at] as number
   const those = all.filter(({ at }) => happened[at])
   return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
+}
+
+// A cycle as evidence: its transactions, whoever read in which order they had appended, and why each comes before the next.
+//
+// So the evidence is illegal by itself, when values of others are taken out of its lists.
+
+/** The cycle with its operations and its reasons. */
+function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orders: readonly ListOrder[]): Anomaly {
+  const inCycle = new Set(steps.map(({ from }) => all[from] as Transaction))
+  const operations: Operation[] = [...inCycle].map(({ operation }) => operation)
+  const reasons = steps.map(step => {
+    const [a, b] = [all[step.from], all[step.to]] as [Transaction, Transaction]
+    const { why, witness } = reasonOf(step, a, b, orders, inCycle)
+    if (witness !== undefined) operations.push(witness.by.operation)
+    return `${named(a.operation)} comes before ${named(b.operation)}, ${why}`
+  })
+  return anomaly(name, operations, `No order fits: ${reasons.join('; ')}.`)
+}
+
+interface Reason {
+  readonly why: string
+  /** Who saw the order of two appended values. */
+  readonly witness?: ListRead
+}
+
+function reasonOf(
+  { kind, list }: CycleStep,
+  a: Transaction,
+  b: Transaction,
+  orders: readonly ListOrder[],
+  inCycle: ReadonlySet<Transaction>,
+): Reason {
+  if (kind === edgeKind.process) return { why: 'which the same process called later' }
+  if (kind === edgeKind.realtime) return { why: 'which was called after it had ended' }
+  const order = orders[list] as ListOrder
+  const { key, reads } = order.part
+  if (kind === edgeKind.ww) return appendReason(order, a, b, inCycle)
+  if (kind === edgeKind.wr) {
+    const read = reads.find(({ by, list: read }) => by === b && lastOf(order, read.length)?.by === a) as ListRead
+    return { why: `which read its ${placeText(key, lastOf(order, read.list.length)?.value)}` }
+  }
+  const next = (read: ListRead) => order.versions[read.list.length] ?? order.unseen.find(({ by }) => by === b)
+  const read = reads.find(one => one.by === a && next(one)?.by === b) as ListRead
+  return { why: `whose ${placeText(key, next(read)?.value)} it did not see` }
+}
+
+/** Two values stand next to each other, or nobody read the second one, which so comes after all that were read. */
+function appendReason(
+  { part, versions, unseen, longest }: ListOrder,
+  a: Transaction,
+  b: Transaction,
+  inCycle: ReadonlySet<Transaction>,
+): Reason {
+  const place = versions.findIndex(({ by }, i) => by === a && versions[i + 1]?.by === b)
+  const isRead = place >= 0
+  const first = versions[isRead ? place : versions.length - 1] as Append
+  const second = (isRead ? versions[place + 1] : unseen.find(({ by }) => by === b)) as Append
+  const length = isRead ? place + 2 : versions.length
+  const witness = part.reads.find(({ by, list }) => inCycle.has(by) && list.length >= length) ?? (longest as ListRead)
+  const saw = isRead ? 'read them' : `read only the first`
+  const why = `which appended ${textOf(second.value)} to ${textOf(part.key)} after its ${textOf(first.value)}, as ${named(witness.by.operation)} ${saw}`
+  return { why, witness }
+}
+
+function lastOf({ versions }: ListOrder, length: number): Append | undefined {
+  return versions[length - 1]
+}
+
+// What transactions that each read from one snapshot never answer, and that shows without the order of others: a list that
+// changes between two reads of one transaction, and two appends that each were made without knowing of the other.
+
+/** The first of them in each list. O(r), r = reads. */
+function snapshotAnomalies(orders: readonly ListOrder[]): readonly Anomaly[] {
+  return orders.flatMap(order => changingList(order) ?? lostUpdate(order) ?? [])
+}
+
+/** How many values of others a read shows: the version of the list that it rests on. */
+function versionOf({ list, ownBefore }: ListRead): number {
+  return list.length - ownBefore
+}
+
+function changingList({ part, versions }: ListOrder): Anomaly | undefined {
+  // The reads of one transaction stand together.
+  for (let i = 1; i < part.reads.length; i++) {
+    const [before, read] = [part.reads[i - 1], part.reads[i]] as [ListRead, ListRead]
+    if (before.by !== read.by || versionOf(before) === versionOf(read)) continue
+    const longer = versionOf(before) < versionOf(read) ? read : before
+    const others = versions.slice(0, longer.list.length).filter(({ by }) => by !== read.by)
+    const change = others[Math.min(versionOf(before), versionOf(read))] as Append
+    const writer = change.by.operation
+    const reader = read.by.operation
+    const why = `${named(reader)} read ${textOf(part.key)} twice, once with and once without ${textOf(change.value)}, which ${named(writer)} appended.`
+    return anomaly('internal inconsistency', [writer, reader], why)
+  }
+  return
+}
+
+function lostUpdate({ part }: ListOrder): Anomaly | undefined {
+  const updates = new Map<number, Transaction>()
+  for (const read of part.reads) {
+    if (read.own.length === 0) continue
+    const version = versionOf(read)
+    const other = updates.get(version)
+    if (other !== undefined && other !== read.by) {
+      const [a, b] = [other.operation, read.by.operation]
+      const known = version === 0 ? 'still empty' : `up to ${textOf(read.list[version - 1])}`
+      const why = `${named(a)} and ${named(b)} both read ${textOf(part.key)} ${known} and appended to it, neither knowing of the other.`
+      return anomaly('lost update', [a, b], why)
+    }
+    updates.set(version, read.by)
+  }
+  return
 }

@@ -1,12 +1,13 @@
 /**
  * How far readers lag behind, in versions: the least k with which each read is explained by one of the k newest states.
  */
+
 import { invariant, show } from '../base/error'
 import { saysSomething } from './evidence'
 import type { History } from './history'
 import { checkLinearizable, type LinearizableOptions, mergedOrder, type Searched, searchObjects } from './linearizable'
-import type { Model } from './model'
-import { staleModel } from './stale-model'
+import { illegal, type Model } from './model'
+import { valueText } from './value-text'
 import type { Satisfied, Undecided, Violation } from './verdict'
 
 /** How far {@link versionStaleness} looks, and what it takes for one object. */
@@ -105,4 +106,30 @@ const guaranteeOf = (k: number): string => (k === 1 ? 'linearizability' : `reads
 /** The initial version and those that operations made: no read can lag further. */
 function versionsOf<State>(model: Model<State>, history: History): number {
   return 1 + history.filter(operation => saysSomething(model, operation) && !model.isRead(operation)).length
+}
+
+// An object whose readers may lag: the last few states of another model are its state.
+
+/** The states of an object, newest first, at most so many. */
+export type Versions<State> = readonly State[]
+
+/**
+ * The object of a model, of which an operation that changes nothing may see any of the `k` newest versions. Every other
+ * operation acts on the newest and makes a new version, also when it writes what was there before.
+ */
+function staleModel<State>(model: Model<State>, k: number): Model<Versions<State>> {
+  const { about } = model
+  return {
+    name: `${model.name}, ${k} versions`,
+    initial: [model.initial],
+    step(versions, operation) {
+      if (model.isRead(operation))
+        return versions.some(state => model.step(state, operation) !== illegal) ? versions : illegal
+      const next = model.step(versions[0] as State, operation)
+      return next === illegal ? illegal : [next as State, ...versions.slice(0, k - 1)]
+    },
+    stateKey: versions => valueText(model.stateKey === undefined ? versions : versions.map(model.stateKey)),
+    isRead: model.isRead,
+    ...(about && { about }),
+  }
 }

@@ -5,9 +5,9 @@
 import { impossibleRead } from './clusters'
 import { endOf, type History, type Operation, operationText } from './history'
 import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
-import { sourcesOf } from './sources'
 import type { Verdict } from './verdict'
 import { byCall } from './well-formed'
+import { sourcesOf } from './zones'
 
 /** What {@link checkWeak} is told. */
 export interface WeakOptions extends RegisterOptions {

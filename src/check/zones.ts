@@ -6,9 +6,10 @@
  * Source: Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: what counts as
  * the end is a parameter, so that the same search decides regularity and staleness.
  */
+
 import type { Cluster } from './clusters'
-import type { Operation } from './history'
-import { countWhere } from './sources'
+import { endOf, type Operation } from './history'
+import { valueIn, valueKey } from './register-history'
 
 /** The span of a cluster. Forward when the end lies before the call, else backward. */
 export interface Zone {
@@ -70,4 +71,40 @@ function zone(cluster: Cluster, end: number, ended: Operation | undefined, lag: 
 
 function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0
+}
+
+// Of each written value the write that lasted longest among those called by some time. It decides for one read, alone,
+// whether a write can explain it, also where values are written more than once.
+
+/** The write of a value that ended last, among those that were called at `time` or before. */
+export type Source = (value: unknown, time: number) => Operation | undefined
+
+/** Makes the lookup. O(n) to make, O(log n) to ask; `writes` are sorted by call. */
+export function sourcesOf(writes: readonly Operation[]): Source {
+  /** Of each value, for each of its writes, the one up to it that ended last. */
+  const lasting = new Map<unknown, { readonly call: number; readonly write: Operation }[]>()
+  for (const write of writes) {
+    const value = valueKey(valueIn(write))
+    const rows = lasting.get(value)
+    const last = rows?.[rows.length - 1]?.write
+    const row = { call: write.call, write: last !== undefined && endOf(last) > endOf(write) ? last : write }
+    if (rows === undefined) lasting.set(value, [row])
+    else rows.push(row)
+  }
+  return (value, time) => {
+    const rows = lasting.get(valueKey(value)) ?? []
+    return rows[countWhere(rows, row => row.call <= time) - 1]?.write
+  }
+}
+
+/** How many rows from the start keep a rule that, once broken, stays broken. O(log n). */
+export function countWhere<Row>(rows: readonly Row[], keeps: (row: Row) => boolean): number {
+  let low = 0
+  let high = rows.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (keeps(rows[middle] as Row)) low = middle + 1
+    else high = middle
+  }
+  return low
 }

@@ -1,9 +1,8 @@
 /** The models that `--model` names, and which one fits the operations of a history. */
 import { listAppendModel, queueModel, setModel } from '../check/collection-models'
 import { type History, operationText } from '../check/history'
-import { keyValueModel } from '../check/key-value-model'
 import type { Model } from '../check/model'
-import { casRegisterModel, registerModel } from '../check/register-models'
+import { casRegisterModel, keyValueModel, registerModel } from '../check/register-models'
 import { UsageError } from './usage-error'
 
 interface Kind {

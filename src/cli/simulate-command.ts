@@ -1,20 +1,18 @@
 /** `meldkit simulate`: searches the seeds of the scenarios of a module for schedules that go wrong. */
 
 import { scheduleOf } from '../simulate/draw-schedule'
+import { type FaultKind, faultKinds } from '../simulate/fault'
 import type { Run } from '../simulate/run'
 import { runSchedule } from '../simulate/run-schedule'
 import { runText } from '../simulate/run-text'
 import type { AnyScenario } from '../simulate/scenario'
+import { oneOf, onlyFile, parseCommand, positiveNumber, wholeNumber } from './arguments'
 import { type ExitCode, exitCode, worst } from './exit-code'
-import { type ProblemReport, reportProblem, reportReplay } from './problem-report'
+import { type ProblemReport, parseScheduleText, reportProblem, reportReplay } from './problem-report'
 import { progressBar } from './progress'
-import { scenariosOf } from './scenarios-of'
-import { parseScheduleText } from './schedule-file'
-import { type Search, search } from './search'
+import { noRuns, type Often, type Search, search, withRun } from './search'
 import type { Shell } from './shell'
-import { type SimulateOptions, simulateOptions } from './simulate-options'
-import { searchData, searchText } from './simulate-text'
-import { noRuns, withRun } from './tally'
+import { counted, grouped, indented, perSecond, table } from './text'
 import { UsageError } from './usage-error'
 
 /** Runs the command and gives its exit code. */
@@ -119,3 +117,179 @@ function problemData({ run, html, json }: ProblemReport): Readonly<Record<string
 
 /** A path as a shell takes it. */
 const quoted = (path: string): string => (/^[\w./:\\@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`)
+
+// The options of `meldkit simulate`, from its arguments.
+
+/** What to simulate and how long. */
+export interface SimulateOptions {
+  readonly module: string
+  /** The first seed; the others follow it. */
+  readonly from: number
+  /** How many seeds of each scenario; infinity when only the time is limited. */
+  readonly seeds: number
+  /** How long in all; infinity when only the seeds are limited. */
+  readonly ms: number
+  /** The file of a schedule that is to be run in place of drawn ones. */
+  readonly schedule?: string
+  /** The faults that may be drawn, in place of the scenario's. */
+  readonly faults?: readonly FaultKind[]
+  /** The one export to simulate. */
+  readonly export?: string
+  /** The folder for what is written. */
+  readonly out: string
+  /** Whether a run is shown also when it went well. */
+  readonly text: boolean
+  readonly json: boolean
+}
+
+const types = {
+  seeds: 'string',
+  seed: 'string',
+  from: 'string',
+  schedule: 'string',
+  minutes: 'string',
+  out: 'string',
+  faults: 'string',
+  export: 'string',
+  text: 'boolean',
+  json: 'boolean',
+  debug: 'boolean',
+} as const
+
+const seedsDefault = 1000
+
+/** Reads them. */
+function simulateOptions(args: readonly string[]): SimulateOptions {
+  const { values, files } = parseCommand('simulate', args, types)
+  const { seed, schedule, faults, minutes } = values
+  const search = (['seeds', 'from', 'minutes'] as const).filter(name => values[name] !== undefined)
+  for (const [name, value] of Object.entries({ seed, schedule })) {
+    if (value === undefined || search.length === 0) continue
+    throw new UsageError(`--${name} runs one schedule, so --${search[0]} has no meaning beside it. Leave one out.`)
+  }
+  if (seed !== undefined && schedule !== undefined) {
+    throw new UsageError('--schedule has its seed in the file, so --seed has no meaning beside it. Leave one out.')
+  }
+  if (schedule !== undefined && faults !== undefined) {
+    throw new UsageError('--schedule says which faults happen, so --faults has no meaning beside it. Leave one out.')
+  }
+  const text = values.text === true
+  if (text && seed === undefined && schedule === undefined) {
+    throw new UsageError('--text shows one run: say which by --seed or --schedule.')
+  }
+  return {
+    module: onlyFile('simulate', 'module', files),
+    from: wholeNumber(seed === undefined ? 'from' : 'seed', seed ?? values.from ?? '1', 0),
+    seeds: seedCount(values.seeds, seed, minutes),
+    ms: minutes === undefined ? Number.POSITIVE_INFINITY : positiveNumber('minutes', minutes) * 60_000,
+    ...(schedule !== undefined && { schedule }),
+    ...(faults !== undefined && { faults: faultList(faults) }),
+    ...(values.export !== undefined && { export: values.export }),
+    out: values.out ?? 'meldkit-report',
+    text,
+    json: values.json === true,
+  }
+}
+
+function seedCount(seeds: string | undefined, seed: string | undefined, minutes: string | undefined): number {
+  if (seed !== undefined) return 1
+  if (seeds !== undefined) return wholeNumber('seeds', seeds, 1)
+  return minutes === undefined ? seedsDefault : Number.POSITIVE_INFINITY
+}
+
+function faultList(text: string): readonly FaultKind[] {
+  const kinds = Object.keys(faultKinds) as FaultKind[]
+  const names = text.split(',').map(name => name.trim())
+  return names.filter(name => name !== '').map(name => oneOf('faults', name, kinds))
+}
+
+// What `meldkit simulate` tells, as text and as data.
+
+/** The summary of one scenario: a sentence, then what took effect how often. */
+function searchText(search: Search, stopped: boolean): string {
+  const { scenario, tally } = search
+  const { schedules } = tally
+  const last = search.from + schedules - 1
+  const seeds = schedules <= 1 ? `seed ${search.from}` : `seeds ${search.from} to ${last}`
+  const ran = `${counted(schedules, 'schedule')} (${seeds}) in ${(search.ms / 1000).toFixed(1)} s, ${perSecond(schedules, search.ms)} per second`
+  const did = `${counted(tally.steps, 'step')}, ${counted(tally.messages, 'message')}, ${counted(tally.operations, 'operation')}`
+  const lines = [`${scenario.name}: ${ran}; ${did}: ${resultText(search)}${stopped ? '; stopped early' : ''}.\n`]
+  const faults = faultRows(search)
+  if (faults !== '') lines.push(indented(faults))
+  if (Object.keys(tally.notes).length > 0) lines.push(indented(often('note', tally.notes, Object.keys(tally.notes))))
+  return lines.join('\n')
+}
+
+function resultText({ failed, tally: { undecided, firstUndecided } }: Search): string {
+  if (failed !== undefined) return `a problem at seed ${failed.schedule.seed}`
+  if (firstUndecided === undefined) return 'all well'
+  const { seed, text } = firstUndecided
+  return `${counted(undecided, 'check')} gave up, first at seed ${seed}: ${text.replace(/\.$/, '')}`
+}
+
+function faultRows({ scenario, tally }: Search): string {
+  const kinds = Object.keys(faultKinds) as (keyof typeof faultKinds)[]
+  const seen = kinds.filter(kind => tally.faults[kind] !== undefined)
+  const never = (scenario.faults ?? []).filter(kind => tally.faults[kind] === undefined)
+  const rows = seen.length === 0 ? '' : often('fault', tally.faults, seen)
+  return never.length === 0 ? rows : `${rows}never took effect: ${never.join(', ')}\n`
+}
+
+function often(what: string, counts: Readonly<Record<string, Often>>, names: readonly string[]): string {
+  const rows = names.map(name => {
+    const { times, schedules } = counts[name]!
+    return [name, grouped(times), grouped(schedules), '']
+  })
+  return table([[what, 'took effect', 'in schedules', ''], ...rows])
+}
+
+/** The summary as data, for `--json`. */
+function searchData({ scenario, from, tally, ms }: Search): Readonly<Record<string, unknown>> {
+  return { scenario: scenario.name, from, ...tally, seconds: Math.round(ms) / 1000 }
+}
+
+// Finds the scenarios among what a module exports. A scenario is plain data, so it is known by its parts.
+
+type Exports = Readonly<Record<string, unknown>>
+
+/** The scenarios of a module, each once, in the order of its exports; or the one that is exported under a name. */
+function scenariosOf(exports: Exports, path: string, name?: string): readonly AnyScenario[] {
+  const named = allExports(exports)
+  if (name !== undefined) {
+    const value = named.get(name)
+    if (isScenario(value)) return [value]
+    throw new UsageError(
+      `${path}: ${named.has(name) ? `the export ${name} is no scenario, which has a name and a protocol` : `nothing is exported as ${name}`}. ${theirScenarios(named)}`,
+    )
+  }
+  const found = [...new Set(named.values())].filter(isScenario)
+  if (found.length === 0) {
+    throw new UsageError(
+      `${path} exports no scenario. A scenario is an object with \`name\` (a string) and \`protocol\` (a function); ${named.size === 0 ? 'it exports nothing' : `it exports ${list(named.keys())}`}.`,
+    )
+  }
+  return found
+}
+
+/** Exports by name. A default export that holds scenarios by name, as of a CommonJS module, counts as its parts. */
+function allExports(exports: Exports): ReadonlyMap<string, unknown> {
+  const named = new Map<string, unknown>()
+  for (const [name, value] of Object.entries(exports)) if (name !== 'module.exports') named.set(name, value)
+  const whole = exports.default
+  if (typeof whole !== 'object' || whole === null || isScenario(whole)) return named
+  for (const [name, value] of Object.entries(whole)) if (!isScenario(named.get(name))) named.set(name, value)
+  return named
+}
+
+function isScenario(value: unknown): value is AnyScenario {
+  if (typeof value !== 'object' || value === null) return false
+  const { name, protocol } = value as { readonly name?: unknown; readonly protocol?: unknown }
+  return typeof name === 'string' && typeof protocol === 'function'
+}
+
+function theirScenarios(named: ReadonlyMap<string, unknown>): string {
+  const names = [...named].filter(([, value]) => isScenario(value)).map(([name]) => name)
+  return names.length === 0 ? 'It exports no scenario.' : `Its scenarios: ${list(names)}.`
+}
+
+const list = (names: Iterable<string>): string => [...names].join(', ')

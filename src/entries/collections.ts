@@ -18,9 +18,15 @@ export {
 export { bTreeConcat, bTreeSlice } from '../collections/b-tree-concat'
 export { type BTreeChange, bTreeDiff } from '../collections/b-tree-diff'
 export { type BTreeEditor, bTreeEditor } from '../collections/b-tree-editor'
-export { bTreeItems, bTreeItemsBackward } from '../collections/b-tree-items'
 export type { BTreeNode, Measure } from '../collections/b-tree-node'
-export { bTreeBisect, bTreeSearch, bTreeSum, type Found } from '../collections/b-tree-search'
+export {
+  bTreeBisect,
+  bTreeItems,
+  bTreeItemsBackward,
+  bTreeSearch,
+  bTreeSum,
+  type Found,
+} from '../collections/b-tree-search'
 export {
   type Champ,
   champDelete,

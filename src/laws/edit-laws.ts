@@ -4,9 +4,9 @@
 import { InvariantError } from '../base/error'
 import { interpret } from './interpret'
 import { firstOf, type Law, sameBytes, sameView, shown } from './law'
-import { textOfBytes } from './plain'
 import { fresh, type Trial, trialOf } from './trial'
 import type { AnyReplica } from './verbs'
+import { textOfBytes } from './view-text'
 
 const noOp: Law = {
   name: 'no-op',

@@ -8,10 +8,13 @@
 
 export { plainOf } from '../codec/plain'
 // Runners
+// Histories
 export {
   assertLaws,
   type CheckOptions,
   checkLaws,
+  type HistoryOptions,
+  histories,
   type Issue,
   issueText,
   type LawTest,
@@ -23,8 +26,6 @@ export { assertReplicas, type ReplicaCommand, type ReplicaOptions, replicaComman
 export { type EngineCheck, engineLaws } from './engine-laws'
 export type { EngineFaults, EngineSubject } from './engine-world'
 export { type ExhaustiveOptions, type ExhaustiveReport, exhaustive } from './exhaustive'
-// Histories
-export { type HistoryOptions, histories } from './generate'
 // What is tried, and on what
 export type { History, Step } from './history'
 export { replicaNames } from './history'

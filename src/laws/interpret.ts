@@ -4,18 +4,16 @@
  * What was seen is counted here by the numbers of changes, without asking the library, so that its causal contexts can be
  * compared with something.
  */
-import { contextLeq, contextOf } from '../clock/causal-context'
+import { type CausalContext, contextLeq, contextOf, versionOf } from '../clock/causal-context'
 import { hlcTick, stamp as stampOf } from '../clock/hlc'
 import { replicaId } from '../clock/replica-id'
-import { emptyReplicaMap } from '../clock/replica-map'
-import { joinVersions, type VersionVector } from '../clock/version-vector'
+import { emptyReplicaMap, mapReplicas } from '../clock/replica-map'
+import { counterOf, joinVersions, type VersionVector } from '../clock/version-vector'
 import type { AnyCrdt } from '../crdt/contract'
-import type { History, Step } from './history'
-import { replicaNames } from './history'
-import { textOfBytes, viewText } from './plain'
-import { stableFor } from './stable'
+import { type History, replicaNames, type Step } from './history'
 import type { AnySubject, Subject, Write } from './subject'
 import { type AnyDelta, type AnyReplica, freezingVerbs, standardVerbs, type Verbs } from './verbs'
+import { textOfBytes, viewText } from './view-text'
 
 /** One change of a history; `delta` is undefined when it did nothing. */
 export interface Change {
@@ -114,7 +112,7 @@ export function interpret<T extends AnyCrdt, Op>(
   // What the history makes is frozen; what the laws make of it is not, which would take as long as all the rest.
   const verbs = freeze ? freezingVerbs(own) : own
   const empty = (name: string) => verbs.replica(subject.type, name)
-  const start = names.map((name, column) => versionOf(subject, own, { step: 0, column, value: empty(name), knows: new Set(), isCausal: true })) // biome-ignore format: one line
+  const start = names.map((name, column) => makeVersion(subject, own, { step: 0, column, value: empty(name), knows: new Set(), isCausal: true })) // biome-ignore format: one line
   const { delivery } = history
   const versions = [...start]
   const run: Run = { subject, names, verbs, delivery, changes: [], versions, newest: start, happenings: [], incarnations: names.map(() => 0), writes: 0, step: 0, horizon: emptyReplicaMap() } // biome-ignore format: one line
@@ -190,7 +188,7 @@ function record(
   const isNews = value !== before.value || delta.seen.ids.length > 0
   const knows = new Set([...before.knows, number])
   const { column, isCausal } = before
-  const after = versionOf(run.subject, run.verbs, { step: run.step, column, value, knows, isCausal })
+  const after = makeVersion(run.subject, run.verbs, { step: run.step, column, value, knows, isCausal })
   run.changes.push({ number, writes, before, after, delta: isNews ? delta : undefined, stamp })
   keep(run, after, what)
 }
@@ -261,10 +259,10 @@ function nextId(run: Run, at: number): string {
 
 function put(run: Run, column: number, value: AnyReplica, knows: ReadonlySet<number>, what: string): void {
   const version = { step: run.step, column, value, knows, isCausal: isCausal(run, knows) }
-  keep(run, versionOf(run.subject, run.verbs, version), what)
+  keep(run, makeVersion(run.subject, run.verbs, version), what)
 }
 
-function versionOf(subject: AnySubject, verbs: Verbs, parts: Omit<Version, 'bytes' | 'view'>): Version {
+function makeVersion(subject: AnySubject, verbs: Verbs, parts: Omit<Version, 'bytes' | 'view'>): Version {
   const { value } = parts
   return { ...parts, bytes: textOfBytes(verbs.encode(subject.type, value)), view: viewText(subject, verbs, value) }
 }
@@ -286,4 +284,32 @@ function isCausal({ changes }: Run, knows: ReadonlySet<number>): boolean {
 /** The largest stamp of some changes; those that did nothing leave no stamp. */
 export function stampSeen(changes: readonly Change[]): number {
   return Math.max(0, ...changes.map(change => (change.delta === undefined ? 0 : change.stamp)))
+}
+
+// What is causally stable in a world: seen by all replicas, and concurrent with nothing that one of them may still receive.
+//
+// Told from all that happened, which no replica could; so it is the most that a replica may ever compact by. Left out: how
+// replicas learn of it.
+
+/** A version of a world: what it has seen, by dots and by the numbers of changes. */
+interface Known {
+  readonly value: { readonly seen: CausalContext }
+  readonly knows: ReadonlySet<number>
+}
+
+/** A change of a world, with the version from which it was made; without a delta it did nothing. */
+interface Made {
+  readonly number: number
+  readonly before: Known
+  readonly delta: unknown
+}
+
+/** What `version`, one of the newest, may compact by. */
+export function stableFor(version: Known, newest: readonly Known[], changes: readonly Made[]): VersionVector {
+  const arriving = changes.filter(change => change.delta !== undefined && !version.knows.has(change.number))
+  return [...newest, ...arriving.map(change => change.before)].map(({ value }) => versionOf(value.seen)).reduce(meet)
+}
+
+function meet(a: VersionVector, b: VersionVector): VersionVector {
+  return mapReplicas(a, (counter, id) => Math.min(counter, counterOf(b, id)) || undefined)
 }

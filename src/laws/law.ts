@@ -3,10 +3,11 @@
  *
  * Below are the comparisons that all laws make.
  */
-import { viewText } from './plain'
+
 import { cut } from './timeline'
 import type { Trial } from './trial'
 import type { AnyDelta } from './verbs'
+import { viewText } from './view-text'
 
 /** One law of replicated data. */
 export interface Law {

@@ -2,9 +2,8 @@
  * All laws, in the order in which their failures are worth reading: what cannot run first, what is merely not minimal last.
  */
 import { codecLaws } from './codec-laws'
-import { deltaLaws } from './delta-laws'
+import { deltaLaws, exchangeLaws } from './delta-laws'
 import { editLaws } from './edit-laws'
-import { exchangeLaws } from './exchange-laws'
 import type { World } from './interpret'
 import { joinLaws } from './join-laws'
 import type { Law } from './law'

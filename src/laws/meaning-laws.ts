@@ -1,13 +1,12 @@
 /**
  * The laws of meaning: not only do replicas agree, they agree on what is right.
  */
-import { type CausalContext, hasSeen } from '../clock/causal-context'
+import { type CausalContext, contextOf, hasSeen } from '../clock/causal-context'
 import { plainOf, textOf } from '../codec/plain'
 import type { AnyCrdt, KeyOf, Restored } from '../crdt/contract'
 import { facetsOf, hasFacets } from '../crdt/facets'
-import { compaction } from './compaction-law'
-import { interpret, stampSeen, type Version } from './interpret'
-import { firstOf, type Law, sameView, shown } from './law'
+import { interpret, stableFor, stampSeen, type Version } from './interpret'
+import { firstOf, type Law, sameBytes, sameView, shown } from './law'
 import { cut } from './timeline'
 import { type Point, pointOf, type Trial } from './trial'
 import type { AnyDelta, AnyReplica } from './verbs'
@@ -162,12 +161,24 @@ const nothingRestored: Restored = { find: dot => dot, note: () => undefined }
 /** Ascending, and nothing that an edit would contain. */
 const otherNames: readonly string[] = ['~kilo', '~lima', '~mike']
 
-/** The laws of meaning. */
+// The law of compaction: what goes is missed nowhere.
+//
+// That a compaction is a change like any other, which converges, is what the other laws say of it: histories have it as a
+// step.
+
+/** The law of compaction. */
+const compaction: Law = {
+  name: 'compaction',
+  says: 'Dropping what is causally stable changes no view, there and wherever it arrives, drops all that can go, and done again does nothing.',
+  check: trial => firstOf(trial.world.newest, version => compactionProblem(trial, version)),
+}
+
 /** The law for types that have facets; of others it says nothing. */
 function ofFacets(law: Law): Law {
   return { ...law, check: trial => (hasFacets(trial.world.subject.type) ? law.check(trial) : undefined) }
 }
 
+/** The laws of meaning. */
 export const meaningLaws: readonly Law[] = [
   oracle,
   stamps,
@@ -200,4 +211,32 @@ function dotsOf({ world }: Trial, value: AnyDelta): readonly string[] {
 function wasSeen(dot: string, seen: CausalContext): boolean {
   const at = dot.indexOf('@')
   return hasSeen(seen, dot.slice(at + 1) as never, Number(dot.slice(0, at)))
+}
+
+function compactionProblem(trial: Trial, version: Version): string | undefined {
+  const { verbs, subject, newest, changes } = trial.world
+  const { type } = subject
+  const stable = stableFor(version, newest, changes)
+  const { label } = pointOf(trial.world, version)
+  const [after, delta] = verbs.compact(type, verbs.branch(type, version.value, 'zz-compact'), stable)
+  const complaint = sameView(trial, after, version.value, () => `${label} compacted, and as it was`)
+  if (complaint !== undefined) return complaint
+  if (verbs.compact(type, after, stable)[0] !== after) return `${label} compacted twice is another object than once`
+  if (type.compact(after.state, contextOf(stable)) !== after.state) return `${label} compacted keeps what can go`
+  return firstOf(newest, other => {
+    const merged = verbs.merge(type, other.value, version.value)
+    const compacted = verbs.merge<AnyDelta>(type, other.value, after)
+    const what = () => `${pointOf(trial.world, other).label} ⊔ ${label}`
+    // Beyond a gap a view may lack what the compaction had seen.
+    const isCausal = version.isCausal && other.isCausal
+    return (
+      (isCausal ? sameView(trial, compacted, merged, () => `${what()} compacted, and as it was`) : undefined) ??
+      sameBytes(
+        trial,
+        compacted,
+        verbs.merge(type, merged, delta),
+        () => `${what()} compacted, and ${what()} ⊔ its delta`,
+      )
+    )
+  })
 }

@@ -10,10 +10,10 @@ import { replicaId } from '../clock/replica-id'
 import { textOf } from '../codec/plain'
 import type { AnyCrdt } from '../crdt/contract'
 import { replicaNames } from './history'
-import { textOfBytes, viewText } from './plain'
 import type { AnySubject, Subject, Write } from './subject'
 import { cut } from './timeline'
 import { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
+import { textOfBytes, viewText } from './view-text'
 
 /** What is known of the replicas without asking them. */
 export interface ReplicaModel {

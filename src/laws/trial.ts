@@ -8,8 +8,8 @@ import { randomFrom, randomShuffle } from '../base/random'
 import type { State } from '../crdt/contract'
 import { emptyDelta } from '../replica/replica'
 import type { Change, Version, World } from './interpret'
-import { textOfBytes, viewText } from './plain'
 import type { AnyDelta, AnyReplica } from './verbs'
+import { textOfBytes, viewText } from './view-text'
 
 /** A value of a world with the changes that it holds. */
 export interface Point {

@@ -16,7 +16,7 @@ import { type Run, rootRun } from './run'
 import { eachRun, type RunIndex } from './run-index'
 import type { Content } from './span'
 import { eachSpan, type Node } from './span-tree'
-import type { Line } from './state'
+import type { WriterLog } from './state'
 
 /** Spans in document order, as long as they can be. */
 export interface Segments<C> {
@@ -55,10 +55,10 @@ export function segmentsOf<C extends Content>(root: Node<C>): Segments<C> {
 }
 
 /** All runs in their canonical order: those on which others hang, and earlier ones of a writer, come first. */
-export function orderedRuns(lines: ReplicaMap<Line>, lengths: ReadonlyMap<Run, number>): Run[] {
+export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: ReadonlyMap<Run, number>): Run[] {
   const all: Run[] = []
-  eachReplica(lines, line => eachRun(line.runs, run => all.push(run)))
-  if (countReplicas(lines) === 1) return all
+  eachReplica(writerLogs, writerLog => eachRun(writerLog.runs, run => all.push(run)))
+  if (countReplicas(writerLogs) === 1) return all
   // They ascend by writer and start, and those of one time stay so.
   const byTime = new Map<number, Run[]>()
   timesOf(all, lengths).forEach((time, i) => {

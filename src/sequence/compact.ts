@@ -5,6 +5,7 @@
  * first that stands behind an element that shows. So the first of each row of tombstones stays, as does whatever an element
  * that stays hangs on. The others cannot be named again.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
@@ -17,17 +18,17 @@ import type { Dot } from '../clock/dot'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../clock/replica-map'
 import type { VersionVector } from '../clock/version-vector'
 import type { Horizon } from '../crdt/contract'
-import { within } from './bury'
 import { deletionsWithin } from './delete-log'
 import { dropElements } from './drop'
 import { edit, finish, runsOf } from './editor'
 import { raiseFloor } from './join'
-import { eachRange } from './loose'
+import { eachRange } from './pending'
 import type { Run } from './run'
 import { findRun } from './run-index'
 import type { Content } from './span'
 import { eachSpan } from './span-tree'
 import type { SequenceState } from './state'
+import { within } from './tombstones'
 
 /** The state without what the stable dots let go, but for the elements `needed`; the same reference when nothing goes. O(n). */
 export function compactSequence<C extends Content>(
@@ -35,8 +36,8 @@ export function compactSequence<C extends Content>(
   horizon: Horizon,
   needed: readonly Dot[] = [],
 ): SequenceState<C> {
-  const floor: VersionVector = mapReplicas(state.lines, (line, by) => {
-    const last = [...deletionsWithin(line.deletes, 1, prefixOf(horizon, by))].at(-1)
+  const floor: VersionVector = mapReplicas(state.writerLogs, (writerLog, by) => {
+    const last = [...deletionsWithin(writerLog.deletes, 1, prefixOf(horizon, by))].at(-1)
     return last && last.counter + last.dots - 1
   })
   if (floor.ids.length === 0) return state
@@ -49,9 +50,9 @@ export function compactSequence<C extends Content>(
 }
 
 /** The elements that the deletions up to a floor have deleted. */
-export function deletedUpTo<C extends Content>({ lines }: SequenceState<C>, floor: VersionVector): CausalContext {
+export function deletedUpTo<C extends Content>({ writerLogs }: SequenceState<C>, floor: VersionVector): CausalContext {
   let deleted: CollectedDots
-  eachReplica(lines, ({ deletes }, by) => {
+  eachReplica(writerLogs, ({ deletes }, by) => {
     for (const { id, from, length } of deletionsWithin(deletes, 1, getOf(floor, by) ?? 0))
       deleted = collectDot(deleted, id, from, from + length - 1)
   })
@@ -100,7 +101,7 @@ function droppable<C extends Content>(
     else if ((free[free.length - 2] as number) > first) keep(run, (free[free.length - 2] as number) - run.start)
   })
   const editor = edit(state, null)
-  const parents = state.loose.pieces.map(({ parentId, parentCounter }) => ({ id: parentId, counter: parentCounter }))
+  const parents = state.pending.pieces.map(({ parentId, parentCounter }) => ({ id: parentId, counter: parentCounter }))
   for (const { id, counter } of [...parents, ...needed]) {
     const run = counter === 0 ? undefined : findRun(runsOf(editor, id), counter)
     if (run !== undefined) keep(run, counter - run.start + 1)

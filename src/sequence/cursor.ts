@@ -5,9 +5,8 @@ import { invariant, show } from '../base/error'
 import { dot, dotText } from '../clock/dot'
 import { edit, runsOf } from './editor'
 import { findRun } from './run-index'
-import { seekElement, seekIndex } from './seek'
 import type { Content } from './span'
-import { type Node, type Path, pathIn, spanAt } from './span-tree'
+import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from './span-tree'
 import type { SequenceState } from './state'
 
 /**

@@ -9,26 +9,26 @@ import { compareDots } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
 import type { Cutting } from '../crdt/contract'
-import { eachPart } from './bury'
 import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'
+import { partOfPiece } from './integrate'
 import { settled } from './join'
-import { partOfPiece } from './place'
 import { nextStart } from './run-index'
 import { pieceOf } from './since'
 import { type Content, partOf } from './span'
 import { emptyTree, spanAt } from './span-tree'
-import { type Line, makeLoose, makeState, noLine, type Piece, type SequenceState } from './state'
+import { makePending, makeState, noWriterLog, type Piece, type SequenceState, type WriterLog } from './state'
+import { eachPart } from './tombstones'
 
-/** Where the next part begins: in the line of a writer, and behind all of them in a loose piece. */
+/** Where the next part begins: in the log of a writer, and behind all of them in a pending piece. */
 interface Place {
-  readonly line: number
+  readonly writerLog: number
   readonly counter: number
   readonly piece: number
   readonly offset: number
 }
 
-const start: Place = { line: 0, counter: 1, piece: 0, offset: 0 }
+const start: Place = { writerLog: 0, counter: 1, piece: 0, offset: 0 }
 
 /** So few elements of each writer are little. */
 const tangledMax = 64
@@ -41,12 +41,12 @@ export const listCutting: Cutting = /* @__PURE__ */ cutting(1)
 function cutting(each: number): Cutting {
   return {
     size(state) {
-      const { root, loose } = state as SequenceState
-      return each * loose.pieces.reduce((sum, { length }) => sum + length, root.visible)
+      const { root, pending } = state as SequenceState
+      return each * pending.pieces.reduce((sum, { length }) => sum + length, root.visible)
     },
     isTangled(state) {
-      const { root, lines } = state as SequenceState
-      return countReplicas(lines) * tangledMax > root.visible
+      const { root, writerLogs } = state as SequenceState
+      return countReplicas(writerLogs) * tangledMax > root.visible
     },
     next: (state, at, most) =>
       nextPart(state as SequenceState, (at as Place | undefined) ?? start, Math.max(1, Math.floor(most / each))),
@@ -59,21 +59,28 @@ function nextPart<C extends Content>(
   from: Place,
   most: number,
 ): readonly [part: SequenceState<C>, next: Place | undefined] {
-  const { lines, loose, floor } = state
+  const { writerLogs, pending, floor } = state
   const taken: Taken<C> = { pieces: [], ids: [], values: [], lost: emptyContext() }
   const editor = edit(state, null)
-  let { line, counter, piece, offset } = from
+  let { writerLog, counter, piece, offset } = from
   let left = most
-  while (left > 0 && line < lines.ids.length) {
+  while (left > 0 && writerLog < writerLogs.ids.length) {
     const to = counter + left - 1
-    const [found, isEnd] = take(taken, editor, lines.ids[line] as ReplicaId, lines.values[line] as Line, counter, to)
+    const [found, isEnd] = take(
+      taken,
+      editor,
+      writerLogs.ids[writerLog] as ReplicaId,
+      writerLogs.values[writerLog] as WriterLog,
+      counter,
+      to,
+    )
     // Where counters went to other data, more of them are looked at.
     left -= found
     counter = isEnd ? 1 : to + 1
-    if (isEnd) line++
+    if (isEnd) writerLog++
   }
-  while (left > 0 && piece < loose.pieces.length) {
-    const of = loose.pieces[piece] as Piece<C>
+  while (left > 0 && piece < pending.pieces.length) {
+    const of = pending.pieces[piece] as Piece<C>
     const end = Math.min(of.length, offset + left)
     taken.pieces.push(partOfPiece(of, offset, end))
     left -= end - offset
@@ -84,12 +91,12 @@ function nextPart<C extends Content>(
   pieces.sort(compareDots)
   const nothing = emptyReplicaMap<never>()
   // What little else there is comes with the first part.
-  const [gone, dropped, known] = from === start ? [loose.lost, loose.dropped, floor] : [nothing, nothing, nothing]
-  const parts = makeLoose<C>(null, pieces, null, joinContexts(lost, gone), dropped, [])
-  const isLast = line === lines.ids.length && piece === loose.pieces.length
+  const [gone, dropped, known] = from === start ? [pending.lost, pending.dropped, floor] : [nothing, nothing, nothing]
+  const parts = makePending<C>(null, pieces, null, joinContexts(lost, gone), dropped, [])
+  const isLast = writerLog === writerLogs.ids.length && piece === pending.pieces.length
   return [
     settled(makeState(emptyTree<C>(), { ids, values }, parts, known), null),
-    isLast ? undefined : { line, counter, piece, offset },
+    isLast ? undefined : { writerLog, counter, piece, offset },
   ]
 }
 
@@ -98,7 +105,7 @@ interface Taken<C> {
   readonly pieces: Piece<C>[]
   /** Who deleted something, and what. */
   readonly ids: ReplicaId[]
-  readonly values: Line[]
+  readonly values: WriterLog[]
   lost: CausalContext
 }
 
@@ -107,7 +114,7 @@ function take<C extends Content>(
   taken: Taken<C>,
   editor: Editor<C>,
   id: ReplicaId,
-  { runs, deletes }: Line,
+  { runs, deletes }: WriterLog,
   from: number,
   to: number,
 ): readonly [found: number, isEnd: boolean] {
@@ -127,7 +134,7 @@ function take<C extends Content>(
   const deletions = [...deletionsWithin(deletes, from, to)]
   if (deletions.length > 0) {
     taken.ids.push(id)
-    taken.values.push({ runs: noLine().runs, deletes: deleteLogOf(deletions) })
+    taken.values.push({ runs: noWriterLog().runs, deletes: deleteLogOf(deletions) })
   }
   return [found + deletions.length, isEnd && lastDot(deletes) <= to]
 }

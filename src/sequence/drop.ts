@@ -18,15 +18,15 @@ import {
 import type { ReplicaId } from '../clock/replica-id'
 import { mapReplicas } from '../clock/replica-map'
 import type { Seen } from '../crdt/contract'
-import { within } from './bury'
 import { type Editor, flush } from './editor'
-import { eachRange } from './loose'
-import { partOfPiece } from './place'
+import { partOfPiece } from './integrate'
+import { eachRange } from './pending'
 import { type Run, right, rootRun } from './run'
 import { runIndexOf } from './run-index'
 import { type Content, continues, joined, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makeLoose, makePiece, type Piece } from './state'
+import { makePending, makePiece, type Piece } from './state'
+import { within } from './tombstones'
 
 /** Drops the elements of a context. O(n). */
 export function dropElements<C extends Content>(
@@ -83,15 +83,15 @@ export function dropElements<C extends Content>(
       if (own === undefined) runs.set(run.id, new Set([run]))
       else own.add(run)
     }
-    editor.lines = mapReplicas(editor.lines, (line, id) => {
+    editor.writerLogs = mapReplicas(editor.writerLogs, (writerLog, id) => {
       const own = [...(runs.get(id) ?? [])].sort((a, b) => a.start - b.start)
-      return { runs: runIndexOf(own), deletes: line.deletes }
+      return { runs: runIndexOf(own), deletes: writerLog.deletes }
     })
     editor.id = null
   }
-  const { gone, lost, dropped, patches } = editor.loose
+  const { gone, lost, dropped, patches } = editor.pending
   const pieces: Piece<C>[] = []
-  for (const piece of [...editor.loose.pieces, ...orphans]) {
+  for (const piece of [...editor.pending.pieces, ...orphans]) {
     const { id, counter, length } = piece
     const end = counter + length - 1
     const goes = within(dots, id, counter, end)
@@ -106,7 +106,7 @@ export function dropElements<C extends Content>(
   // What one of the sides has seen is dropped by its absence.
   const rest = subtractContexts(subtractContexts(joinContexts(dropped, dots), seenByA), seenByB)
   if (found === undefined && orphans.length === 0 && sameContexts(rest, dropped)) return
-  editor.loose = makeLoose(
+  editor.pending = makePending(
     null,
     pieces,
     gone === null ? null : subtractContexts(gone, dots),

@@ -4,57 +4,70 @@
  * An editor starts from a state and gives one; in between it is the only thing that changes. With an owner's token it edits
  * the nodes that carry it in place, else it copies each path. Indices count elements that show.
  */
+import type { Dot } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { countReplicas, getOf, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../clock/replica-map'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
 import { hangsOn, left, makeRun, type Run, right, rootRun, type Side } from './run'
-import { addRun, type RunIndex } from './run-index'
-import { seekIndex, seekStart } from './seek'
+import { addRun, findRun, type RunIndex } from './run-index'
 import { appended, type Content, continues, joined, makeSpan, partOf, type Span, spanLengthMax } from './span'
-import { isEmptyTree, nextSpan, type Path, pathIn, spanAfter, spanAt, spanBefore, splice, treeOf } from './span-tree'
+import {
+  isEmptyTree,
+  nextSpan,
+  type Path,
+  pathIn,
+  seekElement,
+  seekIndex,
+  seekStart,
+  spanAfter,
+  spanAt,
+  spanBefore,
+  splice,
+  treeOf,
+} from './span-tree'
 import {
   goneOf,
-  type Line,
-  type Loose,
-  makeLoose,
+  makePending,
   makePiece,
-  noLine,
-  noLoose,
-  noLoosePlaced,
+  noPending,
+  noPendingPlaced,
+  noWriterLog,
+  type Pending,
   type Piece,
   type SequenceState,
   settledState,
+  type WriterLog,
 } from './state'
 
 /** A state in progress. */
 export interface Editor<C extends Content> {
   start: SequenceState<C>
   readonly path: Path<C>
-  lines: ReplicaMap<Line>
-  /** Lines that were written to and are not yet in `lines`, when there are several: setting one copies all. */
-  written: Map<ReplicaId, Line> | null
-  /** The line that is being written to, not yet in `lines`. */
+  writerLogs: ReplicaMap<WriterLog>
+  /** Logs that were written to and are not yet in `writerLogs`, when there are several: setting one copies all. */
+  written: Map<ReplicaId, WriterLog> | null
+  /** The log that is being written to, not yet in `writerLogs`. */
   id: ReplicaId | null
-  line: Line
+  writerLog: WriterLog
   runs: RunIndex
   deletes: DeleteLog
-  loose: Loose<C>
+  pending: Pending<C>
   floor: SequenceState<C>['floor']
 }
 
 /** An editor of a state. */
 export function edit<C extends Content>(state: SequenceState<C>, owner: object | null): Editor<C> {
-  const line = noLine()
+  const writerLog = noWriterLog()
   return {
     start: state,
     path: pathIn(state.root, owner),
-    lines: state.lines,
+    writerLogs: state.writerLogs,
     written: null,
     id: null,
-    line,
-    runs: line.runs,
-    deletes: line.deletes,
-    loose: state.loose,
+    writerLog,
+    runs: writerLog.runs,
+    deletes: writerLog.deletes,
+    pending: state.pending,
     floor: state.floor,
   }
 }
@@ -68,44 +81,45 @@ export function reopen<C extends Content>(editor: Editor<C>, state: SequenceStat
 /** The state as edited; the one from the start when nothing was. */
 export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   flush(editor)
-  if (editor.loose.owner === editor) {
-    const { pieces, gone, lost, dropped, patches } = editor.loose
-    editor.loose = makeLoose(null, pieces, gone, lost, dropped, patches)
+  if (editor.pending.owner === editor) {
+    const { pieces, gone, lost, dropped, patches } = editor.pending
+    editor.pending = makePending(null, pieces, gone, lost, dropped, patches)
   }
-  const { start, path, lines, loose, floor } = editor
+  const { start, path, writerLogs, pending, floor } = editor
   // Nodes that were changed in place keep their root: such a state is made anew all the same.
-  if (path.root === start.root && lines === start.lines && loose === start.loose && floor === start.floor) return start
-  return settledState(path.root, lines, loose, floor)
+  if (path.root === start.root && writerLogs === start.writerLogs && pending === start.pending && floor === start.floor)
+    return start
+  return settledState(path.root, writerLogs, pending, floor)
 }
 
-/** Makes the line of a writer the current one. */
-export function openLine<C extends Content>(editor: Editor<C>, id: ReplicaId): void {
+/** Makes the log of a writer the current one. */
+export function openWriterLog<C extends Content>(editor: Editor<C>, id: ReplicaId): void {
   if (editor.id === id) return
-  const { id: last, line, runs, deletes } = editor
-  if (last !== null && (runs !== line.runs || deletes !== line.deletes)) {
+  const { id: last, writerLog, runs, deletes } = editor
+  if (last !== null && (runs !== writerLog.runs || deletes !== writerLog.deletes)) {
     editor.written ??= new Map()
     editor.written.set(last, { runs, deletes })
   }
   editor.id = id
-  editor.line = lineOf(editor, id)
-  editor.runs = editor.line.runs
-  editor.deletes = editor.line.deletes
+  editor.writerLog = lineOf(editor, id)
+  editor.runs = editor.writerLog.runs
+  editor.deletes = editor.writerLog.deletes
 }
 
-function lineOf<C extends Content>({ written, lines }: Editor<C>, id: ReplicaId): Line {
-  return written?.get(id) ?? getOf(lines, id) ?? noLine()
+function lineOf<C extends Content>({ written, writerLogs }: Editor<C>, id: ReplicaId): WriterLog {
+  return written?.get(id) ?? getOf(writerLogs, id) ?? noWriterLog()
 }
 
-/** Puts all lines that were written to back among the others. */
+/** Puts all logs that were written to back among the others. */
 export function flush<C extends Content>(editor: Editor<C>): void {
-  const { id, line, runs, deletes, written } = editor
+  const { id, writerLog, runs, deletes, written } = editor
   if (written !== null) {
     editor.written = null
-    editor.lines = joinReplicaMaps(editor.lines, replicaMapOf(written), (_, next) => next)
+    editor.writerLogs = joinReplicaMaps(editor.writerLogs, replicaMapOf(written), (_, next) => next)
   }
-  if (id === null || (runs === line.runs && deletes === line.deletes)) return
-  editor.line = { runs, deletes }
-  editor.lines = setOf(editor.lines, id, editor.line)
+  if (id === null || (runs === writerLog.runs && deletes === writerLog.deletes)) return
+  editor.writerLog = { runs, deletes }
+  editor.writerLogs = setOf(editor.writerLogs, id, editor.writerLog)
 }
 
 /** The runs of a writer, those that are being added included. */
@@ -176,11 +190,11 @@ export function insertBehind<C extends Content>(
 
 function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counter: number, content: C): Piece<C> {
   const run = makeRun(id, counter, rootRun, 0, right)
-  const { owner, pieces, gone, lost, dropped, patches } = editor.loose
+  const { owner, pieces, gone, lost, dropped, patches } = editor.pending
   if (gone === null) {
     flush(editor)
-    const isNothing = editor.loose === noLoose() && countReplicas(editor.lines) === 0
-    editor.loose = isNothing ? noLoosePlaced() : makeLoose(owner, pieces, goneOf(editor), lost, dropped, patches)
+    const isNothing = editor.pending === noPending() && countReplicas(editor.writerLogs) === 0
+    editor.pending = isNothing ? noPendingPlaced() : makePending(owner, pieces, goneOf(editor), lost, dropped, patches)
   }
   addNewRun(editor, run)
   editor.path.root = treeOf([makeSpan(run, 0, content.length, true, content)])
@@ -205,9 +219,9 @@ function insertHanging<C extends Content>(
   return makePiece(id, counter, length, parent.id, parent.start + parentOffset, side, content)
 }
 
-/** Enters a run in the line of its writer. */
+/** Enters a run in the log of its writer. */
 export function addNewRun<C extends Content>(editor: Editor<C>, run: Run): void {
-  openLine(editor, run.id)
+  openWriterLog(editor, run.id)
   editor.runs = addRun(editor.runs, run)
 }
 
@@ -240,14 +254,14 @@ export function deleteAt<C extends Content>(
     const span = spanAt(path)
     const length = Math.min(rest, span.length - path.within)
     const from = span.run.start + span.offset + path.within
-    deletions.push(buryDots(editor, id, dots.take(), span.run.id, from, length))
+    deletions.push(deleteDots(editor, id, dots.take(), span.run.id, from, length))
     rest -= length
   }
   return deletions
 }
 
 /** Deletes `length` elements that show from the one at which the path points on, all in its span, by one dot. */
-export function buryDots<C extends Content>(
+export function deleteDots<C extends Content>(
   editor: Editor<C>,
   by: ReplicaId,
   counter: number,
@@ -256,14 +270,14 @@ export function buryDots<C extends Content>(
   length: number,
 ): Deletion {
   const deletion = deletionOf(counter, id, from, length)
-  bury(editor.path, editor.path.within, length, true)
-  openLine(editor, by)
+  markDeleted(editor.path, editor.path.within, length, true)
+  openWriterLog(editor, by)
   editor.deletes = pushDeletion(editor.deletes, deletion)
   return deletion
 }
 
 /** Makes elements of the span at the path, which show, tombstones, merged with neighbours where they go on. */
-export function bury<C extends Content>(path: Path<C>, from: number, length: number, keeps: boolean): void {
+export function markDeleted<C extends Content>(path: Path<C>, from: number, length: number, keeps: boolean): void {
   const span = spanAt(path)
   let at = path.at[path.depth] as number
   const to = from + length
@@ -291,4 +305,10 @@ export function bury<C extends Content>(path: Path<C>, from: number, length: num
   }
   if (before === null) splice(path, at, drop, dead, after, null, -length)
   else splice(path, at, drop, before, dead, after, -length)
+}
+
+/** Whether an element is placed; the editor's path then points at it. */
+export function isFound<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
+  const run = findRun(runsOf(editor, id), counter)
+  return run !== undefined && seekElement(editor.path, run, counter - run.start)
 }

@@ -13,16 +13,16 @@ import {
   subtractRuns,
 } from '../clock/causal-context'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../clock/replica-map'
-import { dotsOfPieces, within } from './bury'
 import { type Deletion, deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { dropElements } from './drop'
 import { edit, finish } from './editor'
+import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
-import { eachRange } from './loose'
-import { partOfPiece } from './place'
+import { eachRange } from './pending'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makeLoose, makeState, noLine, type Piece, type SequenceState } from './state'
+import { makePending, makeState, noWriterLog, type Piece, type SequenceState } from './state'
+import { dotsOfPieces, within } from './tombstones'
 
 /**
  * The state of who has seen just these dots. O(n).
@@ -43,11 +43,11 @@ export function sequenceAt<C extends Content>(
       )
   })
   let deleted: CollectedDots
-  const lines = mapReplicas(state.lines, (line, by) => {
+  const writerLogs = mapReplicas(state.writerLogs, (writerLog, by) => {
     const left: Deletion[] = []
-    eachRange(getOf(seen, by) ?? [], (from, to) => left.push(...deletionsWithin(line.deletes, from, to)))
+    eachRange(getOf(seen, by) ?? [], (from, to) => left.push(...deletionsWithin(writerLog.deletes, from, to)))
     for (const { id, from, length } of left) deleted = collectDot(deleted, id, from, from + length - 1)
-    return { runs: line.runs, deletes: left.length === 0 ? noLine().deletes : deleteLogOf(left) }
+    return { runs: writerLog.runs, deletes: left.length === 0 ? noWriterLog().deletes : deleteLogOf(left) }
   })
   const dead = contextOfDots(deleted)
   const spans: Span<C>[] = []
@@ -79,7 +79,7 @@ export function sequenceAt<C extends Content>(
     revive(first + length - 1)
   })
   // A piece may hold several changes.
-  const pieces = state.loose.pieces.flatMap(piece => {
+  const pieces = state.pending.pieces.flatMap(piece => {
     const { id, counter, length } = piece
     const parts: Piece<C>[] = []
     eachRange(within(seen, id, counter, counter + length - 1), (from, to) => {
@@ -89,14 +89,14 @@ export function sequenceAt<C extends Content>(
   })
   const gone = subtractContexts(dead, dotsOfTree(spans))
   const nothing = emptyContext()
-  const loose = makeLoose<C>(null, pieces, gone, state.loose.lost, nothing, [])
-  const editor = edit(makeState(treeOf(spans), lines, loose, floor), null)
+  const pending = makePending<C>(null, pieces, gone, state.pending.lost, nothing, [])
+  const editor = edit(makeState(treeOf(spans), writerLogs, pending, floor), null)
   const unseen = contextOfDots(later)
   if (countReplicas(unseen) > 0) dropElements(editor, unseen, unseen, nothing)
-  const { root, lines: left, loose: rest } = finish(editor)
-  // A writer of whom nothing is left has no line.
-  const own = mapReplicas(left, line =>
-    line.runs.length === 0 && line.deletes === noLine().deletes ? undefined : line,
+  const { root, writerLogs: left, pending: rest } = finish(editor)
+  // A writer of whom nothing is left has no log.
+  const own = mapReplicas(left, writerLog =>
+    writerLog.runs.length === 0 && writerLog.deletes === noWriterLog().deletes ? undefined : writerLog,
   )
   return makeState(root, own, rest, floor)
 }
@@ -112,7 +112,9 @@ export function remembersAll<C extends Content>({ floor }: SequenceState<C>): bo
 
 /** The state without deletions told one by one, and without what tombstones hold. O(n). */
 export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C>): SequenceState<C> {
-  const deleted = mapReplicas(state.lines, ({ deletes }) => (lastDot(deletes) === 0 ? undefined : lastDot(deletes)))
+  const deleted = mapReplicas(state.writerLogs, ({ deletes }) =>
+    lastDot(deletes) === 0 ? undefined : lastDot(deletes),
+  )
   if (countReplicas(deleted) === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)

@@ -1,13 +1,17 @@
 /**
  * Local edits that lists share: what index and count mean, what is inserted, what is deleted.
  */
+
 import { InvariantError, show } from '../base/error'
-import type { Scope } from '../crdt/contract'
-import { deleteDelta, insertDelta } from './delta'
+import type { Dot } from '../clock/dot'
+import { emptyReplicaMap, getOf } from '../clock/replica-map'
+import { type AnyCrdt, type Scope, scopeAt } from '../crdt/contract'
 import { deleteAt, edit, finish, insertAt } from './editor'
 import type { Items } from './list-view'
+import { findRun } from './run-index'
 import { spanLengthMax } from './span'
-import { makePiece, type SequenceState } from './state'
+import { emptyTree, type Path, pathIn, seekElement, seekIndex, spanAt } from './span-tree'
+import { deleteDelta, insertDelta, makePending, makePiece, makeState, type SequenceState } from './state'
 
 /** What a list remembers; opaque. */
 export type ListState = SequenceState<Items>
@@ -51,4 +55,49 @@ export function checkRange(what: string, index: number, count: number, length: n
 
 function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `List ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
+}
+
+// The elements of a list one by one: which dot is at an index, and the scope of what is held under a dot.
+
+/** The dot of the element that shows at an index. O(log n). */
+export function dotAt({ root }: ListState, index: number): Dot {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  const { run, offset } = spanAt(path)
+  return { id: run.id, counter: run.start + offset + path.within }
+}
+
+/** The path to an element that shows; undefined for others. O(log n · log depth). */
+function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Items> | undefined {
+  const writerLog = getOf(writerLogs, id)
+  const run = writerLog === undefined ? undefined : findRun(writerLog.runs, counter)
+  const path = pathIn(root, null)
+  if (run === undefined || !seekElement(path, run, counter - run.start)) return undefined
+  return spanAt(path).isLive ? path : undefined
+}
+
+/** Whether an element shows. */
+export function isShown(state: ListState, dot: Dot): boolean {
+  return pathTo(state, dot) !== undefined
+}
+
+/** The scope of the child under a dot. One that does not show holds nothing, and what is written to it is lost. */
+export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
+  return scopeAt(scope, { id, counter, bottom: bottom as unknown }, heldAt, patchAt)
+}
+
+interface ElementPlace extends Dot {
+  readonly bottom: unknown
+}
+
+function heldAt(state: ListState, at: ElementPlace): unknown {
+  const path = pathTo(state, at)
+  return path === undefined ? at.bottom : (spanAt(path).content as Items)[path.within]
+}
+
+const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
+
+function patchAt(delta: unknown, { id, counter }: ElementPlace): ListState {
+  const pending = makePending<Items>(null, [], nothing, nothing, nothing, [{ id, counter, delta }])
+  return makeState(emptyTree<Items>(), nothing, pending, nothing)
 }

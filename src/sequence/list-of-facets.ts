@@ -5,13 +5,11 @@ import { emptyContext } from '../clock/causal-context'
 import type { Dot } from '../clock/dot'
 import { hashWriter } from '../codec/hash-writer'
 import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../crdt/contract'
-import { elementScope, isShown } from './element-scope'
-import type { ListState } from './list-edit'
+import { elementScope, isShown, type ListState } from './list-edit'
 import { reconcileChildren } from './list-reconcile'
 import type { Items } from './list-view'
-import { seekIndex } from './seek'
 import { restoreSequence } from './sequence-facets'
-import { eachSpan, type Node, pathIn, spanAt } from './span-tree'
+import { eachSpan, type Node, pathIn, seekIndex, spanAt } from './span-tree'
 
 /** The facets of a list of one child type, whose views `view` makes. */
 export function listOfFacets(

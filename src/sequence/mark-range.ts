@@ -8,11 +8,12 @@
 import type { Dot } from '../clock/dot'
 import { getOf } from '../clock/replica-map'
 import type { DotEntry } from '../crdt/dot-fun'
-import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
+import { type Anchor, anchorAt, type MarkOp, type MarkRule, type MarkRules } from './mark-op'
+import { type AnchorRef, type MarkIndex, refsWithin } from './mark-walk'
 import { comparePositions, type Run } from './run'
 import { findRun } from './run-index'
-import { seekElement, seekIndex } from './seek'
-import { pathIn, spanAt } from './span-tree'
+import type { Span } from './span'
+import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from './span-tree'
 import type { TextState } from './text'
 
 /** Where a range begins and ends. */
@@ -48,7 +49,7 @@ export interface Located {
 
 /** Where an element is, tombstones included; undefined when it is not placed. O(log n). */
 export function locate(state: TextState, { id, counter }: Dot): Located | undefined {
-  const runs = getOf(state.lines, id)?.runs
+  const runs = getOf(state.writerLogs, id)?.runs
   const run = runs && findRun(runs, counter)
   if (run === undefined || !seekElement(pathIn(state.root, null), run, counter - run.start)) return undefined
   return { run, offset: counter - run.start }
@@ -63,7 +64,7 @@ export function covers(state: TextState, { value }: DotEntry<MarkOp>, element: L
 }
 
 /** Whether the range of one operation lies within that of another; not where anchors are missing. O(log n). */
-export function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
+function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
   const from = compareAnchors(state, outer.start, inner.start, -1)
   const to = compareAnchors(state, inner.end, outer.end, 1)
   return from !== undefined && to !== undefined && from <= 0 && to <= 0
@@ -82,4 +83,83 @@ function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, ed
   if (x === undefined || y === undefined) return undefined
   if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
   return comparePositions(x.run, x.offset, y.run, y.offset) || Number(a?.isAfter) - Number(b?.isAfter)
+}
+
+// Where text goes that is typed at the visible end of a mark whose last elements are deleted.
+//
+// The mark ends at a tombstone. Right behind the left neighbour, as usual, the text would be within the mark, and a link would
+// grow; so it goes behind that tombstone. Source: "Peritext" (CSCW 2022), section 4.2. We differ in asking whether it
+// matters: an operation counts only if it reaches the text that shows, and none that came later covers all of it. So what
+// hangs on a tombstone never hangs on one that a compaction drops.
+
+/** The tombstone behind which text inserted at an index, not the first, belongs; undefined where it makes no difference. */
+export function edgeBefore(state: TextState, index: number, marks: MarkIndex, rules: MarkRules): Located | undefined {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index - 1)
+  const left = spanAt(path)
+  const neighbour = { run: left.run, offset: left.offset + path.within }
+  const found: (readonly [AnchorRef, Span<string>])[] = []
+  let next = stepOn(path)
+  for (; next !== undefined && !next.isLive; next = stepOn(path)) {
+    const first = next.run.start + next.offset
+    for (const ref of refsWithin(marks, next.run.id, first, first + next.length - 1))
+      if (ref.isAfter) found.push([ref, next])
+  }
+  const right = next && { run: next.run, offset: next.offset }
+  for (const [ref, { run }] of found.reverse()) {
+    const entry = marks.ops[ref.op] as DotEntry<MarkOp>
+    const shown = ref.isStart ? right : neighbour
+    if (shown !== undefined && covers(state, entry, shown) && !isSuperseded(state, ref.op, marks, rules))
+      return { run, offset: ref.counter - run.start }
+  }
+  return undefined
+}
+
+/** Whether the element behind the one at an index is a tombstone. O(log n). */
+export function isBeforeTombstone(state: TextState, index: number): boolean {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index)
+  if (path.within < spanAt(path).length - 1) return false
+  return stepOn(path)?.isLive === false
+}
+
+/** The element behind the one at an index, tombstones included. O(log n). */
+export function elementBehind(state: TextState, index: number): Dot | undefined {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index)
+  const { run, offset, length } = spanAt(path)
+  if (path.within < length - 1) return { id: run.id, counter: run.start + offset + path.within + 1 }
+  const next = stepOn(path)
+  return next && { id: next.run.id, counter: next.run.start + next.offset }
+}
+
+/** Whether a later operation of a name covers all that an operation does: then that one never counts again. O(m log n). */
+function isSuperseded(state: TextState, op: number, { ops }: MarkIndex, rules: MarkRules): boolean {
+  const inner = (ops[op] as DotEntry<MarkOp>).value as MarkOp
+  if (rules[inner.name]?.overlaps === true) return false
+  return ops
+    .slice(op + 1)
+    .some(({ value }) => value?.name === inner.name && isWithinRange(state, inner, value as MarkOp))
+}
+
+/** Moves a path to the next span, and gives it. */
+function stepOn<C>(path: Path<C>): Span<C> | undefined {
+  const { nodes, at } = path
+  let level = path.depth
+  at[level] = (at[level] as number) + 1
+  if ((at[level] as number) < (nodes[level] as Node<C>).spans.length) return spanAt(path)
+  for (level--; level >= 0; level--) {
+    at[level] = (at[level] as number) + 1
+    const kid = (nodes[level] as Node<C>).kids[at[level] as number]
+    if (kid === undefined) continue
+    let node = kid
+    for (; node.height > 0; node = node.kids[0] as Node<C>) {
+      nodes[++level] = node
+      at[level] = 0
+    }
+    nodes[++level] = node
+    at[level] = 0
+    return spanAt(path)
+  }
+  return undefined
 }

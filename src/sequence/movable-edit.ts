@@ -10,7 +10,6 @@ import { type DotFun, type DotSet, dotEntry, emptyDotFun, isLive, replacing } fr
 import type { ProductState } from '../crdt/product'
 import { indexAtPath } from './cursor'
 import { type Deletion, deletionOf } from './delete-log'
-import { deleteDelta, insertDelta } from './delta'
 import { edit, insertAt, insertBehind } from './editor'
 import {
   elementsOf,
@@ -25,9 +24,8 @@ import {
   seekSlot,
   slotsOf,
 } from './movable-state'
-import { seekIndex } from './seek'
-import { pathIn, spanAt } from './span-tree'
-import { makePiece } from './state'
+import { pathIn, seekIndex, spanAt } from './span-tree'
+import { deleteDelta, insertDelta, makePiece } from './state'
 
 /** A scope of a movable list, with its parts. */
 export interface MovableScope {

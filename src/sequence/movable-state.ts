@@ -24,14 +24,13 @@ import {
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../crdt/dot-map'
 import { enableWinsFlag } from '../crdt/enable-wins-flag'
 import { type ProductParts, type ProductState, productParts } from '../crdt/product'
-import { buryAll } from './bury'
 import { valueContent } from './content'
 import { type Editor, edit, finish, runsOf } from './editor'
 import { findRun } from './run-index'
-import { seekElement } from './seek'
 import { type SequenceParts, sequenceParts } from './sequence-parts'
-import { eachSpan } from './span-tree'
+import { eachSpan, seekElement } from './span-tree'
 import type { SequenceState } from './state'
+import { markAllDeleted } from './tombstones'
 
 /** For each slot the key of its element; empty where it is the slot that the element was inserted with, whose dot is the key. */
 export type Slots = SequenceState<readonly unknown[]>
@@ -204,6 +203,6 @@ function withoutLosers(
   })
   if (countReplicas(dots) === 0) return state
   const editor = edit(slotsOf(state), null)
-  buryAll(editor, dots, false)
+  markAllDeleted(editor, dots, false)
   return [finish(editor), elements]
 }

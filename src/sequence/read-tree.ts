@@ -15,12 +15,12 @@ import { comparePositions, left, makeRun, type Run, right, rootRun, runLengthMax
 import { runIndexOf } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { type Node, treeOf } from './span-tree'
-import { type Line, noLine } from './state'
+import { noWriterLog, type WriterLog } from './state'
 
 /** A tree with the runs in it. */
 export interface ReadTree<C> {
   readonly root: Node<C>
-  readonly lines: ReplicaMap<Line>
+  readonly writerLogs: ReplicaMap<WriterLog>
   /** The dots of a writer that are in it. */
   readonly inserted: (by: ReplicaId) => Runs
 }
@@ -57,9 +57,9 @@ export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>
     lengths ??= new Map(runs.map((run, i) => [run, segments.runLengths[i] as number]))
     return lengths
   }
-  const lines =
+  const writerLogs =
     ids.length === 1
-      ? oneLine(reader, ids, runs, segments.runLengths)
+      ? oneWriterLog(reader, ids, runs, segments.runLengths)
       : linesOf(reader, ids, writers as readonly number[], runs, lengthsOf())
   const spans = readSpans(reader, kind, segments, runs)
   // Without exceptions the order is right by its making.
@@ -69,8 +69,8 @@ export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>
       if (comparePositions(a.run, a.offset + a.length - 1, b.run, b.offset) >= 0)
         reader.refuse('elements in their order', i)
     }
-  const inserted = (by: ReplicaId): Runs => insertedBy((getOf(lines, by) ?? noLine()).runs, lengthsOf())
-  return { root: treeOf(spans), lines, inserted }
+  const inserted = (by: ReplicaId): Runs => insertedBy((getOf(writerLogs, by) ?? noWriterLog()).runs, lengthsOf())
+  return { root: treeOf(spans), writerLogs, inserted }
 }
 
 function readSegments(reader: Reader, tokens: readonly number[], starts: readonly number[], count: number): Segments {
@@ -174,20 +174,20 @@ function makeRuns(
   return runs
 }
 
-/** The line of a single writer, whose runs are in the order of their counters. */
-function oneLine(
+/** The log of a single writer, whose runs are in the order of their counters. */
+function oneWriterLog(
   reader: Reader,
   ids: readonly ReplicaId[],
   runs: readonly Run[],
   runLengths: readonly number[],
-): ReplicaMap<Line> {
+): ReplicaMap<WriterLog> {
   let end = 0
   for (let i = 0; i < runs.length; i++) {
     const { start } = runs[i] as Run
     if (start <= end) reader.refuse('runs in their order that do not overlap', start)
     end = start + (runLengths[i] as number) - 1
   }
-  return { ids, values: [{ runs: runIndexOf(runs), deletes: noLine().deletes }] }
+  return { ids, values: [{ runs: runIndexOf(runs), deletes: noWriterLog().deletes }] }
 }
 
 function linesOf(
@@ -196,7 +196,7 @@ function linesOf(
   writers: readonly number[],
   runs: readonly Run[],
   lengths: ReadonlyMap<Run, number>,
-): ReplicaMap<Line> {
+): ReplicaMap<WriterLog> {
   const byWriter = ids.map((): Run[] => [])
   runs.forEach((run, i) => byWriter[writers[i] as number]?.push(run))
   for (const own of byWriter) {
@@ -208,13 +208,13 @@ function linesOf(
         reader.refuse('runs that do not overlap', run.start)
     }
   }
-  const lines = sortedReplicaMap(
+  const writerLogs = sortedReplicaMap(
     ids,
-    byWriter.map(own => ({ runs: runIndexOf(own), deletes: noLine().deletes })),
+    byWriter.map(own => ({ runs: runIndexOf(own), deletes: noWriterLog().deletes })),
   )
-  if (orderedRuns(lines, lengths).some((run, i) => run !== runs[i]))
+  if (orderedRuns(writerLogs, lengths).some((run, i) => run !== runs[i]))
     reader.refuse('runs in their order', runs.length, 'non-canonical')
-  return lines
+  return writerLogs
 }
 
 function readSpans<C extends Content>(

@@ -20,23 +20,23 @@ import { type DeleteLog, firstDot } from './delete-log'
 import { readDeletions } from './deletion-columns'
 import { edit, finish } from './editor'
 import { joinParts } from './join'
-import { goesOn } from './loose'
+import { continuesPiece } from './pending'
 import { readTree } from './read-tree'
 import { left, right, rootRun, runLengthMax } from './run'
 import type { Content } from './span'
 import { emptyTree } from './span-tree'
 import {
   emptyState,
-  type Line,
-  loosePieces,
-  makeLoose,
+  makePending,
   makePiece,
   makeState,
-  noLine,
-  noLoose,
+  noPending,
+  noWriterLog,
   type Patch,
   type Piece,
+  pendingPieces,
   type SequenceState,
+  type WriterLog,
 } from './state'
 import { hangs, noteGone, parts } from './write'
 
@@ -69,39 +69,45 @@ function readParts<C extends Content>(
   const lost = has('lost') ? readRanges(reader) : emptyReplicaMap<readonly number[]>()
   const dropped = has('dropped') ? readRanges(reader) : emptyReplicaMap<readonly number[]>()
   const patches = has('patches') ? readPatches(reader, readPatch) : []
-  const lines = withDeletes(emptyReplicaMap<Line>(), deletes)
+  const writerLogs = withDeletes(emptyReplicaMap<WriterLog>(), deletes)
   // Most deltas: nothing that could have a place, or an effect on something else.
   if ((flags & ~(parts.deletions | parts.pieces)) === 0 && pieces.every(({ parentCounter }) => parentCounter > 0))
-    return makeState(emptyTree<C>(), lines, pieces.length === 0 ? noLoose<C>() : loosePieces(pieces), floor)
-  const loose = makeLoose<C>(null, pieces, null, lost, dropped, patches)
+    return makeState(emptyTree<C>(), writerLogs, pieces.length === 0 ? noPending<C>() : pendingPieces(pieces), floor)
+  const pending = makePending<C>(null, pieces, null, lost, dropped, patches)
   const start =
     tree === null
       ? emptyState<C>()
       : makeState(
           tree.root,
-          tree.lines,
-          makeLoose<C>(null, [], emptyReplicaMap(), emptyReplicaMap(), emptyReplicaMap(), []),
+          tree.writerLogs,
+          makePending<C>(null, [], emptyReplicaMap(), emptyReplicaMap(), emptyReplicaMap(), []),
           floor,
         )
   const editor = edit<C>(start, null)
   editor.floor = floor
-  joinParts(editor, makeState(emptyTree<C>(), lines, loose, floor), emptyReplicaMap(), emptyReplicaMap(), kind.rules)
+  joinParts(
+    editor,
+    makeState(emptyTree<C>(), writerLogs, pending, floor),
+    emptyReplicaMap(),
+    emptyReplicaMap(),
+    kind.rules,
+  )
   const state = finish(editor)
   // What was written was in its place and had its effect: reading it changes nothing more.
   const isSettled =
     state.root === start.root &&
-    state.loose.pieces.length === pieces.length &&
-    state.loose.patches.length === patches.length &&
-    sameContexts(state.loose.lost, lost) &&
-    sameContexts(state.loose.dropped, dropped) &&
+    state.pending.pieces.length === pieces.length &&
+    state.pending.patches.length === patches.length &&
+    sameContexts(state.pending.lost, lost) &&
+    sameContexts(state.pending.dropped, dropped) &&
     everyReplica(deletes, (log, by) => firstDot(log) > (getOf(floor, by) ?? 0))
   if (!isSettled) reader.refuse('a sequence in which everything is in its place', flags, 'non-canonical')
   return state
 }
 
-function withDeletes(lines: ReplicaMap<Line>, deletes: ReplicaMap<DeleteLog>): ReplicaMap<Line> {
-  if (countReplicas(deletes) === 0) return lines
-  return mapReplicas(deletes, log => ({ runs: noLine().runs, deletes: log }))
+function withDeletes(writerLogs: ReplicaMap<WriterLog>, deletes: ReplicaMap<DeleteLog>): ReplicaMap<WriterLog> {
+  if (countReplicas(deletes) === 0) return writerLogs
+  return mapReplicas(deletes, log => ({ runs: noWriterLog().runs, deletes: log }))
 }
 
 /** Reads ids that ascend, each with what `read` makes of it. */
@@ -155,7 +161,7 @@ function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Pi
         (compareDots(last, piece) >= 0 || (last.id === id && last.counter + last.length > counter))
       )
         reader.refuse('pieces in ascending order', counter)
-      if (last !== undefined && goesOn(last, piece))
+      if (last !== undefined && continuesPiece(last, piece))
         reader.refuse('pieces as long as they can be', counter, 'non-canonical')
       last = piece
       return piece

@@ -1,20 +1,17 @@
 /**
  * What all sequences share of undo and reasons.
  */
-import type { Dot } from '../clock/dot'
-import { dotText } from '../clock/dot'
+
+import { type Dot, dotText } from '../clock/dot'
 import type { Contribution, Facets, Restored, Scope } from '../crdt/contract'
-import { deleteDelta, insertDelta } from './delta'
-import { buryDots, type Editor, edit, finish, insertAt, insertBehind, runsOf } from './editor'
-import { findRun } from './run-index'
-import { seekElement } from './seek'
+import { deleteDots, type Editor, edit, finish, insertAt, insertBehind, isFound } from './editor'
 import { type Content, partOf, type Span } from './span'
 import { eachSpan } from './span-tree'
-import type { SequenceState } from './state'
+import { deleteDelta, insertDelta, type SequenceState } from './state'
 import { adopter, walkPair } from './walk'
 
 /** What undo needs of elements that hold replicated data. */
-export interface RestoreHeld<C> {
+export interface ChildUndo<C> {
   /** So many entries that hold nothing. */
   blank(length: number): C
   /** Undoes what a change made of an element, from `old` to `now`. */
@@ -35,13 +32,13 @@ export function restoreSequence<C extends Content>(
   before: SequenceState<C>,
   after: SequenceState<C>,
   restored: Restored,
-  held?: RestoreHeld<C>,
+  held?: ChildUndo<C>,
   cut: (span: Span<C>) => readonly Span<C>[] = span => [span],
 ): void {
   const inserted: Span<C>[] = []
   const deleted: Span<C>[] = []
   const edited: (readonly [dot: Dot, old: unknown, now: unknown])[] = []
-  walkPair(after, before, adopter(after.lines), {
+  walkPair(after, before, adopter(after.writerLogs), {
     onlyA: (span, from, to) => void inserted.push(partOf(span, from, to)),
     onlyB: () => undefined,
     both(a, from, b, bFrom, length) {
@@ -61,7 +58,7 @@ export function restoreSequence<C extends Content>(
     })
   let last: Dot | undefined
   for (const span of deleted)
-    for (const part of cut(span)) last = bringBack(scope, before, part, restored, last, held) ?? last
+    for (const part of cut(span)) last = restoreSpan(scope, before, part, restored, last, held) ?? last
 }
 
 /** Calls `each` with the dots under which the elements of a span stand now. */
@@ -78,7 +75,7 @@ function deleteElement<C extends Content>(scope: Scope<SequenceState<C>>, { id, 
   const state = scope.peek()
   const editor = edit(state, scope.owner())
   isShown(editor, { id, counter })
-  const deletion = buryDots(editor, scope.writer, scope.take(), id, counter, 1)
+  const deletion = deleteDots(editor, scope.writer, scope.take(), id, counter, 1)
   scope.emit(deleteDelta(scope.writer, [deletion]), finish(editor))
 }
 
@@ -93,13 +90,13 @@ function isShown<C extends Content>(editor: Editor<C>, dot: Dot): boolean {
  * Inserts what a change deleted behind where it stood, or behind what came back before it; what is back already stays.
  * Gives the dot of its last element.
  */
-function bringBack<C extends Content>(
+function restoreSpan<C extends Content>(
   scope: Scope<SequenceState<C>>,
   before: SequenceState<C>,
   span: Span<C>,
   restored: Restored,
   brought: Dot | undefined,
-  held: RestoreHeld<C> | undefined,
+  held: ChildUndo<C> | undefined,
 ): Dot | undefined {
   const { run, offset, length } = span
   const content = span.content === null || held === undefined ? span.content : held.blank(length)
@@ -115,7 +112,7 @@ function bringBack<C extends Content>(
   const counter = scope.take(length)
   const isPlaced =
     isFound(editor, last) ||
-    seekAhead(editor, before, span, restored) ||
+    seekPredecessor(editor, before, span, restored) ||
     (brought !== undefined && isFound(editor, brought))
   // Among tombstones only its own says where it stood: other places come back in any order.
   const piece = isPlaced
@@ -131,7 +128,7 @@ function bringBack<C extends Content>(
  * Points the editor's path at what stood ahead of a span, by whatever dot it stands now: the place of what comes back into
  * something that came back itself. O(n).
  */
-function seekAhead<C extends Content>(
+function seekPredecessor<C extends Content>(
   editor: Editor<C>,
   before: SequenceState<C>,
   { run, offset }: Span<C>,
@@ -149,12 +146,6 @@ function seekAhead<C extends Content>(
     for (let i = span.length - 1; i >= 0; i--)
       if (isFound(editor, restored.find({ id: span.run.id, counter: span.run.start + span.offset + i }))) return true
   return false
-}
-
-/** Whether an element is placed; the editor's path then points at it. */
-function isFound<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
-  const run = findRun(runsOf(editor, id), counter)
-  return run !== undefined && seekElement(editor.path, run, counter - run.start)
 }
 
 /** Each element that shows, as `why` tells it. */

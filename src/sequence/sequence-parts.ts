@@ -12,18 +12,16 @@ import {
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
 import type { Reader, Writer } from '../codec/format'
 import type { Crdt } from '../crdt/contract'
-import { dotsOfPieces } from './bury'
 import { compactSequence } from './compact'
-import type { ContentKind } from './content'
-import type { ElementRules } from './element-rules'
-import { mapElements } from './held'
+import type { ContentKind, ElementRules } from './content'
 import { remembersAll, sequenceAt, sequenceWithoutHistory } from './history'
 import { joinSequences } from './join'
 import { readSequence } from './read'
 import { sequenceSince } from './since'
 import type { Content } from './span'
 import { eachSpan, emptyTree } from './span-tree'
-import { emptyState, goneOf, makeLoose, makeState, type Patch, type SequenceState } from './state'
+import { emptyState, goneOf, makePending, makeState, type Patch, type SequenceState } from './state'
+import { dotsOfPieces } from './tombstones'
 import { writeSequence } from './write'
 
 /** The parts that all sequences share. */
@@ -56,12 +54,12 @@ export function sequenceParts<C extends Content>(
     alive: state => state.root.visible > 0,
     compact(state, horizon) {
       const kept = compactSequence(state, horizon)
-      return rules === null ? kept : mapElements(kept, held => rules.compact(held, horizon))
+      return rules === null ? kept : rules.mapElements(kept, held => rules.compact(held, horizon))
     },
     since: (newer, older, gap) => sequenceSince(newer, older, gap, rules),
     withoutHistory(state) {
       const kept = sequenceWithoutHistory(state)
-      return rules === null ? kept : mapElements(kept, held => rules.withoutHistory(held))
+      return rules === null ? kept : rules.mapElements(kept, held => rules.withoutHistory(held))
     },
     // What replicated data held is not kept.
     ...(rules === null ? { at: sequenceAt, remembersAll } : {}),
@@ -80,15 +78,15 @@ function clearSequence<C extends Content>(state: SequenceState<C>, rules: Elemen
     const first = run.start + offset
     if (isLive) live = collectDot(live, run.id, first, first + length - 1)
   })
-  const shown = subtractContexts(joinContexts(contextOfDots(live), dotsOfPieces(state.loose.pieces)), goneOf(state))
+  const shown = subtractContexts(joinContexts(contextOfDots(live), dotsOfPieces(state.pending.pieces)), goneOf(state))
   const patches: Patch[] = []
   // Of an element that has not been seen, what was seen of it.
-  for (const { id, counter, delta } of state.loose.patches) {
+  for (const { id, counter, delta } of state.pending.patches) {
     const removal = rules === null || hasSeen(shown, id, counter) ? rules?.nothing : rules.clear(delta)
     if (removal !== rules?.nothing) patches.push({ id, counter, delta: removal })
   }
   if (countReplicas(shown) === 0 && patches.length === 0) return emptyState()
   const nothing = emptyReplicaMap<never>()
   const gone = patches.length === 0 ? null : shown
-  return makeState<C>(emptyTree(), nothing, makeLoose<C>(null, [], gone, shown, nothing, patches), nothing)
+  return makeState<C>(emptyTree(), nothing, makePending<C>(null, [], gone, shown, nothing, patches), nothing)
 }

@@ -1,10 +1,11 @@
 /**
  * What a sequence remembers, as a value: the elements in order, who wrote what, and what waits.
  *
- * Placed elements are spans of a tree. A piece whose parent has not arrived is loose, as are deletions of elements that
- * have not arrived; a delta of an edit is nothing but loose parts. Whatever can be placed is placed, so a state is a function
+ * Placed elements are spans of a tree. A piece whose parent has not arrived is pending, as are deletions of elements that
+ * have not arrived; a delta of an edit is nothing but pending parts. Whatever can be placed is placed, so a state is a function
  * of the changes seen, deltas among them.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
@@ -22,14 +23,14 @@ import {
   type ReplicaMap,
 } from '../clock/replica-map'
 import type { VersionVector } from '../clock/version-vector'
-import { type DeleteLog, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
-import type { Side } from './run'
-import { countRuns, emptyRunIndex, type RunIndex } from './run-index'
-import type { Content } from './span'
-import { emptyTree, type Node } from './span-tree'
+import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
+import { makeRun, type Run, rootRun, type Side } from './run'
+import { addRun, countRuns, emptyRunIndex, type RunIndex } from './run-index'
+import { type Content, makeSpan, type Span, spanLengthMax } from './span'
+import { emptyTree, type Node, treeOf } from './span-tree'
 
 /** What one writer did here: the runs of its elements that are placed, and its deletions. */
-export interface Line {
+export interface WriterLog {
   readonly runs: RunIndex
   readonly deletes: DeleteLog
 }
@@ -55,7 +56,7 @@ export interface Patch {
 }
 
 /** What has no place yet. */
-export interface Loose<C> {
+export interface Pending<C> {
   /** The token of whoever may still add pieces in place. */
   readonly owner: object | null
   /** Ascending by dot; none goes on where another ends. */
@@ -73,8 +74,8 @@ export interface Loose<C> {
 /** The state of a sequence. */
 export interface SequenceState<C extends Content = Content> {
   readonly root: Node<C>
-  readonly lines: ReplicaMap<Line>
-  readonly loose: Loose<C>
+  readonly writerLogs: ReplicaMap<WriterLog>
+  readonly pending: Pending<C>
   /** Deletions up to these dots are not told one by one any more, and what they deleted is dropped. */
   readonly floor: VersionVector
 }
@@ -82,8 +83,8 @@ export interface SequenceState<C extends Content = Content> {
 class StateRecord<C extends Content> implements SequenceState<C> {
   constructor(
     readonly root: Node<C>,
-    readonly lines: ReplicaMap<Line>,
-    readonly loose: Loose<C>,
+    readonly writerLogs: ReplicaMap<WriterLog>,
+    readonly pending: Pending<C>,
     readonly floor: VersionVector,
   ) {}
 }
@@ -100,7 +101,7 @@ class PieceRecord<C> implements Piece<C> {
   ) {}
 }
 
-class LooseRecord<C> implements Loose<C> {
+class PendingRecord<C> implements Pending<C> {
   constructor(
     readonly owner: object | null,
     readonly pieces: readonly Piece<C>[],
@@ -111,36 +112,36 @@ class LooseRecord<C> implements Loose<C> {
   ) {}
 }
 
-/** Makes loose parts; all are made here. The one object for nothing where there is nothing. */
-export function makeLoose<C>(
+/** Makes pending parts; all are made here. The one object for nothing where there is nothing. */
+export function makePending<C>(
   owner: object | null,
   pieces: readonly Piece<C>[],
   gone: ReplicaMap<Runs> | null,
   lost: ReplicaMap<Runs>,
   dropped: ReplicaMap<Runs>,
   patches: readonly Patch[],
-): Loose<C> {
-  return new LooseRecord(owner, pieces, gone, lost, dropped, patches)
+): Pending<C> {
+  return new PendingRecord(owner, pieces, gone, lost, dropped, patches)
 }
 
-/** Nothing loose, in a sequence that is not empty. */
-export function noLoosePlaced<C>(): Loose<C> {
+/** Nothing pending, in a sequence that is not empty. */
+export function noPendingPlaced<C>(): Pending<C> {
   return nothingPlaced
 }
 
-/** Loose pieces and nothing else. */
-export function loosePieces<C>(pieces: readonly Piece<C>[]): Loose<C> {
-  return new LooseRecord<C>(null, pieces, null, nothing, nothing, [])
+/** Pending pieces and nothing else. */
+export function pendingPieces<C>(pieces: readonly Piece<C>[]): Pending<C> {
+  return new PendingRecord<C>(null, pieces, null, nothing, nothing, [])
 }
 
 /** Makes a state; all are made here. */
 export function makeState<C extends Content>(
   root: Node<C>,
-  lines: ReplicaMap<Line>,
-  loose: Loose<C>,
+  writerLogs: ReplicaMap<WriterLog>,
+  pending: Pending<C>,
   floor: VersionVector,
 ): SequenceState<C> {
-  return new StateRecord(root, lines, loose, floor)
+  return new StateRecord(root, writerLogs, pending, floor)
 }
 
 /** Makes a piece; all are made here. */
@@ -156,20 +157,20 @@ export function makePiece<C>(
   return new PieceRecord(id, counter, length, parentId, parentCounter, side, content)
 }
 
-const emptyLine: Line = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })
+const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
-const nothingLoose: Loose<never> = /* @__PURE__ */ new LooseRecord<never>(null, [], null, nothing, nothing, [])
-const nothingPlaced: Loose<never> = /* @__PURE__ */ new LooseRecord<never>(null, [], nothing, nothing, nothing, [])
-const bottom: SequenceState<never> = /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingLoose, nothing)
+const nothingPending: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], null, nothing, nothing, [])
+const nothingPlaced: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], nothing, nothing, nothing, [])
+const bottom: SequenceState<never> = /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing)
 
-/** The line of who did nothing. */
-export function noLine(): Line {
-  return emptyLine
+/** The log of a writer that did nothing. */
+export function noWriterLog(): WriterLog {
+  return emptyWriterLog
 }
 
-/** Nothing loose. */
-export function noLoose<C>(): Loose<C> {
-  return nothingLoose
+/** Nothing pending. */
+export function noPending<C>(): Pending<C> {
+  return nothingPending
 }
 
 /** The state of who has seen nothing, one object for all. */
@@ -180,28 +181,67 @@ export function emptyState<C extends Content>(): SequenceState<C> {
 /** The state, or the one empty one. */
 export function settledState<C extends Content>(
   root: Node<C>,
-  lines: ReplicaMap<Line>,
-  loose: Loose<C>,
+  writerLogs: ReplicaMap<WriterLog>,
+  pending: Pending<C>,
   floor: VersionVector,
 ): SequenceState<C> {
-  const isEmpty = root === emptyTree() && countReplicas(lines) === 0 && loose === nothingLoose && floor.ids.length === 0
-  return isEmpty ? bottom : makeState(root, lines, loose, floor)
+  const isEmpty =
+    root === emptyTree() && countReplicas(writerLogs) === 0 && pending === nothingPending && floor.ids.length === 0
+  return isEmpty ? bottom : makeState(root, writerLogs, pending, floor)
 }
 
 /** Whether the second of two states has something that the first has not, as far as a look at their sizes tells. */
 export function isPlainlyOther<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): boolean {
   if (a.root.visible !== b.root.visible) return true
-  return !everyDifferentReplica(b.lines, a.lines, ({ runs, deletes }, ours = emptyLine) => {
+  return !everyDifferentReplica(b.writerLogs, a.writerLogs, ({ runs, deletes }, ours = emptyWriterLog) => {
     return countRuns(ours.runs) >= countRuns(runs) && lastDot(ours.deletes) >= lastDot(deletes)
   })
 }
 
 /** The elements that a state's deletions name and that are not placed in it. */
-export function goneOf<C extends Content>({ loose, lines }: Pick<SequenceState<C>, 'loose' | 'lines'>): CausalContext {
-  if (loose.gone !== null) return loose.gone
+export function goneOf<C extends Content>({
+  pending,
+  writerLogs,
+}: Pick<SequenceState<C>, 'pending' | 'writerLogs'>): CausalContext {
+  if (pending.gone !== null) return pending.gone
   let gone: CollectedDots
-  eachReplica(lines, ({ deletes }) => {
+  eachReplica(writerLogs, ({ deletes }) => {
     for (const { id, from, length } of deletionsOf(deletes)) gone = collectDot(gone, id, from, from + length - 1)
   })
-  return joinContexts(loose.lost, contextOfDots(gone))
+  return joinContexts(pending.lost, contextOfDots(gone))
+}
+
+// The deltas of local edits: pending parts only.
+
+/** The delta of an insertion. */
+export function insertDelta<C extends Content>(piece: Piece<C>): SequenceState<C> {
+  if (piece.parentCounter === 0) return rootDelta(piece)
+  return makeState<C>(emptyTree(), nothing, pendingPieces([piece]), nothing)
+}
+
+/** What hangs on the root has its place everywhere. */
+function rootDelta<C extends Content>({ id, counter, side, content }: Piece<C>): SequenceState<C> {
+  const run = makeRun(id, counter, rootRun, 0, side)
+  const writerLog: WriterLog = { runs: addRun(emptyRunIndex(), run), deletes: emptyDeleteLog() }
+  const root = treeOf(spansOf(run, content as C))
+  return makeState<C>(root, { ids: [id], values: [writerLog] }, noPendingPlaced(), nothing)
+}
+
+function spansOf<C extends Content>(run: Run, content: C): Span<C>[] {
+  const { length } = content
+  const spans: Span<C>[] = []
+  const most = typeof content === 'string' ? length : spanLengthMax
+  for (let from = 0; from < length; from += most) {
+    const part = (length <= most ? content : content.slice(from, from + most)) as C
+    spans.push(makeSpan(run, from, part.length, true, part))
+  }
+  return spans
+}
+
+/** The delta of deletions of one writer. */
+export function deleteDelta<C extends Content>(by: ReplicaId, deletions: readonly Deletion[]): SequenceState<C> {
+  const [only] = deletions as readonly [Deletion]
+  const deletes = deletions.length === 1 ? { closed: emptyDeleteLog().closed, last: only } : deleteLogOf(deletions)
+  const writerLog: WriterLog = { runs: noWriterLog().runs, deletes }
+  return makeState<C>(emptyTree(), { ids: [by], values: [writerLog] }, noPending(), nothing)
 }

@@ -14,7 +14,7 @@ export type TextChange = { readonly retain: number } | { readonly insert: string
 /** The steps from `older` to `newer`; nothing for equal texts. O(d log n) for versions that differ in d places. */
 export function textChanges(older: TextState, newer: TextState): readonly TextChange[] {
   const steps = stepList()
-  walkPair(older, newer, adopter(older.lines), {
+  walkPair(older, newer, adopter(older.writerLogs), {
     onlyA: (span, from, to) => span.isLive && steps.delete(to - from),
     onlyB: (span, from, to) => span.isLive && steps.insert((span.content as string).slice(from, to)),
     both(a, _, b, bFrom, length) {

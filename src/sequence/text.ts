@@ -1,6 +1,7 @@
 /**
  * Collaborative text: a sequence of UTF-16 units in Fugue order, every version of which is a value.
  */
+
 import { InvariantError, show } from '../base/error'
 import { memoByIdentity, once } from '../base/memo'
 import { withPrototype } from '../base/prototype'
@@ -8,14 +9,12 @@ import type { Crdt, Scope } from '../crdt/contract'
 import { refuse } from '../crdt/plain'
 import { textContent } from './content'
 import { textCutting } from './cut'
-import { deleteDelta, insertDelta } from './delta'
 import { deleteAt, type Editor, edit, finish, insertAt, insertBehind, reopen } from './editor'
-import { seekIndex } from './seek'
+import { type Replacement, replacements } from './myers'
 import { restoreSequence, whySequence } from './sequence-facets'
 import { sequenceParts } from './sequence-parts'
-import { eachSpan, type Node, nextSpan, type Path, pathIn, spanAt } from './span-tree'
-import type { SequenceState } from './state'
-import { textReplacements } from './text-replacements'
+import { eachSpan, type Node, nextSpan, type Path, pathIn, seekIndex, spanAt } from './span-tree'
+import { deleteDelta, insertDelta, type SequenceState } from './state'
 import { isHigh, isLow, wellFormed } from './unicode'
 
 /** What a text remembers; opaque. */
@@ -277,4 +276,29 @@ function unitIn(root: Node<string>, index: number): number {
   const path = pathIn(root, null)
   seekIndex(path, index)
   return (spanAt(path).content as string).charCodeAt(path.within)
+}
+
+// What to replace in one string to get another one, without cutting surrogate pairs.
+
+/**
+ * As few units as there are; a middle that differs much is one replacement. Those that would cut a surrogate pair are moved outwards, and
+ * those that then touch are one.
+ */
+function textReplacements(now: string, wanted: string): Replacement[] {
+  const out: Replacement[] = []
+  const found = replacements(now.length, wanted.length, (i, j) => now.charCodeAt(i) === wanted.charCodeAt(j))
+  for (const { at, removed, from, to } of found) {
+    const before = isInPair(now, at) || isInPair(wanted, from) ? 1 : 0
+    const after = isInPair(now, at + removed) || isInPair(wanted, to) ? 1 : 0
+    const last = out[out.length - 1]
+    const whole = { at: at - before, removed: removed + before + after, from: from - before, to: to + after }
+    if (last !== undefined && last.at + last.removed >= whole.at)
+      out[out.length - 1] = { at: last.at, removed: whole.at + whole.removed - last.at, from: last.from, to: whole.to }
+    else out.push(whole)
+  }
+  return out
+}
+
+function isInPair(text: string, index: number): boolean {
+  return isLow(text.charCodeAt(index)) && isHigh(text.charCodeAt(index - 1))
 }

@@ -5,8 +5,7 @@
  * another one remembers which, so that only what differs between the two is computed.
  */
 import { type BTree, bTree, bTreeInsert, bTreeRemove, bTreeSize } from '../collections/b-tree'
-import { bTreeItems } from '../collections/b-tree-items'
-import { bTreeBisect } from '../collections/b-tree-search'
+import { bTreeBisect, bTreeItems } from '../collections/b-tree-search'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../collections/champ'
 import { eachDifference } from '../collections/champ-diff'
 import type { DotMap } from '../crdt/dot-map'

@@ -6,12 +6,12 @@
  * made anew below them where they are missing, since order is a matter of run objects of one family.
  */
 import { getOf, type ReplicaMap } from '../clock/replica-map'
-import { cutOf } from './place'
+import { cutOf } from './integrate'
 import { comparePositions, makeRun, type Run, rootRun } from './run'
 import { findRun } from './run-index'
 import { type Content, makeSpan, type Span } from './span'
 import { isEmptyTree, type Node } from './span-tree'
-import type { Line, SequenceState } from './state'
+import type { SequenceState, WriterLog } from './state'
 
 /** What is done with each part; ranges are counted in elements of the span. */
 export interface PairVisitor<C> {
@@ -38,13 +38,13 @@ interface Cursor<C> {
 /** Finds the run of the first family that is the same as one of the second. */
 export type Adopt = (run: Run) => Run
 
-/** A function that finds or makes runs in the family of `lines`. */
-export function adopter(lines: ReplicaMap<Line>): Adopt {
+/** A function that finds or makes runs in the family of `writerLogs`. */
+export function adopter(writerLogs: ReplicaMap<WriterLog>): Adopt {
   const made = new Map<Run, Run>()
   const known = (run: Run): Run | undefined => {
     if (run === rootRun) return rootRun
-    const line = getOf(lines, run.id)
-    const found = line === undefined ? undefined : findRun(line.runs, run.start)
+    const writerLog = getOf(writerLogs, run.id)
+    const found = writerLog === undefined ? undefined : findRun(writerLog.runs, run.start)
     return found !== undefined && found.start === run.start ? found : made.get(run)
   }
   let last: Run = rootRun

@@ -1,5 +1,5 @@
 /**
- * The canonical form of a sequence: columns for what is placed, lists for deletions and for what is loose.
+ * The canonical form of a sequence: columns for what is placed, lists for deletions and for what is pending.
  *
  * A flag for each part says whether it is there, so that the delta of a keystroke is a few bytes. What is derived is not
  * written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
@@ -12,14 +12,14 @@ import { zigzag } from '../codec/byte-format'
 import type { Writer } from '../codec/format'
 import { packer } from '../codec/pack'
 import { writeReplicaMap } from '../codec/replica-map'
-import { dotsOfPieces } from './bury'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { writeDeletions } from './deletion-columns'
 import { type Run, right, rootRun } from './run'
 import type { Content } from './span'
 import { isEmptyTree } from './span-tree'
-import { goneOf, type Line, type Piece, type SequenceState } from './state'
+import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
+import { dotsOfPieces } from './tombstones'
 
 /** Which parts follow. */
 export const parts = { floor: 1, tree: 2, deletions: 4, pieces: 8, lost: 16, dropped: 32, patches: 64 } as const
@@ -33,10 +33,13 @@ export function writeSequence<C extends Content>(
   kind: ContentKind<C>,
   writePatch: (writer: Writer, delta: unknown) => void,
 ): void {
-  const { root, lines, loose, floor } = state
-  const { pieces, lost, dropped, patches } = loose
+  const { root, writerLogs, pending, floor } = state
+  const { pieces, lost, dropped, patches } = pending
   // All writers are gone through here anyway.
-  const deleters = lines.ids.length === 0 ? lines : mapReplicas(lines, line => (hasDeletions(line) ? line : undefined))
+  const deleters =
+    writerLogs.ids.length === 0
+      ? writerLogs
+      : mapReplicas(writerLogs, writerLog => (hasDeletions(writerLog) ? writerLog : undefined))
   const deletersCount = deleters.ids.length
   writer.beginTuple()
   writer.uint(
@@ -82,22 +85,23 @@ export function writeSequence<C extends Content>(
     )
   writer.end()
   // What is placed has been seen, and what is placed is not gone.
-  const only = loose.gone === null && pieces.length === 0 && lines.ids.length === 1 ? lines.values[0] : undefined
+  const only =
+    pending.gone === null && pieces.length === 0 && writerLogs.ids.length === 1 ? writerLogs.values[0] : undefined
   if (
     only !== undefined &&
-    loose.lost.ids.length === 0 &&
-    loose.dropped.ids.length === 0 &&
+    pending.lost.ids.length === 0 &&
+    pending.dropped.ids.length === 0 &&
     only.deletes.closed.length === 0
   ) {
     // Most deltas of deletions name one range.
     const { last } = only.deletes
     if (last !== null) writer.gone(last.id, last.from, last.from + last.length - 1)
-  } else if (deletersCount > 0 || loose.gone !== null || lost.ids.length > 0 || dropped.ids.length > 0)
+  } else if (deletersCount > 0 || pending.gone !== null || lost.ids.length > 0 || dropped.ids.length > 0)
     noteGone(state, (id, from, to) => writer.gone(id, from, to))
 }
 
-function hasDeletions(line: Line | undefined): boolean {
-  return line !== undefined && line.deletes.last !== null
+function hasDeletions(writerLog: WriterLog | undefined): boolean {
+  return writerLog !== undefined && writerLog.deletes.last !== null
 }
 
 /** Tells the elements that are removed here and have not been seen, and those that are patched: they may have been dropped. */
@@ -105,7 +109,7 @@ export function noteGone<C extends Content>(
   state: SequenceState<C>,
   note: (id: ReplicaId, from: number, to: number) => void,
 ): void {
-  const { dropped, pieces, patches } = state.loose
+  const { dropped, pieces, patches } = state.pending
   if (patches.length > 0) {
     const own = dotsOfPieces(pieces)
     for (const { id, counter } of patches) if (!hasSeen(own, id, counter)) note(id, counter, counter)
@@ -126,9 +130,9 @@ function writeTree<C extends Content>(
   const segments = segmentsOf(state.root)
   const lengths = new Map<Run, number>()
   segments.runs.forEach((run, i) => lengths.set(run, (lengths.get(run) ?? 0) + (segments.lengths[i] as number)))
-  const runs = orderedRuns(state.lines, lengths)
+  const runs = orderedRuns(state.writerLogs, lengths)
   const writers = new Set(runs.map(run => run.id))
-  const ids = state.lines.ids.filter(id => writers.has(id))
+  const ids = state.writerLogs.ids.filter(id => writers.has(id))
   const places = placesOf(ids)
   const ordinals = new Map(runs.map((run, i) => [run, i]))
   const expected = new Map<ReplicaId, number>()

@@ -4,7 +4,7 @@
 import { operationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
 import type { Operation } from '../check/history'
-import { between, roll } from './dice'
+import { between, randomBits } from './keyed-random'
 import { type Entry, enqueue, entryKind } from './queue'
 import type { Action } from './schedule'
 import { traceText } from './trace-text'
@@ -61,7 +61,9 @@ function ask(world: World, client: ClientCell, asked: Asked): void {
 }
 
 function delayed(world: World, client: ClientCell): number {
-  return world.now + between(roll(world.salt, 0xa000 + client.index, world.rolls++), world.schedule.rates.networkUs)
+  return (
+    world.now + between(randomBits(world.salt, 0xa000 + client.index, world.rolls++), world.schedule.rates.networkUs)
+  )
 }
 
 /** Who has waited since before the calm waits no longer than those who ask in it: what a crash took is not coming. */

@@ -1,14 +1,14 @@
 /**
  * The disk of a node: records by key, written one after another, and what crashes leave of them.
  */
-import { between, roll } from './dice'
+import { between, randomBits } from './keyed-random'
 import { enqueue, entryKind } from './queue'
 import { traceText } from './trace-text'
 import { countFault, type NodeCell, type World, type Write } from './world'
 
 /** Starts a write; `persisted` comes when it is done. Writes end in the order in which they began. */
 export function write(world: World, node: NodeCell, token: number, key: string, value: unknown): void {
-  const bits = roll(world.salt, 0x8000 + node.index, node.writeCount++)
+  const bits = randomBits(world.salt, 0x8000 + node.index, node.writeCount++)
   const at = Math.max(world.now + between(bits, world.schedule.rates.diskUs), node.lastWriteUs)
   node.lastWriteUs = at
   node.writes.push({ token, key, value })
@@ -49,7 +49,7 @@ export function settleWrites(world: World, node: NodeCell, kind: 'all' | 'prefix
     writes.forEach(each => store(world, node, each))
     return
   }
-  const bits = roll(world.salt, 0x9000 + node.index, node.writeCount++)
+  const bits = randomBits(world.salt, 0x9000 + node.index, node.writeCount++)
   if (kind === 'prefix') {
     const kept = bits % writes.length
     writes.slice(0, kept).forEach(each => store(world, node, each))

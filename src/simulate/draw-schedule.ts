@@ -4,11 +4,10 @@
  *
  * @see Groce, Zhang, Eide, Chen & Regehr, "Swarm Testing" (ISSTA 2012). We differ: the strength of each fault is drawn, too.
  */
+
 import { invariant, show } from '../base/error'
 import { memoByIdentity } from '../base/memo'
-import { type Random, randomFrom } from '../base/random'
-import { drawFault, type Span } from './draw-fault'
-import { type Drawer, drawer } from './drawer'
+import { type Draw, type Random, randomFrom, randomInt } from '../base/random'
 import { type FaultKind, usualFaults } from './fault'
 import type { AnyScenario, Workload } from './scenario'
 import type { Action, ActionKind, Rates, Schedule } from './schedule'
@@ -126,4 +125,94 @@ function drawRequests(
   // When all is calm again, everything must be answered, also to clients that have waited for nothing yet.
   for (let i = 0; i < 2; i++) ask(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
   return actions
+}
+
+// Draws one fault of a kind: where, when, how long and how strong.
+
+/** When faults begin: from `fromUs` on, for `lengthUs`; and when all end. */
+export interface Span {
+  readonly fromUs: number
+  readonly lengthUs: number
+  readonly durationUs: number
+}
+
+/** One fault among `nodes` nodes that begins within the span. */
+function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, lengthUs, durationUs }: Span): Action {
+  const atUs = fromUs + draw.below(lengthUs)
+  const forUs = draw.between(1000, Math.max(1000, Math.floor(durationUs / 3)))
+  const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`)
+  const node = draw.pick(names)
+  const some = () => draw.shuffled(names).slice(0, 1 + draw.below(Math.max(1, nodes - 1)))
+  switch (kind) {
+    case 'clog':
+      return { atUs, kind, from: node, to: draw.pick(names), forUs }
+    case 'swizzle-clog':
+      return { atUs, kind, clog: draw.shuffled(names), unclog: draw.shuffled(names), forUs }
+    case 'partition':
+    case 'one-way':
+      return { atUs, kind, side: some(), forUs }
+    case 'ring':
+      return { atUs, kind, order: draw.shuffled(names), forUs }
+    case 'bridge': {
+      const [over = node, ...rest] = draw.shuffled(names)
+      return { atUs, kind, side: rest.slice(0, Math.ceil(rest.length / 2)), over, forUs }
+    }
+    case 'rollback':
+      return { atUs, kind, node, forUs, backUs: draw.between(1000, Math.max(1000, Math.floor(durationUs / 2))) }
+    case 'skew':
+      // In place from the start, up to a minute off.
+      return { atUs: 0, kind, node, byMs: draw.between(-60_000, 60_000) }
+    case 'jump':
+      return { atUs, kind, node, byMs: draw.pick([-3_600_000, -1000, -10, 10, 1000, 3_600_000, 31_536_000_000]) }
+    case 'drift':
+      return { atUs, kind, node, ppm: draw.pick([-200_000, -500, 500, 200_000]) }
+    case 'join':
+      return { atUs, kind }
+    case 'leave':
+    case 'replace':
+      return { atUs, kind, node }
+    case 'replay':
+      return { atUs, kind, days: draw.pick([1, 30, 400]) }
+    default:
+      return { atUs, kind, node, forUs } as Action
+  }
+}
+
+// Draws in a row from one generator: what `base/random` gives as values, kept in one place while a schedule is drawn.
+
+/** Draws one thing after another. */
+export interface Drawer {
+  /** A whole number from 0 to `count - 1`. */
+  below(count: number): number
+  /** A whole number from `least` to `most`. */
+  between(least: number, most: number): number
+  pick<Item>(items: readonly Item[]): Item
+  /** The items in another order. */
+  shuffled<Item>(items: readonly Item[]): readonly Item[]
+  /** Lets somebody else draw. */
+  with<Value>(draw: (random: Random) => Draw<Value>): Value
+}
+
+/** A drawer that starts at a generator. */
+function drawer(start: Random): Drawer {
+  let random = start
+  const below = (count: number) => {
+    const [value, next] = randomInt(random, count)
+    random = next
+    return value
+  }
+  return {
+    below,
+    between: (least, most) => least + below(most - least + 1),
+    pick: items => items[below(items.length)] as never,
+    shuffled(items) {
+      const order = items.map(item => [below(0x10000), item] as const)
+      return order.sort(([a], [b]) => a - b).map(([, item]) => item)
+    },
+    with(draw) {
+      const [value, next] = draw(random)
+      random = next
+      return value
+    },
+  }
 }

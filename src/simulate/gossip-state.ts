@@ -1,9 +1,11 @@
 /**
  * What a gossiping node knows, stores and says. The steps are in `gossip.ts`.
  */
+import { memoByIdentity } from '../base/memo'
 import type { OperationId } from '../base/operation-id'
 import type { AnyCrdt } from '../crdt/contract'
-import type { Replica } from '../replica/replica'
+import { decode, encode } from '../replica/encode'
+import type { Delta, Replica } from '../replica/replica'
 
 /** What nodes send each other: all that one has on its disk, as canonical bytes. */
 export interface GossipMessage {
@@ -61,3 +63,21 @@ export interface GossipWriting<T extends AnyCrdt> {
   /** The edits that are answered when it is done. */
   readonly operations: readonly OperationId[]
 }
+
+// Versions as bytes and back, each made once: what a node persists it also sends, again and again and to several peers.
+
+/** A type's codec that remembers. */
+export interface GossipBytes<T extends AnyCrdt> {
+  readonly encode: (version: Delta<T>) => Uint8Array
+  readonly decode: (bytes: Uint8Array) => Delta<T>
+}
+
+/** The remembering codec of a type. */
+export function bytesOf<T extends AnyCrdt>(type: T): GossipBytes<T> {
+  return bytesOfAny(type) as unknown as GossipBytes<T>
+}
+
+const bytesOfAny = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => ({
+  encode: memoByIdentity((version: Delta<AnyCrdt>) => encode(type, version)),
+  decode: memoByIdentity((bytes: Uint8Array) => decode(type, bytes)),
+}))

@@ -1,8 +1,9 @@
 /**
  * The network: what becomes of a message between two nodes. Paths may be cut or clogged; a message has a fate of its own.
  */
-import { between, roll } from './dice'
+
 import type { FaultKind } from './fault'
+import { between, randomBits } from './keyed-random'
 import { type Entry, enqueue, entryKind, insert, makeEntry } from './queue'
 import type { Fate, Rates } from './schedule'
 import { traceText } from './trace-text'
@@ -41,7 +42,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
     follow(world, path, number, message, fate)
     return
   }
-  const first = roll(world.salt, path, index)
+  const first = randomBits(world.salt, path, index)
   const usual = usualUs(rates, first)
   if (world.isCalm || (first >>> 16 >= rates.loss && !isHurt(world))) {
     arrive(world, path, number, message, usual, -1)
@@ -65,25 +66,25 @@ function usualUs({ networkUs: [least, most] }: Rates, bits: number): number {
 function drawnFate(world: World, path: number, index: number): Fate {
   const { salt, isCalm } = world
   const { rates } = world.schedule
-  const first = roll(salt, path, index)
+  const first = randomBits(salt, path, index)
   const usual = usualUs(rates, first)
   if (isCalm) return { delaysUs: [usual] }
   if (first >>> 16 < rates.loss) return { delaysUs: [] }
-  const second = roll(salt, path + 0x10000, index)
-  const third = roll(salt, path + 0x20000, index)
+  const second = randomBits(salt, path + 0x10000, index)
+  const third = randomBits(salt, path + 0x20000, index)
   const delays = [usual]
   if ((third & 0xffff) < rates.delay) {
     countFault(world, 'delay')
-    const tail = Math.floor(65536 / ((roll(salt, path + 0x30000, index) & 0xffff) + 1))
+    const tail = Math.floor(65536 / ((randomBits(salt, path + 0x30000, index) & 0xffff) + 1))
     delays[0] = usual * (2 + Math.min(tailMax, tail))
   } else if (second >>> 16 < rates.reordering) {
     // Several times the usual, so that what is sent next comes first.
     countFault(world, 'reordering')
     delays[0] = usual + rates.networkUs[1] * (1 + (third >>> 28))
   }
-  if ((second & 0xffff) < rates.duplication) delays.push(usual + (roll(salt, path + 0x40000, index) % 20_000))
+  if ((second & 0xffff) < rates.duplication) delays.push(usual + (randomBits(salt, path + 0x40000, index) % 20_000))
   if (rates.corruption + rates.replay === 0) return { delaysUs: delays }
-  const fourth = roll(salt, path + 0x50000, index)
+  const fourth = randomBits(salt, path + 0x50000, index)
   return {
     delaysUs: delays,
     ...((fourth & 0xffff) < rates.corruption ? { flip: third >>> 8 } : {}),
@@ -185,7 +186,7 @@ export function replayOld(world: World): void {
   const old = world.replays.splice(0)
   for (const entry of old) {
     countFault(world, 'replay')
-    entry.at = world.now + between(roll(world.salt, 0x4e91a, entry.number), world.schedule.rates.networkUs)
+    entry.at = world.now + between(randomBits(world.salt, 0x4e91a, entry.number), world.schedule.rates.networkUs)
     insert(world.queue, entry)
   }
 }

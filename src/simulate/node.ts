@@ -1,12 +1,12 @@
 /**
  * A node: its machine takes events and its effects are carried out.
  */
+
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../base/protocol'
 import { answer } from './client'
-import { roll } from './dice'
 import { write } from './disk'
+import { randomBits } from './keyed-random'
 import { send } from './network'
-import { localUsOf, virtualUs, wallMsOf } from './node-clock'
 import { type Entry, enqueue, entryKind, insert } from './queue'
 import { countFault, fail, type NodeCell, type World } from './world'
 
@@ -93,7 +93,7 @@ export function stopNode(world: World, node: NodeCell, text: string): void {
 /** Both clocks and a random number. */
 export function momentOf(world: World, node: NodeCell): Moment {
   const local = localUsOf(world, node)
-  const random = roll(world.salt, 0x6000 + node.index, node.events++)
+  const random = randomBits(world.salt, 0x6000 + node.index, node.events++)
   return { wallMs: wallMsOf(node, local), monotonicMs: Math.floor(local / 1000), random }
 }
 
@@ -169,7 +169,35 @@ export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
     countFault(world, 'slow')
   }
   entry.held = true
-  entry.at = world.now + (roll(world.salt, 0x7000 + node.index, world.steps) % node.slowUs)
+  entry.at = world.now + (randomBits(world.salt, 0x7000 + node.index, world.steps) % node.slowUs)
   insert(world.queue, entry)
   return false
+}
+
+// The clocks of a node: they follow virtual time at a rate, with an offset, and may stand still.
+
+/** The wall clock when virtual time begins. */
+const epochMs = 1_750_000_000_000
+
+/** Virtual microseconds by the node's own clock, which never goes back. */
+export function localUsOf(world: World, node: NodeCell): number {
+  const passed = world.now + world.daysUs - node.sinceUs
+  return node.localUs + passed + (node.ppm === 0 ? 0 : Math.floor((passed * node.ppm) / 1_000_000))
+}
+
+/** What the node's wall clock shows. */
+export function wallMsOf(node: NodeCell, localUs: number): number {
+  return node.frozenMs ?? epochMs + Math.floor(localUs / 1000) + node.wallMs
+}
+
+/** How long virtual time takes while the node's clock counts `localUs`. */
+function virtualUs(node: NodeCell, localUs: number): number {
+  return node.ppm === 0 ? localUs : Math.max(1, Math.floor((localUs * 1_000_000) / (1_000_000 + node.ppm)))
+}
+
+/** Lets the node's clocks run at another rate from now on. */
+export function setRate(world: World, node: NodeCell, ppm: number): void {
+  node.localUs = localUsOf(world, node)
+  node.sinceUs = world.now + world.daysUs
+  node.ppm = ppm
 }

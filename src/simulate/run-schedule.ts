@@ -3,12 +3,12 @@
  */
 import type { Verdict } from '../check/verdict'
 import { act, begin, strike } from './action'
-import { calmDown, endFault, isSettled } from './calm'
 import { closeOpen, losePatience, takeReply } from './client'
 import { finishWrite } from './disk'
 import { beginPathFault, drop, passes, refusesDamage } from './network'
 import { isReady, momentOf, startNode, take } from './node'
 import { dequeue, type Entry, entryKind } from './queue'
+import { beginRecovery, endFault, isSettled } from './recovery'
 import type { Run } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
@@ -127,7 +127,7 @@ function happen(world: World, entry: Entry): void {
       endFault(world, entry.body as PathFault)
       return
     case entryKind.calm:
-      calmDown(world)
+      beginRecovery(world)
       return
     default: {
       const node = world.nodes[entry.node] as NodeCell

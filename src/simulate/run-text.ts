@@ -2,8 +2,8 @@
  * A run as text, for a terminal or the message of a failing test: a column for each client and node, a line for each moment.
  */
 import { escapeControls } from '../base/escape'
-import { countText, cutText, durationText, numberText } from '../check/words'
-import { entryWords, momentText, plainWords } from './entry-words'
+import { countText, cutText, durationText, numberText } from '../check/report-text'
+import { entryWords, momentText, plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
 import { type Layout, layoutOf, type Row } from './timeline-layout'
 import { operationsOf } from './timeline-operations'

@@ -2,8 +2,8 @@
  * The messages, operations and faults of a run as pieces of SVG, each with how far up and down it reaches.
  */
 import { escapeHtml } from '../check/html'
-import { cutText, durationText } from '../check/words'
-import { plainWords } from './entry-words'
+import { cutText, durationText } from '../check/report-text'
+import { plainWords } from './entry-text'
 import type { Stretch } from './timeline-faults'
 import type { Layout } from './timeline-layout'
 import type { Copy, MessagePath } from './timeline-messages'

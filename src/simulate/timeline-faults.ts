@@ -4,7 +4,7 @@
  * What befalls a node is a strip on its lane. What befalls the network is a wall to the left of a lane, wherever of two
  * neighbouring lanes one is on the fault's side and the other is not.
  */
-import { entryWords } from './entry-words'
+import { entryWords } from './entry-text'
 import type { FaultKind } from './fault'
 import type { TraceEntry } from './run'
 import type { Layout } from './timeline-layout'

@@ -1,7 +1,7 @@
 /**
  * The lanes of a run: clients on the left, nodes on the right, each with the column in which its steps stand.
  */
-import { plainWords } from './entry-words'
+import { plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
 
 /** One column. */

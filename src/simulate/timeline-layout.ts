@@ -5,7 +5,7 @@
  * mark of its own. So a run of days is as readable as one of milliseconds. Of a very long run only a stretch is drawn.
  */
 import { operationKey } from '../check/history-layout'
-import { numberText } from '../check/words'
+import { numberText } from '../check/report-text'
 import type { Run, TraceEntry } from './run'
 import { type Lanes, lanesOf } from './timeline-lanes'
 

@@ -3,7 +3,7 @@
  */
 import type { Operation } from '../check/history'
 import { operationKey, operationLabel } from '../check/history-layout'
-import { plainWords } from './entry-words'
+import { plainWords } from './entry-text'
 import type { TraceEntry } from './run'
 import type { Layout } from './timeline-layout'
 

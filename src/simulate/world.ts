@@ -7,8 +7,8 @@ import type { Machine } from '../base/machine'
 import type { OperationId } from '../base/operation-id'
 import type { ProtocolEffect, ProtocolEvent } from '../base/protocol'
 import type { Operation } from '../check/history'
-import { roll, saltOf } from './dice'
 import { allFaults, type FaultKind } from './fault'
+import { randomBits, saltOf } from './keyed-random'
 import { type Entry, emptyQueue, type Queue } from './queue'
 import type { Problem, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
@@ -233,5 +233,5 @@ export function fail(world: World, problem: Omit<Problem, 'step'>): void {
 
 /** 32 random bits for what is drawn in a row, such as where a client asks again. */
 export function rollNext(world: World): number {
-  return roll(world.salt, 0x7ead, world.rolls++)
+  return randomBits(world.salt, 0x7ead, world.rolls++)
 }

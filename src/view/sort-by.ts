@@ -5,17 +5,16 @@
  * broken by key, so the order is a function of the content and not of the versions that came before. Left out: two orders
  * at a time; make two.
  */
+
 import { invariant } from '../base/error'
 import { type Facade, facadeMaker, source } from '../base/facade'
 import { type BTree, bTree, bTreeGet } from '../collections/b-tree'
 import { bTreeEditor } from '../collections/b-tree-editor'
-import { bTreeItems } from '../collections/b-tree-items'
-import { bTreeBisect } from '../collections/b-tree-search'
+import { bTreeBisect, bTreeItems } from '../collections/b-tree-search'
 import { type Champ, champEach, champGet, emptyChamp } from '../collections/champ'
 import { eachDifference } from '../collections/champ-diff'
 import { compareKeys, type Scalar } from '../collections/key'
 import { type Entries, incremental, type KeyOfEntries, mapped } from './incremental'
-import { compareRanks, type Rank } from './rank'
 
 /** Entries in order. A light array: immutable, made lazily, read by position. */
 export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Key, Value]> {
@@ -191,4 +190,35 @@ function wholeOf(index: number): number {
 function clamp(index: number, length: number): number {
   const whole = wholeOf(index)
   return whole < 0 ? Math.max(0, length + whole) : Math.min(whole, length)
+}
+
+// What entries are sorted by, and the order of it where the reader gives none.
+//
+// It is total: also among types, and for what compares oddly in JavaScript. Left out: text as people sort it, which
+// depends on their language; pass `compare` for that.
+
+/** A scalar, or several: the second decides where the first are equal, and so on. */
+export type Rank = Scalar | readonly Scalar[]
+
+/** Null, booleans, numbers with NaN last, text by UTF-16 code units; arrays item by item, a start of another one first. */
+export function compareRanks(a: Rank, b: Rank): number {
+  if (!isList(a) && !isList(b)) return compareScalars(a, b)
+  const as = isList(a) ? a : [a]
+  const bs = isList(b) ? b : [b]
+  const shorter = Math.min(as.length, bs.length)
+  for (let i = 0; i < shorter; i++) {
+    const order = compareScalars(as[i] as Scalar, bs[i] as Scalar)
+    if (order !== 0) return order
+  }
+  return as.length - bs.length
+}
+
+function compareScalars(a: Scalar, b: Scalar): number {
+  // Whatever NaN is compared with by `<`, the answer is false, so compareKeys puts an `a` that is NaN last already.
+  return Number.isNaN(b) && typeof a === 'number' ? (Number.isNaN(a) ? 0 : -1) : compareKeys(a, b)
+}
+
+// Array.isArray does not narrow readonly arrays.
+function isList(rank: Rank): rank is readonly Scalar[] {
+  return Array.isArray(rank)
 }

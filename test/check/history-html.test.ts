@@ -4,7 +4,7 @@ import { Window } from 'happy-dom'
 import { type History, historyHtml, type Operation, type Verdict } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { historyLayout } from '../../src/check/history-layout'
-import { durationText, numberText } from '../../src/check/words'
+import { durationText, numberText } from '../../src/check/report-text'
 import { hostileTexts, outsideReferences, tagProblems } from '../support/html'
 
 const base = { key: 'x', outcome: 'ok' } as const

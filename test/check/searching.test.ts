@@ -14,7 +14,7 @@ import {
   versionStaleness,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { removableGroups } from '../../src/check/smaller'
+import { removableGroups } from '../../src/check/shrink-history'
 import { visited } from '../../src/check/visited'
 
 /** An operation on one key; an output of undefined is none. */

@@ -1,8 +1,8 @@
 // `meldkit check` without a process: what it says about histories of all formats, and about files that are none.
 
 import { describe, expect, test } from 'vitest'
+import { decide } from '../../src/cli/check-command'
 import { command } from '../../src/cli/command'
-import { decide } from '../../src/cli/decide'
 import { modelOf } from '../../src/cli/models'
 import { progressBar } from '../../src/cli/progress'
 import { fakeShell } from './fake-shell'

@@ -13,9 +13,8 @@ import {
 import { bTreeConcat, bTreeSlice } from '../../src/collections/b-tree-concat'
 import { bTreeDiff } from '../../src/collections/b-tree-diff'
 import { bTreeEditor } from '../../src/collections/b-tree-editor'
-import { bTreeItems, bTreeItemsBackward } from '../../src/collections/b-tree-items'
 import type { BTreeNode, Measure } from '../../src/collections/b-tree-node'
-import { bTreeBisect, bTreeSearch, bTreeSum } from '../../src/collections/b-tree-search'
+import { bTreeBisect, bTreeItems, bTreeItemsBackward, bTreeSearch, bTreeSum } from '../../src/collections/b-tree-search'
 
 const sum: Measure<number, number> = { zero: 0, of: n => n, plus: (a, b) => a + b }
 const group: Measure<number, number> = { ...sum, minus: (a, b) => a - b }

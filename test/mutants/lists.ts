@@ -24,9 +24,9 @@ function childJoin(change: (join: AnyCrdt['join']) => AnyCrdt['join']): Fixture<
   return { ...counters, type: list({ ...child, join: change(child.join) } as PnCounter) }
 }
 
-/** The state with loose parts replaced. */
-function withLoose(state: ListState, parts: Partial<ListState['loose']>): ListState {
-  return { ...state, loose: { ...state.loose, ...parts } }
+/** The state with pending parts replaced. */
+function withPending(state: ListState, parts: Partial<ListState['pending']>): ListState {
+  return { ...state, pending: { ...state.pending, ...parts } }
 }
 
 export const listMutants: readonly Mutant[] = [
@@ -67,10 +67,10 @@ export const listMutants: readonly Mutant[] = [
     broken(listFixture as Fixture<List<number>, ListOp>, type => ({
       clear(state: ListState) {
         const all = type.clear(state)
-        const [id] = all.loose.lost.ids
-        const [runs] = all.loose.lost.values
+        const [id] = all.pending.lost.ids
+        const [runs] = all.pending.lost.values
         if (id === undefined || runs === undefined) return all
-        return withLoose(all, { lost: { ids: [id], values: [[runs[0] as number, runs[0] as number]] } })
+        return withPending(all, { lost: { ids: [id], values: [[runs[0] as number, runs[0] as number]] } })
       },
     })),
   ),
@@ -94,5 +94,5 @@ export const listMutants: readonly Mutant[] = [
 ]
 
 function withoutPatches(state: ListState): ListState {
-  return state.loose.patches.length === 0 ? state : withLoose(state, { patches: [] })
+  return state.pending.patches.length === 0 ? state : withPending(state, { patches: [] })
 }

@@ -12,12 +12,11 @@ import {
   type TextEdit,
   type TextState,
 } from 'meldkit'
-import { deleteDelta } from '../../src/sequence/delta'
 import { dropElements } from '../../src/sequence/drop'
 import { deleteAt, edit, finish } from '../../src/sequence/editor'
 import { makeSpan, partOf, type Span } from '../../src/sequence/span'
 import { eachSpan, treeOf } from '../../src/sequence/span-tree'
-import { makeLoose, makePiece, makeState, noLine, type Piece } from '../../src/sequence/state'
+import { deleteDelta, makePending, makePiece, makeState, noWriterLog, type Piece } from '../../src/sequence/state'
 import type { Fixture } from '../arbitraries/model'
 import { textFixture } from '../arbitraries/text'
 import type { TextOp } from '../sequence/naive-text'
@@ -33,10 +32,10 @@ const spansOf = ({ root }: TextState): readonly Span<string>[] => {
 }
 const dotOf = ({ run, offset }: Span<string>, at = 0) => `${run.start + offset + at}@${run.id}`
 
-/** The state with other loose pieces. */
-function withPieces({ root, lines, loose, floor }: TextState, pieces: readonly Piece<string>[]): TextState {
-  const { gone, lost, dropped, patches } = loose
-  return makeState(root, lines, makeLoose<string>(null, pieces, gone, lost, dropped, patches), floor)
+/** The state with other pending pieces. */
+function withPieces({ root, writerLogs, pending, floor }: TextState, pieces: readonly Piece<string>[]): TextState {
+  const { gone, lost, dropped, patches } = pending
+  return makeState(root, writerLogs, makePending<string>(null, pieces, gone, lost, dropped, patches), floor)
 }
 
 /** The fixture with a join that goes on with the joined state. */
@@ -96,7 +95,7 @@ function revived(joined: TextState, a: TextState, b: TextState): TextState {
       return live.has(dotOf(part)) ? makeSpan(part.run, part.offset, 1, true, part.content) : part
     }),
   )
-  return makeState(treeOf(spans), joined.lines, joined.loose, joined.floor)
+  return makeState(treeOf(spans), joined.writerLogs, joined.pending, joined.floor)
 }
 
 /** After a compaction drops tombstones more: those on which nothing hangs, or any. */
@@ -161,31 +160,33 @@ export const textMutants: readonly Mutant[] = [
     'live beats tombstone',
     'Where one side has deleted an element and the other has not, it shows: what was deleted comes back with every old copy.',
     'oracle',
-    joinThen((joined, a, b) => (b.loose.pieces.length > 0 || spansOf(b).length === 0 ? joined : revived(joined, a, b))),
+    joinThen((joined, a, b) =>
+      b.pending.pieces.length > 0 || spansOf(b).length === 0 ? joined : revived(joined, a, b),
+    ),
   ),
   mutant(
     'deletion forgotten until its letter comes',
     'A deletion that arrives before what it deletes is not remembered, so that shows on this replica alone.',
     'complete deltas',
     joinThen(joined => {
-      const { owner, pieces, gone, dropped, patches } = joined.loose
+      const { owner, pieces, gone, dropped, patches } = joined.pending
       if (gone === null || gone.ids.length === 0) return joined
-      const loose = makeLoose<string>(owner, pieces, nothing, nothing, dropped, patches)
-      return makeState(joined.root, joined.lines, loose, joined.floor)
+      const pending = makePending<string>(owner, pieces, nothing, nothing, dropped, patches)
+      return makeState(joined.root, joined.writerLogs, pending, joined.floor)
     }),
   ),
   mutant(
     'piece without a parent dropped',
     'What arrives before the letter on which it hangs is thrown away, though its dots count as seen.',
     'complete deltas',
-    joinThen(joined => (spansOf(joined).length === 0 || joined.loose.pieces.length === 0 ? joined : withPieces(joined, []))), // biome-ignore format: one line
+    joinThen(joined => (spansOf(joined).length === 0 || joined.pending.pieces.length === 0 ? joined : withPieces(joined, []))), // biome-ignore format: one line
   ),
   mutant(
     'piece without a parent at the end',
     'What arrives too early is shown at the end at once, and stays there when its parent comes.',
     'commutative',
     joinThen((joined, _a, _b, type) => {
-      const { pieces } = joined.loose
+      const { pieces } = joined.pending
       if (spansOf(joined).length === 0 || pieces.length === 0) return joined
       return pieces.reduce<TextState>(
         (state, piece) =>
@@ -200,13 +201,13 @@ export const textMutants: readonly Mutant[] = [
     'diff suffices',
     broken(textFixture, type => ({
       since(newer: TextState, older: TextState, gap) {
-        const { root, lines, loose, floor } = type.since(newer, older, gap)
-        const typed = mapReplicas(lines, line =>
-          line.runs.length === 0 ? undefined : { ...noLine(), runs: line.runs },
+        const { root, writerLogs, pending, floor } = type.since(newer, older, gap)
+        const typed = mapReplicas(writerLogs, writerLog =>
+          writerLog.runs.length === 0 ? undefined : { ...noWriterLog(), runs: writerLog.runs },
         )
-        const { owner, pieces, dropped, patches } = loose
-        const gone = loose.gone === null ? null : nothing
-        return makeState(root, typed, makeLoose<string>(owner, pieces, gone, nothing, dropped, patches), floor)
+        const { owner, pieces, dropped, patches } = pending
+        const gone = pending.gone === null ? null : nothing
+        return makeState(root, typed, makePending<string>(owner, pieces, gone, nothing, dropped, patches), floor)
       },
     })),
   ),
@@ -216,7 +217,7 @@ export const textMutants: readonly Mutant[] = [
     'diff suffices',
     broken(textFixture, type => ({
       since: (newer: TextState, older: TextState, gap) =>
-        type.since(newer.loose.pieces.length === 0 ? newer : withPieces(newer, []), older, gap),
+        type.since(newer.pending.pieces.length === 0 ? newer : withPieces(newer, []), older, gap),
     })),
   ),
   mutant(
@@ -236,7 +237,8 @@ export const textMutants: readonly Mutant[] = [
     'What a compaction let go is not written, so a copy goes on to ask for what is gone.',
     'round trip',
     broken(textFixture, type => ({
-      write: (writer, { root, lines, loose }: TextState) => type.write(writer, makeState(root, lines, loose, nothing)),
+      write: (writer, { root, writerLogs, pending }: TextState) =>
+        type.write(writer, makeState(root, writerLogs, pending, nothing)),
     })),
   ),
   mutant(

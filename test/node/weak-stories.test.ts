@@ -7,7 +7,7 @@ import type { WeakMessage } from '../../src/node/weak-message'
 import { liveNews } from '../../src/node/weak-send'
 import type { WeakDatum, WeakTimes } from '../../src/node/weak-state'
 import { latestOf, shownOf } from '../../src/node/weak-view'
-import { roll } from '../../src/simulate/dice'
+import { randomBits } from '../../src/simulate/keyed-random'
 import { byDepth } from '../support/depth'
 import { type Network, network, pairOf } from './support/pair'
 
@@ -326,7 +326,7 @@ describe('a writer whose connection ends without a goodbye', () => {
 test('nobody shows a writer for long that is gone, whoever still has word of it on the way', () => {
   for (let seed = 1; seed <= byDepth(100, 1000, 10_000); seed++) {
     let salt = 0
-    const draw = (below: number) => roll(seed, 0, ++salt) % below
+    const draw = (below: number) => randomBits(seed, 0, ++salt) % below
     const names = ['ann', 'bob', 'cy', 'dee']
     const net = mesh(names)
     for (const a of names) for (const b of names) if (a < b) net.latencyMs.set(`${a} ${b}`, 1 + draw(40))

@@ -22,7 +22,7 @@ function hanging(state: SequenceState<string>) {
   const segments = segmentsOf(state.root)
   const lengths = new Map<Run, number>()
   segments.runs.forEach((run, i) => lengths.set(run, (lengths.get(run) ?? 0) + segments.lengths[i]!))
-  const runs = orderedRuns(state.lines, lengths)
+  const runs = orderedRuns(state.writerLogs, lengths)
   const order = segments.runs.map(run => runs.indexOf(run))
   const parents = impliedParents(runs.length, order, segments.offsets, segments.lengths)
   const implied = runs.map((run, i) => {

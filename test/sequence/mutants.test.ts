@@ -2,7 +2,7 @@
 
 import { at, change, merge, orMap, replica, type Text, type TextState, text, versionOf, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { makeLoose, makeState } from '../../src/sequence/state'
+import { makePending, makeState } from '../../src/sequence/state'
 
 const Note = text()
 
@@ -33,11 +33,11 @@ describe('noticed is', () => {
 
   test('a removal that leaves what waits for its parent', () => {
     expect(removedEarly(Note)).toBe('y')
-    const withoutLoose = ({ root, lines, loose, floor }: TextState): TextState => {
-      const { gone, lost, dropped, patches } = loose
-      return makeState(root, lines, makeLoose<string>(null, [], gone, lost, dropped, patches), floor)
+    const withoutPending = ({ root, writerLogs, pending, floor }: TextState): TextState => {
+      const { gone, lost, dropped, patches } = pending
+      return makeState(root, writerLogs, makePending<string>(null, [], gone, lost, dropped, patches), floor)
     }
-    const mutant: Text = { ...Note, clear: state => Note.clear(withoutLoose(state)) }
+    const mutant: Text = { ...Note, clear: state => Note.clear(withoutPending(state)) }
     expect(removedEarly(mutant)).toBe('yz')
   })
 })

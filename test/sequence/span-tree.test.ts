@@ -4,9 +4,19 @@ import fc from 'fast-check'
 import { replicaId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { makeRun, right, rootRun } from '../../src/sequence/run'
-import { seekIndex, seekStart } from '../../src/sequence/seek'
 import { makeSpan, type Span } from '../../src/sequence/span'
-import { eachSpan, firstSpan, type Node, nextSpan, pathIn, spanAt, splice, treeOf } from '../../src/sequence/span-tree'
+import {
+  eachSpan,
+  firstSpan,
+  type Node,
+  nextSpan,
+  pathIn,
+  seekIndex,
+  seekStart,
+  spanAt,
+  splice,
+  treeOf,
+} from '../../src/sequence/span-tree'
 import { byDepth } from '../support/depth'
 
 const run = makeRun(replicaId('alice'), 1, rootRun, 0, right)

@@ -25,7 +25,7 @@ function walked(a: Version, b: Version, skips = true): Walked {
   walkPair(
     a.state,
     b.state,
-    adopter(a.state.lines),
+    adopter(a.state.writerLogs),
     {
       onlyA: (_, from, to) => add('onlyA', to - from),
       onlyB: (_, from, to) => add('onlyB', to - from),

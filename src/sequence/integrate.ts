@@ -7,9 +7,8 @@
 import { addNewRun, type Editor, putSpan, runsOf } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
 import { findRun } from './run-index'
-import { seekBefore, seekElement } from './seek'
 import { appended, type Content, makeSpan, type Span, spanLengthMax } from './span'
-import { isEmptyTree, nextSpan, type Path, spanAt, splice, treeOf } from './span-tree'
+import { isEmptyTree, nextSpan, type Path, seekBefore, seekElement, spanAt, splice, treeOf } from './span-tree'
 import { makePiece, type Piece } from './state'
 
 /** Places the elements of a piece that are not placed yet; false when their parent is missing. O(log n · log depth). */

@@ -1,7 +1,7 @@
 /**
  * What a trace entry says to people: its kind and its data in few words, for pictures and for text.
  */
-import { durationText, numberText } from '../check/words'
+import { durationText, numberText } from '../check/report-text'
 import type { TraceEntry } from './run'
 
 /** The words of an entry, as they stand beside the lane of its node. Empty for what only goes away from a node. */

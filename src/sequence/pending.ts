@@ -4,68 +4,67 @@
 import { contextsDisjoint, emptyContext, type Runs, rangeContext, subtractContexts } from '../clock/causal-context'
 import { compareDots, type Dot } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
-import { buryAll, buryRange, within } from './bury'
+import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
-import type { ElementRules } from './element-rules'
-import { patchPlaced } from './held'
-import { partOfPiece, placePiece } from './place'
+import { partOfPiece, placePiece } from './integrate'
 import { right } from './run'
 import { appended, type Content } from './span'
 import { isEmptyTree } from './span-tree'
-import { goneOf, type Loose, makeLoose, makePiece, type Piece } from './state'
+import { goneOf, makePending, makePiece, type Pending, type Piece } from './state'
+import { markAllDeleted, markRangeDeleted, within } from './tombstones'
 
-/** The loose parts with some of them replaced. */
-export function withLoose<C extends Content>(editor: Editor<C>, parts: Partial<Loose<C>>): void {
-  const { owner, pieces, gone, lost, dropped, patches } = { ...editor.loose, ...parts }
-  editor.loose = makeLoose(owner, pieces, gone, lost, dropped, patches)
+/** The pending parts with some of them replaced. */
+export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
+  const { owner, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
+  editor.pending = makePending(owner, pieces, gone, lost, dropped, patches)
 }
 
 /** Finds out which deleted elements are not placed, where that was not needed before. */
-export function knowGone<C extends Content>(editor: Editor<C>): void {
-  const { loose } = editor
-  if (loose.gone !== null) return
+export function indexPendingDeletes<C extends Content>(editor: Editor<C>): void {
+  const { pending } = editor
+  if (pending.gone !== null) return
   flush(editor)
   const gone = goneOf(editor)
-  withLoose(editor, { gone: emptyContext(), lost: emptyContext() })
-  buryAll(editor, subtractContexts(gone, loose.lost), true)
-  buryAll(editor, loose.lost, false)
+  withPending(editor, { gone: emptyContext(), lost: emptyContext() })
+  markAllDeleted(editor, subtractContexts(gone, pending.lost), true)
+  markAllDeleted(editor, pending.lost, false)
 }
 
 /** Applies what was known of elements that have just been placed. */
-export function arrived<C extends Content>(
+export function applyPending<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
   from: number,
   to: number,
   rules: ElementRules<C> | null,
 ): void {
-  const { gone, lost, patches } = editor.loose
+  const { gone, lost, patches } = editor.pending
   if (gone !== null && gone.ids.length > 0) {
     const dots = rangeContext(id, from, to)
     if (!contextsDisjoint(dots, gone)) {
-      withLoose(editor, { gone: subtractContexts(gone, dots), lost: subtractContexts(lost, dots) })
-      eachRange(within(gone, id, from, to), (low, high) => buryRange(editor, id, low, high, true))
-      eachRange(within(lost, id, from, to), (low, high) => buryRange(editor, id, low, high, false))
+      withPending(editor, { gone: subtractContexts(gone, dots), lost: subtractContexts(lost, dots) })
+      eachRange(within(gone, id, from, to), (low, high) => markRangeDeleted(editor, id, low, high, true))
+      eachRange(within(lost, id, from, to), (low, high) => markRangeDeleted(editor, id, low, high, false))
     }
   }
   if (rules !== null && patches.length > 0) {
     const waiting = patches.filter(patch => patch.id === id && from <= patch.counter && patch.counter <= to)
     if (waiting.length > 0) {
-      withLoose(editor, { patches: patches.filter(patch => !waiting.includes(patch)) })
+      withPending(editor, { patches: patches.filter(patch => !waiting.includes(patch)) })
       // They hold nothing yet, and the patches of both sides are joined already.
-      for (const patch of waiting) patchPlaced(editor, patch, emptyContext(), emptyContext(), rules)
+      for (const patch of waiting) rules.patchPlaced(editor, patch, emptyContext(), emptyContext())
     }
   }
 }
 
-/** Keeps a piece that has no place yet; elements that are loose already stay as they are. */
+/** Keeps a piece that has no place yet; elements that are pending already stay as they are. */
 export function addPiece<C extends Content>(editor: Editor<C>, piece: Piece<C>): void {
-  const { loose, path } = editor
-  if (isKnown(loose.pieces, piece)) return
+  const { pending, path } = editor
+  if (isKnown(pending.pieces, piece)) return
   // Without a builder's token the editor itself is one until it is finished.
   const token = path.owner ?? editor
-  const isOwned = loose.owner === token
-  const pieces = (isOwned ? loose.pieces : loose.pieces.slice()) as Piece<C>[]
+  const isOwned = pending.owner === token
+  const pieces = (isOwned ? pending.pieces : pending.pieces.slice()) as Piece<C>[]
   let at = lowerBound(pieces, piece)
   const before = pieces[at - 1]
   const end = piece.counter + piece.length
@@ -81,11 +80,11 @@ export function addPiece<C extends Content>(editor: Editor<C>, piece: Piece<C>):
     at++
   }
   mergePieces(pieces, lowerBound(pieces, piece))
-  if (!isOwned || pieces !== loose.pieces)
-    editor.loose = makeLoose(token, pieces, loose.gone, loose.lost, loose.dropped, loose.patches)
+  if (!isOwned || pieces !== pending.pieces)
+    editor.pending = makePending(token, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
 }
 
-/** Whether all elements of a piece are loose already, as part of one piece. */
+/** Whether all elements of a piece are pending already, as part of one piece. */
 function isKnown(pieces: readonly Piece<unknown>[], piece: Piece<unknown>): boolean {
   const at = lowerBound(pieces, piece)
   const found = pieces[at]?.counter === piece.counter && pieces[at]?.id === piece.id ? pieces[at] : pieces[at - 1]
@@ -96,7 +95,7 @@ function isKnown(pieces: readonly Piece<unknown>[], piece: Piece<unknown>): bool
 function mergePieces<C extends Content>(pieces: Piece<C>[], around: number): void {
   for (let at = Math.max(1, around); at < pieces.length && at <= around + 2; ) {
     const [before, next] = [pieces[at - 1] as Piece<C>, pieces[at] as Piece<C>]
-    if (!goesOn(before, next)) {
+    if (!continuesPiece(before, next)) {
       at++
       continue
     }
@@ -111,7 +110,7 @@ function mergePieces<C extends Content>(pieces: Piece<C>[], around: number): voi
 }
 
 /** Whether a piece goes on where another ends, so that the two are one. */
-export function goesOn(before: Piece<unknown>, next: Piece<unknown>): boolean {
+export function continuesPiece(before: Piece<unknown>, next: Piece<unknown>): boolean {
   return (
     next.id === before.id &&
     next.counter === before.counter + before.length &&
@@ -135,26 +134,26 @@ function lowerBound(pieces: readonly Dot[], dot: Dot): number {
   return low
 }
 
-/** Places all loose pieces that can be placed now. */
-export function settle<C extends Content>(editor: Editor<C>, rules: ElementRules<C> | null): void {
-  const { path, loose } = editor
+/** Places all pending pieces that can be placed now. */
+export function placePending<C extends Content>(editor: Editor<C>, rules: ElementRules<C> | null): void {
+  const { path, pending } = editor
   if (isEmptyTree(path.root)) return
-  knowGone(editor)
-  if (loose.pieces.length === 0 || (path.root === editor.start.root && path.owner === null)) return
-  const waiting = childrenByParent(loose.pieces)
+  indexPendingDeletes(editor)
+  if (pending.pieces.length === 0 || (path.root === editor.start.root && path.owner === null)) return
+  const waiting = childrenByParent(pending.pieces)
   const placed = new Set<Piece<C>>()
-  const queue = [...loose.pieces]
+  const queue = [...pending.pieces]
   for (let i = 0; i < queue.length; i++) {
     const piece = queue[i] as Piece<C>
     if (placed.has(piece) || !placePiece(editor, piece)) continue
     placed.add(piece)
     const { id, counter, length } = piece
-    arrived(editor, id, counter, counter + length - 1, rules)
+    applyPending(editor, id, counter, counter + length - 1, rules)
     for (const child of waiting.get(id) ?? [])
       if (child.parentCounter >= counter && child.parentCounter < counter + length) queue.push(child)
   }
   if (placed.size > 0)
-    withLoose(editor, { owner: null, pieces: editor.loose.pieces.filter(piece => !placed.has(piece)) })
+    withPending(editor, { owner: null, pieces: editor.pending.pieces.filter(piece => !placed.has(piece)) })
 }
 
 function childrenByParent<C>(pieces: readonly Piece<C>[]): Map<ReplicaId, Piece<C>[]> {

@@ -2,7 +2,7 @@
  * What happens when the faults stop: first a random quorum is healed and must answer alone, then all are and must settle.
  */
 import { limitPatience } from './client'
-import { roll } from './dice'
+import { randomBits } from './keyed-random'
 import { startNode } from './node'
 import { insert } from './queue'
 import { countFault, fail, type NodeCell, type PathFault, type World } from './world'
@@ -34,7 +34,7 @@ function resume(world: World, node: NodeCell, fault: PathFault): void {
 }
 
 /** All faults stop. Only the core can reach each other, until it has answered everything. */
-export function calmDown(world: World): void {
+export function beginRecovery(world: World): void {
   world.isCalm = true
   world.calmSteps = world.steps
   for (const fault of world.active) endFault(world, fault)
@@ -50,7 +50,7 @@ export function calmDown(world: World): void {
 function coreOf(world: World): readonly string[] {
   const { members } = world
   const count = Math.min(members.length, world.scenario.coreNodes ?? Math.floor(members.length / 2) + 1)
-  const order = members.map((id, i) => [roll(world.salt, 0xc000, i), id] as const)
+  const order = members.map((id, i) => [randomBits(world.salt, 0xc000, i), id] as const)
   return order
     .sort(([a], [b]) => a - b)
     .slice(0, count)

@@ -14,15 +14,14 @@ import {
 } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { getOf } from '../clock/replica-map'
-import { bury, type Editor, runsOf } from './editor'
+import { type Editor, markDeleted, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
-import { seekElement } from './seek'
 import { type Content, continues, joined, makeSpan, partOf } from './span'
-import { isEmptyTree, type Path, spanAfter, spanAt, spanBefore, splice } from './span-tree'
-import { makeLoose, type Piece } from './state'
+import { isEmptyTree, type Path, seekElement, spanAfter, spanAt, spanBefore, splice } from './span-tree'
+import { makePending, type Piece } from './state'
 
 /** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
-export function buryRange<C extends Content>(
+export function markRangeDeleted<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
   from: number,
@@ -37,7 +36,7 @@ export function buryRange<C extends Content>(
     to,
     length => {
       const span = spanAt(path)
-      if (span.isLive) bury(path, path.within, length, keeps)
+      if (span.isLive) markDeleted(path, path.within, length, keeps)
       else if (span.content !== null && !keeps) empty(path, path.within, length)
     },
     (first, last) => noteGone(editor, id, first, last, keeps),
@@ -73,8 +72,8 @@ export function eachPart<C extends Content>(
 }
 
 /** Deletes all elements of a context. */
-export function buryAll<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
-  eachDotRange(dots, (id, from, to) => buryRange(editor, id, from, to, keeps))
+export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
+  eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
 }
 
 /** Drops what tombstones hold. */
@@ -97,13 +96,13 @@ function empty<C extends Content>(path: Path<C>, from: number, length: number): 
 }
 
 function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {
-  const { owner, pieces, gone, lost, dropped, patches } = editor.loose
+  const { owner, pieces, gone, lost, dropped, patches } = editor.pending
   const isUnplaced = gone === null && isEmptyTree(editor.path.root)
   const next = isUnplaced ? null : addRange(gone ?? emptyContext(), id, from, to)
   const nextLost = keeps ? lost : addRange(lost, id, from, to)
   const left = patches.filter(patch => patch.id !== id || patch.counter < from || patch.counter > to)
   if (next === gone && nextLost === lost && left.length === patches.length) return
-  editor.loose = makeLoose(owner, pieces, next, nextLost, dropped, left.length === patches.length ? patches : left)
+  editor.pending = makePending(owner, pieces, next, nextLost, dropped, left.length === patches.length ? patches : left)
 }
 
 /** The dots of pieces. */

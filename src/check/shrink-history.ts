@@ -5,8 +5,9 @@
  * model says so. So what is left is illegal by itself, and not for want of what was taken out. As legal histories stay legal
  * when more is taken out, a group that could not go once cannot go later, and one pass over all suffices.
  */
+
 import { valuesIn } from './evidence'
-import type { Operation } from './history'
+import type { History, Operation } from './history'
 import type { Model } from './model'
 
 /** The groups that may be taken out one by one, those of values first. */
@@ -61,4 +62,23 @@ export function withoutGroups(
     size = size === 1 ? 0 : Math.ceil(size / 2)
   }
   return left
+}
+
+// The smallest illegal part of a history.
+
+/**
+ * The operations without those that can be left out while `fails` holds. One pass is enough where to leave out an operation
+ * never makes a legal history illegal; `without` leaves out more than one where it could.
+ */
+export function smallestPart(
+  operations: History,
+  fails: (part: History) => boolean,
+  without = (part: History, operation: Operation): History => part.filter(other => other !== operation),
+): History {
+  let part = operations
+  for (const operation of operations) {
+    const rest = part.includes(operation) ? without(part, operation) : part
+    if (rest.length < part.length && fails(rest)) part = rest
+  }
+  return part
 }

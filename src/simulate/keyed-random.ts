@@ -12,7 +12,7 @@ export function saltOf(seed: number): number {
 }
 
 /** A whole number from 0 to 2^32 - 1 that follows from the salt, the stream and the number. */
-export function roll(salt: number, stream: number, number: number): number {
+export function randomBits(salt: number, stream: number, number: number): number {
   const a = Math.imul(salt ^ Math.imul(stream + 1, 0x9e3779b9), 0x85ebca6b)
   const b = (a ^ (a >>> 15)) + Math.imul(number + 1, 0x7feb352d)
   const c = Math.imul(b ^ (b >>> 16), 0x846ca68b)
