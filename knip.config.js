@@ -1,8 +1,9 @@
-import { entries } from './scripts/entries.mjs'
+import { command, entries } from './scripts/entries.mjs'
 
 export default {
   entry: [
     ...Object.values(entries),
+    command,
     'test/browser/*.test.ts',
     'test/processes/*.test.ts',
     'test/processes/writer.ts',

@@ -5,7 +5,17 @@
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
 
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, copyFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstall, root } from './ensure-install.mjs'
@@ -15,7 +25,32 @@ const declarations = join(root, '.generated', 'declarations')
 /** Becomes dist/ once it is complete. */
 const output = join(root, '.generated', 'dist')
 
-export async function build() {
+/** Builds unless dist/ is up to date. */
+export async function ensureBuilt() {
+  // May run scripts/prepare.mjs by `npm ci`, which then has built.
+  ensureInstall()
+  if (!isBuilt()) await build()
+}
+
+/** Is dist/ newer than all that it is made from? */
+function isBuilt() {
+  const dist = join(root, 'dist')
+  if (!existsSync(dist)) return false
+  const sources = readdirSync(join(root, 'src'), { recursive: true }).map(path => join('src', path))
+  const others = [
+    'package.json',
+    'tsconfig.json',
+    'tsconfig.build.json',
+    'tsup.config.ts',
+    'scripts/build.mjs',
+    'scripts/entries.mjs',
+    'scripts/common-js.cjs',
+  ]
+  const built = statSync(dist).mtimeMs
+  return ['src', ...sources, ...others].every(path => statSync(join(root, path)).mtimeMs < built)
+}
+
+async function build() {
   ensureInstall()
   const { build: tsup } = await import('tsup')
   rmSync(output, { recursive: true, force: true })
@@ -71,7 +106,9 @@ function writeOtherFormats() {
     const loader = `${name.includes('/') ? '..' : '.'}/shared/common-js.cjs`
     // The inner `require` is spelled out for bundlers.
     write(`${name}.cjs`, `module.exports = require('${loader}')(() => require('${file}.js'), '${name}.js')\n`)
-    write(`${name}.d.ts`, `export * from '${file}.cjs'\n`)
+    // fast-check declares its classes once for each module system, and the two do not mix. So ES modules need their own import of it.
+    const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
+    write(`${name}.d.ts`, /^import .* from 'fast-check'/m.test(types) ? types : `export * from '${file}.cjs'\n`)
   }
   // Tells frameworks that hooks run in browsers; bundling drops such a line.
   for (const file of ['react.js', 'react.cjs']) write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)

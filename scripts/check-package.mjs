@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { checkNames } from './check-names.mjs'
 import { root } from './ensure-install.mjs'
 import { packInto } from './pack.mjs'
 import { importTs } from './run-ts.mjs'
@@ -20,6 +21,7 @@ run('import', ['--input-type=module', '-e', `for (const id of ${ids}) await impo
 run('require', required)
 run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required])
 console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
+console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
 const { linksOf } = await importTs('test/support/markdown.ts')
 const pages = readdirSync(installed, { recursive: true }).filter(path => path.endsWith('.md'))

@@ -1,0 +1,121 @@
+// `npm run check:released`: programs written for each released version (a folder in test/released, named after its commit)
+// work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and runs them with their
+// `// =>` values.
+
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { build } from 'esbuild'
+import ts from 'typescript'
+import { ensureBuilt } from './build.mjs'
+import { root } from './ensure-install.mjs'
+import { importTs } from './run-ts.mjs'
+
+await ensureBuilt()
+const { assertClaims } = await importTs('test/support/claims.ts')
+const versions = readdirSync(join(root, 'test', 'released'), { withFileTypes: true }).filter(entry =>
+  entry.isDirectory(),
+)
+for (const { name: commit } of versions) {
+  // Below the project and without a package.json, so that `meldkit` resolves through our `exports` to dist/.
+  const folder = join(root, '.generated', 'released', commit)
+  extract(commit, folder)
+  allowChanges(commit, folder)
+  const { paths, ...options } = ts.readConfigFile(join(folder, 'tsconfig.json'), ts.sys.readFile).config.compilerOptions
+  const names = writeNames(folder, paths)
+  compile(folder, options)
+  const examples = await runExamples(folder)
+  console.log(`${commit}: its ${names} names are exported, and its ${examples} examples compile and run.`)
+}
+
+function extract(commit, folder) {
+  rmSync(folder, { recursive: true, force: true })
+  mkdirSync(folder, { recursive: true })
+  const args = ['archive', '-o', join(folder, 'files.tar'), commit, 'examples', 'scripts', 'src', 'tsconfig.json']
+  run(
+    'git',
+    args,
+    root,
+    `Commit ${commit} cannot be read. Use a git clone with its history: \`git fetch --unshallow\`.`,
+  )
+  run('tar', ['-xf', 'files.tar'], folder, `The files of ${commit} cannot be unpacked.`)
+}
+
+/** Two things may change: types may accept more than they did, and the error messages in reworded.json have the new text given there. */
+function allowChanges(commit, folder) {
+  const reworded = JSON.parse(ts.sys.readFile(join(root, 'test', 'released', commit, 'reworded.json')) ?? '{}')
+  for (const file of ts.sys.readDirectory(join(folder, 'examples'), ['.ts', '.tsx'])) {
+    const text = readFileSync(file, 'utf8').replaceAll('@ts-expect-error', '@ts-ignore')
+    writeFileSync(
+      file,
+      text.replace(/(?<=\/\/ => ).*/g, claim => reworded[claim] ?? claim),
+    )
+  }
+}
+
+/** Writes names.ts, which re-exports all that the version exported. The compiler finds missing types, and Node missing values. */
+function writeNames(folder, paths) {
+  const files = Object.values(paths).map(([path]) => join(folder, path))
+  const program = ts.createProgram(files, { noLib: true, types: [] })
+  const checker = program.getTypeChecker()
+  const lines = Object.keys(paths).flatMap((entry, i) =>
+    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(files[i]))).map(symbol => {
+      const { flags } = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
+      const isValue = flags & ts.SymbolFlags.Value && !symbol.declarations.some(ts.isTypeOnlyExportDeclaration)
+      return `export ${isValue ? '' : 'type '}{ ${symbol.name} as ${symbol.name}_${i} } from '${entry}'\n`
+    }),
+  )
+  writeFileSync(join(folder, 'names.ts'), lines.join(''))
+  rmSync(join(folder, 'src'), { recursive: true })
+  return lines.length
+}
+
+function compile(folder, options) {
+  const compilerOptions = {
+    ...options,
+    lib: ['ES2023', 'DOM', 'DOM.Iterable'],
+    types: ['node'],
+    allowImportingTsExtensions: true,
+  }
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['names.ts', 'examples'] }))
+  const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
+  run(process.execPath, [compiler, '-p', folder], root, 'Released programs no longer compile.')
+}
+
+/** Runs names.ts and the examples that are single files, one after another in one process. Returns the number of examples. */
+async function runExamples(folder) {
+  const examples = ['examples', 'examples/which']
+    .flatMap(path => readdirSync(join(folder, path)).map(file => `./${path}/${file}`))
+    .filter(file => /\.tsx?$/.test(file))
+  const files = ['./names.ts', ...examples]
+  const claims = ({ onLoad, onResolve }) => {
+    onResolve({ filter: /claims-runtime\.ts$/ }, () => ({ path: join(root, 'test', 'support', 'claims-runtime.ts') }))
+    onLoad({ filter: /\.tsx?$/ }, ({ path }) =>
+      path.startsWith(join(folder, 'examples'))
+        ? { contents: assertClaims(readFileSync(path, 'utf8'), path), loader: 'default' }
+        : undefined,
+    )
+  }
+  await build({
+    absWorkingDir: folder,
+    entryPoints: files,
+    outdir: '.',
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    packages: 'external',
+    plugins: [{ name: 'claims', setup: claims }],
+  })
+  const imports = files.map(file => `await import('${file.replace(/\.tsx?$/, '.js')}')\n`)
+  writeFileSync(join(folder, 'all.js'), imports.join(''))
+  run(process.execPath, ['all.js'], folder, 'A released program fails.')
+  return examples.length
+}
+
+/** Prints the output only if the command fails, or has not ended after five minutes. */
+function run(command, args, cwd, complaint) {
+  const { status, error, stdout, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 300_000 })
+  if (status === 0) return
+  console.error([stdout, stderr, error?.message, `check:released: ${complaint}`].filter(Boolean).join('\n'))
+  process.exit(1)
+}

@@ -1,0 +1,132 @@
+// `npm run check:size`: what a page downloads until its store is open, changed and synced. Bundles two small applications from dist/ for
+// production, runs them in Chromium against a server, and adds up the scripts that the browser requests, each minified and gzipped.
+// `--files` lists them.
+
+import { once } from 'node:events'
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { basename, join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { build as esbuild } from 'esbuild'
+import playwright from 'playwright'
+import { build as vite } from 'vite'
+import { ensureBuilt } from './build.mjs'
+import { chromium } from './chromium.mjs'
+import { root } from './ensure-install.mjs'
+
+/** Each application has one eventual field. A budget is the most bytes of its first load. */
+const applications = [
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 170_000, esbuild: 170_000 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 190_000, esbuild: 190_000 } },
+]
+
+const sourceOf = ({ type, add }) => `
+import { eventual, ${type} } from 'meldkit'
+import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+import { open } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
+
+window.run = async () => {
+  const store = await open({ field: eventual(${type}()) }, { storage: indexedDbStorage('app'), peers: [webSocket('ws://' + location.host)] })
+  store.field.change(edit => (${add})(edit, 'b'))
+  await store.synced()
+  return [...store.field.value].sort().join('')
+}`
+
+/** Each returns pairs of a file name and its code. */
+const bundlers = {
+  async vite(input, codeSplitting) {
+    const rolldownOptions = { input, output: { entryFileNames: 'app.js', codeSplitting } }
+    const { output } = await vite({
+      root: folder,
+      configFile: false,
+      logLevel: 'error',
+      build: { write: false, assetsDir: '', rolldownOptions },
+    })
+    return output.map(({ fileName, code }) => [fileName, code])
+  },
+  async esbuild(input, splitting) {
+    const { outputFiles } = await esbuild({
+      entryPoints: [input],
+      outdir: join(folder, 'out'),
+      bundle: true,
+      minify: true,
+      format: 'esm',
+      splitting,
+      write: false,
+    })
+    return outputFiles.map(({ path, text }) => [basename(path), text])
+  },
+}
+
+const sizeOf = files => [...files].reduce((sum, [, code]) => sum + gzipSync(code, { level: 9 }).length, 0)
+
+if (chromium === undefined) {
+  console.error('check:size needs Chromium or Chrome. Install it, or set CHROMIUM_PATH.')
+  process.exit(1)
+}
+await ensureBuilt()
+const meldkit = await import('meldkit')
+const { open } = await import('meldkit/store')
+const { webSocketServer } = await import('meldkit/transport/websocket-server')
+
+const folder = join(root, '.generated', 'size')
+rmSync(folder, { recursive: true, force: true })
+mkdirSync(folder, { recursive: true })
+// With files of its own, the project inherits neither our `paths` nor our `sideEffects`.
+for (const file of ['package.json', 'tsconfig.json']) writeFileSync(join(folder, file), '{}')
+for (const path of ['package.json', 'dist'])
+  cpSync(join(root, path), join(folder, 'node_modules', 'meldkit', path), { recursive: true })
+
+const browser = await playwright.chromium.launch({ executablePath: chromium })
+const table = {}
+try {
+  for (const application of applications) {
+    const input = join(folder, 'app.js')
+    writeFileSync(input, sourceOf(application))
+    for (const [bundler, bundle] of Object.entries(bundlers)) {
+      const loaded = await firstLoad(application, new Map(await bundle(input, true)))
+      const row = `${application.type}, ${bundler}`
+      const [bytes, budget] = [sizeOf(loaded), application.budgets[bundler]]
+      table[row] = { 'first load': bytes, budget, files: loaded.size, unsplit: sizeOf(await bundle(input, false)) }
+      if (process.argv.includes('--files'))
+        for (const file of loaded) console.log(`${row}: ${file[0]} ${sizeOf([file])}`)
+      if (bytes <= budget) continue
+      console.error(`check:size: ${row} loads ${bytes} bytes, and may load ${budget}. \`-- --files\` lists the files.`)
+      process.exitCode = 1
+    }
+  }
+} finally {
+  await browser.close()
+}
+console.table(table)
+
+/** Returns the files that a new visitor requests until the page and the server have each other's change. */
+async function firstLoad({ type, add }, files) {
+  const loaded = new Map()
+  const server = createServer(({ url }, response) => {
+    const name = url.slice(1)
+    if (files.has(name)) loaded.set(name, files.get(name))
+    response.setHeader('content-type', files.has(name) ? 'text/javascript' : 'text/html')
+    response.end(files.get(name) ?? '<script type="module" src="/app.js"></script>')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const store = await open({ field: meldkit.eventual(meldkit[type]()) }, { peers: [webSocketServer({ server })] })
+  store.field.change(edit => add(edit, 'a'))
+  const received = new Promise(resolve => store.field.subscribe(value => [...value].includes('b') && resolve()))
+  const page = await browser.newPage()
+  const failed = new Promise((_, reject) => {
+    page.on('pageerror', reject)
+    setTimeout(() => reject(new Error(`The page with ${type} has not synced within a minute.`)), 60_000).unref()
+  })
+  try {
+    const ran = page.goto(`http://127.0.0.1:${server.address().port}`).then(() => page.evaluate('run()'))
+    const [shown] = await Promise.race([Promise.all([ran, received]), failed])
+    if (shown !== 'ab') throw new Error(`The page with ${type} shows "${shown}" instead of "ab".`)
+    return loaded
+  } finally {
+    await page.close()
+    await store.close()
+    server.close()
+  }
+}

@@ -1,0 +1,20 @@
+// The entry points of scripts/entries.mjs. What needs the build is in `npm run check:package` and `npm run check:released`.
+
+import { spawnSync } from 'node:child_process'
+import * as main from 'meldkit'
+import { expect, test } from 'vitest'
+import { entries, moved } from '../scripts/entries.mjs'
+import { root } from './support/source'
+
+test('package.json and tsconfig.json have the entry points of the list', () => {
+  const { status, stderr } = spawnSync(process.execPath, [`${root}scripts/entries-sync.mjs`, '--check'], {
+    encoding: 'utf8',
+  })
+  expect(status, stderr).toBe(0)
+})
+
+test.each(moved)('meldkit exports the same values as %s', async entry => {
+  const values = Object.entries(await import(/* @vite-ignore */ `${root}${entries[entry]}`))
+  expect(values).not.toEqual([])
+  expect(values.filter(([name, value]) => Reflect.get(main, name) !== value)).toEqual([])
+})
