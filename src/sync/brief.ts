@@ -1,7 +1,7 @@
 /**
- * A single change in few bytes, for a peer that has the change of its writer before it: as most changes are that come over a connection.
+ * A compact encoding of a single change, for a peer that has the writer's previous change.
  *
- * A peer that does not have it cannot read this, and is sent the whole bytes when it has not acknowledged them in time.
+ * A peer without that change cannot decode it. It does not acknowledge, and the retry carries the full encoding.
  */
 import { hasSeen } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'

@@ -14,12 +14,13 @@ import type { AnyCrdt } from '../crdt/contract'
 import { encode } from '../replica/encode'
 import { deltaOf } from '../replica/replica'
 import type { BroadcastExtension, Context } from './extensions'
-import { isLong, type Whole } from './far'
+import { isLong } from './far'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
 import { give, isByWriter, isFarBehind, type Load, loadOf, seenWith, startFragments } from './send'
 import { acknowledged, type Common, type CommonFlight, type OutStream, skippedTo, streamWith } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
 import { heard, type Next, type Peer, peerWith, type SyncState, stateWith, withPeers } from './sync-state'
+import type { Whole } from './transfer'
 
 /** Of more deltas it is not looked up who has some of them: each peer is sent what it lacks. */
 const entriesMax = 64

@@ -7,13 +7,13 @@
  */
 import type { Moment } from '../base/protocol'
 import type { AnyCrdt } from '../crdt/contract'
-import type { GivingFragments, Lacking } from './far'
 import type { Span } from './rejection'
 import type { Room } from './room'
 import type { Common, OutStream } from './stream'
 import type { SyncOptions } from './sync'
 import type { MessageOf, SyncMessage } from './sync-message'
 import type { Next, Peer, SyncState } from './sync-state'
+import type { GivingFragments, Lacking } from './transfer'
 
 /** Gives the machine access to code that a small client does not need. */
 export interface SyncExtensions {

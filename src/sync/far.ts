@@ -1,83 +1,10 @@
 /**
- * What a machine keeps of a peer that is so far behind, or ahead, that the outbox does not reach.
- *
- * All of it belongs to one life of the peer, and may be forgotten at any time: then it begins anew.
+ * Decides if a state is too large for a single message.
  */
 import { heapSize } from '../base/heap-size'
 import type { AnyChamp } from '../collections/champ'
 import type { AnyCrdt } from '../crdt/contract'
-import type { Delta } from '../replica/replica'
-import type { Assembly, Fragments } from './fragments/fragment'
-import type { Coming, Sending } from './fragments/part'
 import { placesOf } from './place'
-import type { RangeAsker } from './ranges/range-asker'
-import type { SyncMessage, SyncSession } from './sync-message'
-
-/** What a peer is given. */
-export type Giving =
-  /** All there was, in fragments. */
-  | {
-      readonly kind: 'fragments'
-      readonly life: SyncSession
-      readonly upTo: number
-      readonly version: Delta<AnyCrdt>
-      /** Where each fragment begins that was made so far, and the next. */
-      readonly starts: readonly Fragments<AnyCrdt>[]
-      /** How many there are, once the last was made. */
-      readonly count: number | undefined
-      readonly had: number
-      readonly sent: number
-      /** The one that was sent again last. */
-      readonly again: number
-      /** Whether it is one long change, beside which newer ones are sent. */
-      readonly isChange: boolean
-      /** The fragment that is sent in parts; no other follows before the peer has it. */
-      readonly sending: Sending | undefined
-    }
-  /** First it is asked where it differs. */
-  | { readonly kind: 'ranges'; readonly life: SyncSession; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
-  /** It is known what it had, and given what it lacks. */
-  | { readonly kind: 'found'; readonly life: SyncSession; readonly theirs: Delta<AnyCrdt> }
-
-/**
- * What a peer was last given in fragments. It puts together all fragments of one life and `upTo`, so those of another version must not
- * follow under the same: the same version is given again.
- */
-export interface Given {
-  readonly life: SyncSession
-  readonly upTo: number
-  readonly fragments: Fragments<AnyCrdt>
-}
-
-/** All there was at a position of the outbox. */
-export interface Whole<T extends AnyCrdt> {
-  readonly upTo: number
-  readonly version: Delta<T>
-  /** Undefined if it goes in fragments. */
-  readonly bytes: Uint8Array | undefined
-  /** The peer that it was given to last. */
-  readonly last: string
-}
-
-/** What a peer gives in fragments. */
-export interface Taking {
-  readonly life: SyncSession
-  readonly upTo: number
-  readonly assembly: Assembly<AnyCrdt>
-  /** The fragment that comes in parts. */
-  readonly coming: Coming | undefined
-}
-
-/** A version that a peer asks about. */
-export interface Asked {
-  readonly life: SyncSession
-  readonly begun: number
-  readonly version: Delta<AnyCrdt>
-  /** Until when it is expected to ask on; meanwhile it is not asked itself. */
-  readonly untilMs: number
-  /** The question that waits for the fingerprints. */
-  readonly ask: Extract<SyncMessage, { kind: 'ask' }> | undefined
-}
 
 /** A peer reads so many entries in some 15 ms, and what takes so much memory. More goes in fragments. */
 const entriesMax = 10_000
@@ -97,14 +24,3 @@ export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   }
   return entries > most
 }
-
-/** What stands for all that a peer lacks before a position of the outbox. */
-export interface Lacking {
-  readonly upTo: number
-  readonly delta: Delta<AnyCrdt>
-  /** Whether it is one long change, and the peer has all before. */
-  readonly isChange?: boolean
-}
-
-/** A running transfer in fragments. */
-export type GivingFragments = Extract<Giving, { kind: 'fragments' }>

@@ -1,7 +1,7 @@
 /**
- * What was heard from one life of a peer: up to where its outbox was joined, and what came early.
+ * Tracks what one session of a peer has sent: the position joined so far, and intervals that arrived early.
  *
- * Forgetting an inbox is safe: whoever gets no acknowledgement sends again what stands for everything before it.
+ * Dropping an inbox is safe. A sender without an acknowledgement resends an interval that covers everything before it.
  */
 import type { SyncSession } from './sync-message'
 

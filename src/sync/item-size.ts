@@ -1,7 +1,7 @@
 /**
- * How large a part of a datum may be that travels in one piece: a text, a list, one entry of a map.
+ * Measures states, and finds items that are too large for any message.
  *
- * Maps and records are cut into fragments (`fragment.ts`), so only these parts can be too large for a message.
+ * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
 import { show } from '../base/error'
 import { sizeWriter } from '../codec/size-writer'

@@ -1,5 +1,5 @@
 /**
- * What this life of a machine knows of a life of a peer, for whoever speaks with that peer beside the machine.
+ * Read-only queries on the state of a sync machine, for the node and the store.
  */
 import {
   type CausalContext,

@@ -1,8 +1,7 @@
 /**
- * The deltas that were made or joined here, numbered from 1 in each life, the newest of them; and intervals of them, joined and
- * encoded once for all who ask.
+ * The most recent deltas made or joined here, numbered from 1 in each session. An interval of them is joined and encoded once for all peers.
  *
- * Position `n` means all before number `n`; what was there when the life began counts as number 0. Left out: who has what.
+ * Position `n` means every delta before number `n`. The state at the start of the session counts as number 0.
  */
 import { heapSize } from '../base/heap-size'
 import { memoByIdentity } from '../base/memo'

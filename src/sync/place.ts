@@ -1,5 +1,5 @@
 /**
- * Where a datum holds what can be taken apart: the fields of a record, however deep, that are no records themselves.
+ * Lists the leaf fields of a type: the fields of nested structs that are not structs themselves.
  */
 import { memoByIdentity } from '../base/memo'
 import type { AnyCrdt } from '../crdt/contract'

@@ -1,8 +1,8 @@
 /**
- * Changes that a replica does not take, and what is said of them.
+ * Types that describe rejected changes.
  *
- * A rejected change is never joined, so the state of each replica stays a function of the changes that it has seen. Left out: how they are
- * found among what came (`judge.ts`), and who gives way (`node/retake.ts`).
+ * A rejected change is never joined, so each replica's state remains a function of the changes it has seen. `change-filter.ts` rejects
+ * changes, and the node decides which replica discards them.
  */
 import type { CausalContext } from '../clock/causal-context'
 

@@ -1,5 +1,5 @@
 /**
- * How much memory is left for what a peer sends: what does not fit is refused before the memory is taken.
+ * Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is allocated.
  */
 import { show } from '../base/error'
 import { withPrototype } from '../base/prototype'

@@ -1,5 +1,5 @@
 /**
- * When a peer is sent what, out of the outbox: a lone change at once, others together while something is on its way.
+ * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is in flight.
  */
 import { contextsDisjoint, joinContexts } from '../clock/causal-context'
 import { countReplicas } from '../clock/replica-map'
@@ -9,11 +9,12 @@ import { encode } from '../replica/encode'
 import { type Delta, emptyDeltaLog, replicaOf } from '../replica/replica'
 import { type Brief, briefOf } from './brief'
 import type { Context, ExtensionName, Times } from './extensions'
-import { isLarge, isLong, type Lacking } from './far'
+import { isLarge, isLong } from './far'
 import { outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
 import { bytesUnderWay, type Flight, type OutStream, sent, skippedTo, streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import { after, type Next, type Peer, peerWith, type SyncState, stateWith, withPeer } from './sync-state'
+import type { Lacking } from './transfer'
 
 /** What a message holds. */
 export interface Load {

@@ -1,8 +1,7 @@
 /**
- * What is told to one life of a peer: how much of the outbox it has, and what is on its way to it.
+ * Tracks what was sent to one session of a peer: the acknowledged position in the outbox, and the messages in flight.
  *
- * Positions only grow while both lives last: what a peer has joined it keeps. So an acknowledgement is true however late it
- * comes, and nothing of this needs a disk. Left out: what the messages hold.
+ * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on disk.
  */
 import type { CausalContext } from '../clock/causal-context'
 import type { SyncSession } from './sync-message'

@@ -9,13 +9,14 @@ import { joinVersions } from '../clock/version-vector'
 import { orderedMap } from '../collections/ordered-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { deltaOf, replica } from '../replica/replica'
+import { acknowledgeOwed, tellSaved } from './acks'
 import type { Context, SyncExtensions, Times } from './extensions'
-import { acknowledgeOwed, greet, hearAck, hearHello, tellSaved } from './greet'
-import { hearChanges } from './hear-changes'
-import { hearRejected } from './hear-rejected'
+import { greet, hearAck, hearHello } from './greet'
 import { messageBytesDefault } from './item-size'
 import { isReachable } from './known'
 import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
+import { hearChanges } from './receive-changes'
+import { hearRejected } from './receive-rejection'
 import type { Span } from './rejection'
 import type { Room } from './room'
 import { sendBatch, sendOrGather, sendTo, sendToAll } from './send'
@@ -26,11 +27,11 @@ import {
   type Next,
   none,
   type Peer,
+  peerOf,
   peerWith,
   type SyncState,
   sessionUnit,
   stateWith,
-  unknownPeer,
   withGrown,
   withoutReader,
   withPeer,
@@ -260,7 +261,7 @@ function hasNothing<T extends AnyCrdt>({ type, delivery }: Context<T>): boolean 
 function found<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'connected'>): Next<T> {
   const { peer: name, role, monotonicMs: nowMs } = event
   if (name === state.self || hasNothing(context)) return { state, effects: [] }
-  const peer = state.peers.get(name) ?? unknownPeer
+  const peer = peerOf(state, name)
   const out = peer.out && streamWith(rewound(peer.out), { retries: 0, isStopped: false, isSlow: false })
   const greeted = greet(withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })), name, nowMs)
   return after(greeted, now => sendTo(context, now, name, nowMs, false))

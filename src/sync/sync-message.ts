@@ -1,11 +1,10 @@
 /**
- * What replicas of one class of data say to each other to come to the same state.
+ * The messages of the sync protocol.
  *
- * States and deltas travel as the canonical bytes of `encode`, made once for disk and network; the rest is plain data. How
- * messages become bytes is the node's affair (`node/wire.ts`).
+ * States and deltas travel as the canonical bytes of `encode`; the rest is plain data, which the node serializes.
  *
- * All that is said is a fact about one life of the sender and one of the receiver, and stays true while both last. So it may be
- * lost, doubled, late and out of order; what was said to or by another life is dropped.
+ * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last. So messages may be
+ * lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
  */
 import type { CausalContext } from '../clock/causal-context'
 import type { VersionVector } from '../clock/version-vector'

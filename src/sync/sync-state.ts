@@ -1,22 +1,22 @@
 /**
- * The state of a synchronizing machine, and the small changes of it that all steps share.
+ * The state of a sync machine, and the updates that all steps share.
  */
 import type { Step } from '../base/machine'
 import { emptyContext } from '../clock/causal-context'
 import { type MatrixClock, matrixUpdate } from '../clock/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../clock/replica-id'
 import { emptyReplicaMap, getOf, setOf } from '../clock/replica-map'
-import { joinVersions, type VersionVector, versionLeq } from '../clock/version-vector'
+import { type VersionVector, versionLeq } from '../clock/version-vector'
 import type { OrderedMap } from '../collections/ordered-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../replica/replica'
-import type { Asked, Given, Giving, Taking, Whole } from './far'
 import type { Inbox } from './inbox'
 import { type Outbox, outboxFirst } from './outbox'
 import type { Barred, Copied } from './rejection'
 import type { Common, OutStream } from './stream'
 import type { PeerKnowledge, SyncEffect, SyncView } from './sync'
-import type { SyncMessage, SyncSession } from './sync-message'
+import type { MessageOf, SyncSession } from './sync-message'
+import type { Asked, Given, Giving, Taking, Whole } from './transfer'
 
 /** A peer: what is known of it, told to it, and heard from it. */
 export interface Peer extends PeerKnowledge {
@@ -67,7 +67,7 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   /** When the timer for heartbeats and retries runs out, at the latest when the first of them is due. */
   readonly tickMs: number
   /** What was said last to a peer that was not heard before: most are said the same. */
-  readonly hello: Extract<SyncMessage, { kind: 'hello' }> | undefined
+  readonly hello: MessageOf<'hello'> | undefined
   /** What clients are given that have nothing; undefined while there are none. */
   readonly whole: Whole<T> | undefined
 }
@@ -172,11 +172,6 @@ export function withNewRow(state: SyncState<AnyCrdt>, name: string, epoch: numbe
   return { epoch, rows: setOf(state.matrix.rows, name as ReplicaId, row) }
 }
 
-/** What a peer has said, joined with what it said before in the same life. */
-export function heardSaved(peer: Peer, saved: VersionVector): VersionVector {
-  return joinVersions(peer.saved, saved)
-}
-
 /** A peer that has just been heard, with what it has seen, sent and been sent by then. */
 export function heard(peer: Peer, nowMs: number, seen = peer.seen, inbox = peer.inbox, out = peer.out): Peer {
   const { saved, role, needsUpgrade, helloMs, toldSaved, giving, given, taking, asked, owedMs } = peer
@@ -197,4 +192,9 @@ export function after<T extends AnyCrdt>(first: Next<T>, then: (state: SyncState
 /** What is left of it when a peer needs it no more. */
 export function withoutReader<T extends AnyCrdt>(whole: Whole<T> | undefined, name: string): Whole<T> | undefined {
   return whole?.last === name ? undefined : whole
+}
+
+/** A peer, known or not. */
+export function peerOf({ peers }: SyncState<AnyCrdt>, name: string): Peer {
+  return peers.get(name) ?? unknownPeer
 }

@@ -1,5 +1,5 @@
 /**
- * Anti-entropy for one class of data on one node, as a machine: what it hears, what it asks for, what it knows.
+ * The public types of anti-entropy for one class of data: options, events, effects and the readable state.
  */
 import type { Machine } from '../base/machine'
 import type { Moment } from '../base/protocol'

@@ -1,5 +1,5 @@
 /**
- * Bytes of a peer: decoded, judged, and joined with the replica; or refused, with nothing changed.
+ * Applies a peer's delta: decodes it, filters it and joins it with the replica. Nothing changes if a check fails.
  */
 import { contextsDisjoint, highestOf } from '../clock/causal-context'
 import { DecodeError } from '../codec/decode-error'
@@ -10,11 +10,10 @@ import { decode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf, type Replica } from '../replica/replica'
 import { type Brief, deltaOfBrief } from './brief'
+import { type Filtered, judge } from './change-filter'
 import type { Context } from './extensions'
-import { type Answer, answerTo, barredIn, isTooFarAhead } from './judge'
 import { outboxPush } from './outbox'
 import { placesOf } from './place'
-import type { Rejection } from './rejection'
 import { limitsOf } from './room'
 import type { SyncEffect } from './sync'
 import type { SyncSession } from './sync-message'
@@ -29,11 +28,7 @@ export type TakenIn<T extends AnyCrdt> =
       readonly seen: Delta<T>['seen']
     }
   | { readonly kind: 'upgrade' }
-  /** The peer is to be told why. */
-  | { readonly kind: 'rejected'; readonly state: SyncState<T>; readonly answer: Answer }
-  /** It will be sent again: nothing is known yet that decides, or what it rests on is not here. */
-  | { readonly kind: 'later'; readonly state: SyncState<T>; readonly note: string }
-  | { readonly kind: 'refused'; readonly state: SyncState<T>; readonly reason: string }
+  | Filtered
 
 /** Takes in what a peer sent in one of its lives. */
 export function takeIn<T extends AnyCrdt>(
@@ -44,11 +39,11 @@ export function takeIn<T extends AnyCrdt>(
   bytes: Uint8Array,
   brief?: Brief,
 ): TakenIn<T> {
-  return attempt(state, () => {
+  return attempt(() => {
     if (brief === undefined || bytes.length > 0)
       return takeDelta(context, state, decode(context.type, bytes, limitsOf(context)), { from, life, bytes })
     const delta = deltaOfBrief(context.type, state.replica, brief, limitsOf(context))
-    if (delta === undefined) return { kind: 'later', state, note: 'change before it is missing' } as const
+    if (delta === undefined) return { kind: 'later', note: 'change before it is missing' } as const
     return 'state' in delta
       ? takeDelta(context, state, delta, { from, life, bytes: undefined })
       : ({ kind: 'joined', state, effects: [], seen: delta.seen } as const)
@@ -67,60 +62,31 @@ export function takeDelta<T extends AnyCrdt>(
   const { id, seen } = replica
   if (Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id)) > highestOf(seen, id)) {
     const reason = `It holds changes of ${id}, who has not made them: it is forged, or two nodes use one id.`
-    return { kind: 'refused', state, reason }
+    return { kind: 'refused', reason }
   }
-  return attempt(state, () => {
+  return attempt(() => {
     // Also what is no news is compared: it may be a fork.
     const merged = merge(type, replica, delta)
     if (merged === replica) return { kind: 'joined', state, effects: [], seen: delta.seen }
     const answer = canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
-    if (answer !== true) return { kind: 'refused', state, reason: answer || 'It is forbidden by canApply.' }
+    if (answer !== true) return { kind: 'refused', reason: answer || 'It is forbidden by canApply.' }
     const judged = judge(context, state, source.from, delta, merged)
     if (judged !== undefined) return judged
     return grown(type, state, merged, delta, source)
   })
 }
 
-/** Why changes are not joined, if they are no fault but not wanted. */
-function judge<T extends AnyCrdt>(
-  { type, judge: rule, fits, elsewhere, clockAheadMs, now }: Context<T>,
-  state: SyncState<T>,
-  from: string,
-  delta: Delta<T>,
-  after: Replica<T>,
-): Exclude<TakenIn<T>, { kind: 'joined' | 'upgrade' }> | undefined {
-  const { replica: before } = state
-  const rejected = (why: Rejection, wallMs?: number) =>
-    ({ kind: 'rejected', state, answer: answerTo(state, why, before, after, wallMs) }) as const
-  const barred = barredIn(state, from, before, after)
-  if (barred !== undefined) return rejected({ ...barred, word: barred.peer }, barred.isFast ? now?.fromMs : undefined)
-  const rejection = rule?.(from, { before, after }, delta)
-  if (rejection !== undefined) return rejected(rejection)
-  const role = state.peers.get(from)?.role
-  const problem = fits?.(delta, { before, after }, elsewhere)
-  // Without a server it is not said who gives way: a small device must not make others give up what they hold.
-  if (problem !== undefined)
-    return role === undefined ? { kind: 'refused', state, reason: problem } : rejected({ reason: problem, data: [] })
-  if (now === undefined || role === 'server') return undefined
-  const judging = { aheadMs: clockAheadMs, isClient: role === 'client', hasRule: rule !== undefined }
-  const isAhead = isTooFarAhead(type, before, delta, judging, now)
-  if (isAhead === 'unknown') return { kind: 'later', state, note: 'clock in doubt' }
-  return isAhead ? rejected({ reason: tooFarAhead, data: [] }, now.toMs) : undefined
-}
-
-const tooFarAhead = 'Its time is too far ahead of the clock of the other store.'
+/** The result for bytes that are invalid or of a newer schema. */
+export type Unreadable = Extract<TakenIn<AnyCrdt>, { kind: 'upgrade' | 'refused' }>
 
 /** What came of bytes that may be wrong. */
-export function attempt<T extends AnyCrdt, Result>(
-  state: SyncState<T>,
-  take: () => Result,
-): Result | Extract<TakenIn<T>, { kind: 'upgrade' | 'refused' }> {
+export function attempt<Result>(take: () => Result): Result | Unreadable {
   try {
     return take()
   } catch (error) {
     if (error instanceof DecodeError && error.code === 'upgrade') return { kind: 'upgrade' }
     if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
-    return { kind: 'refused', state, reason: error.message }
+    return { kind: 'refused', reason: error.message }
   }
 }
 

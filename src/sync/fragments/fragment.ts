@@ -1,9 +1,7 @@
 /**
- * A large state as fragments, each encoded and decoded alone in a few milliseconds, and put together beside the replica.
+ * Splits a large state into fragments and assembles them. Each fragment is encoded or decoded in a few milliseconds.
  *
- * The head says what the whole has seen; each fragment holds some of its entries. What is put together is merged at once, so
- * that nobody sees a half. Left out: loss and order; fragments may come in any order and twice, and the receiver knows which
- * are missing.
+ * The head carries the causal context, and each fragment some entries. Fragments may arrive twice and in any order.
  */
 import { heapSize } from '../../base/heap-size'
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clock/causal-context'

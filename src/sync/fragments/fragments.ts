@@ -1,26 +1,24 @@
 /**
- * Fragments of all that a peer has, put together beside the replica and joined at once; and what a peer has of ours.
+ * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in one step.
  */
 import { heapSize } from '../../base/heap-size'
 import type { Moment } from '../../base/protocol'
 import type { MemoryLimits } from '../../codec/format'
 import type { AnyCrdt } from '../../crdt/contract'
 import type { Delta } from '../../replica/replica'
+import { acknowledge, owe } from '../acks'
 import type { Context, FragmentsExtension, Times } from '../extensions'
-import type { Taking } from '../far'
-import { acknowledge, greetAnew } from '../greet'
-import { joinWhole, notUnderstood, passedOn, peerOf } from '../hear-changes'
+import { greetAnew } from '../greet'
 import { emptyInbox } from '../inbox'
+import { advance, notTaken, passedOn, releaseAll, settle } from '../receive-changes'
 import { limitsOf } from '../room'
-import type { SyncMessage } from '../sync-message'
-import { heard, type Next, peerWith, type SyncState, withPeer } from '../sync-state'
+import type { MessageOf, SyncSession } from '../sync-message'
+import { after, heard, type Next, peerOf, peerWith, type SyncState, withPeer } from '../sync-state'
 import { attempt, type TakenIn, takeDelta } from '../take-in'
+import type { Taking } from '../transfer'
 import { assembled, assemblyOf, fragmentsHad, withFragment } from './fragment'
-import { type Fragment, type Part, wholeOf, withPart } from './part'
+import { type Fragment, type Part, withPart } from './part'
 import { beginFragments, fragmentsAgain, moreFragments, moreParts } from './send-fragments'
-
-type HadPart = Extract<SyncMessage, { kind: 'had part' }>
-type Had = Extract<SyncMessage, { kind: 'had' }>
 
 /** The extension. */
 export const fragments: FragmentsExtension = {
@@ -29,9 +27,8 @@ export const fragments: FragmentsExtension = {
   receive(context, state, name, message, moment) {
     switch (message.kind) {
       case 'fragment':
-        return hearFragment(context, state, name, message, moment)
       case 'part':
-        return hearPart(context, state, name, message, moment)
+        return hearFragment(context, state, name, message, moment)
       case 'had':
         return hearHad(context, state, name, message, moment)
       case 'had part':
@@ -45,7 +42,7 @@ function hearFragment<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  message: Fragment,
+  message: Fragment | Part,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const { session: life, upTo } = message
@@ -55,13 +52,17 @@ function hearFragment<T extends AnyCrdt>(
   const start = withPeer(state, name, peerWith(peer, { inbox }))
   if (upTo <= inbox.position) return acknowledge(start, name)
   const known = peer.taking?.life === life && peer.taking.upTo === upTo ? peer.taking : undefined
-  const taking = attempt(state, () => put(context.type, limitsBeside(context, state), known, message))
+  const taking = attempt(() => assemble(context, state, known, message))
   if (taking === undefined) return tellHad(start, name, message, 0)
   if ('kind' in taking) return notTaken(start, name, taking)
-  const whole = assembled(taking.assembly)
+  const { assembly, coming } = taking
+  const whole = coming === undefined ? assembled(assembly) : undefined
   if (whole === undefined) {
     const next = withPeer(start, name, peerWith(peer, { inbox, taking }))
-    return tellHad(next, name, message, fragmentsHad(taking.assembly))
+    if (coming === undefined) return tellHad(next, name, message, fragmentsHad(assembly))
+    const { number, had } = coming
+    const progress = { kind: 'had part', session: life, by: state.session, upTo, number, had } as const
+    return { state: next, effects: [{ kind: 'send', to: name, message: progress }] }
   }
   const ready = withPeer(start, name, peerWith(peer, { inbox, taking: undefined }))
   const taken = takeDelta(context, ready, whole as Delta<T>, { from: name, life, bytes: undefined })
@@ -69,60 +70,22 @@ function hearFragment<T extends AnyCrdt>(
   return passedOn(context, state, next, nowMs)
 }
 
-/** A part of a long fragment has come: with the last one the fragment has. */
-function hearPart<T extends AnyCrdt>(
+/** Adds a fragment or a part to a transfer. Returns undefined if it arrives before the head. */
+function assemble<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
-  name: string,
-  message: Part,
-  moment: Moment,
-): Next<T> {
-  const { session: life, to, upTo, number, isLast, head } = message
-  if (to !== state.session) return greetAnew(state, name, moment.monotonicMs)
-  const peer = heard(peerOf(state, name), moment.monotonicMs)
-  const inbox = peer.inbox?.life === life ? peer.inbox : emptyInbox(life)
-  const start = withPeer(state, name, peerWith(peer, { inbox }))
-  if (upTo <= inbox.position) return acknowledge(start, name)
-  const known = peer.taking?.life === life && peer.taking.upTo === upTo ? peer.taking : undefined
-  const taking = attempt(state, () => {
-    const limits = limitsBeside(context, state)
-    const assembly = known?.assembly ?? (head && assemblyOf<AnyCrdt>(context.type, head, limits))
-    return assembly && { life, upTo, assembly, coming: withPart(known?.coming, message, limits) }
-  })
-  if (taking === undefined) return tellHad(start, name, message, 0)
-  if ('kind' in taking) return notTaken(start, name, taking)
-  const bytes = wholeOf(taking.coming)
-  if (bytes !== undefined) {
-    const fragment = { kind: 'fragment', session: life, to, upTo, number, isLast, head, bytes } as const
-    return hearFragment(context, start, name, fragment, moment)
-  }
-  const had = { kind: 'had part', session: life, by: state.session, upTo, number, had: taking.coming.had } as const
-  const next = withPeer(start, name, peerWith(peer, { inbox, taking }))
-  return { state: next, effects: [{ kind: 'send', to: name, message: had }] }
-}
-
-/** Notes that something cannot be read, or is refused. */
-function notTaken<T extends AnyCrdt>(
-  state: SyncState<T>,
-  name: string,
-  taken: Extract<TakenIn<T>, { kind: 'upgrade' | 'refused' }>,
-): Next<T> {
-  return taken.kind === 'refused'
-    ? { state, effects: [{ kind: 'refused', from: name, reason: taken.reason }] }
-    : { state: notUnderstood(state, name), effects: [{ kind: 'note', note: 'needs upgrade' }] }
-}
-
-/** What was put together with one fragment more; undefined for one that comes before the head. */
-function put<T extends AnyCrdt>(
-  type: T,
-  limits: MemoryLimits,
   known: Taking | undefined,
-  { session: life, upTo, number, isLast, head, bytes }: Fragment,
+  message: Fragment | Part,
 ): Taking | undefined {
-  const begun = known?.assembly ?? (head && assemblyOf<AnyCrdt>(type, head, limits))
-  return (
-    begun && { life, upTo, assembly: withFragment<AnyCrdt>(begun, number, isLast, bytes, limits), coming: undefined }
-  )
+  const { session: life, upTo, number, isLast, head } = message
+  const limits = limitsBeside(context, state)
+  const assembly = known?.assembly ?? (head && assemblyOf<AnyCrdt>(context.type, head, limits))
+  if (assembly === undefined) return undefined
+  if (message.kind === 'fragment')
+    return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), coming: undefined }
+  const coming = withPart(known?.coming, message, limits)
+  if (coming.had < coming.size) return { life, upTo, assembly, coming }
+  return assemble(context, state, known, { ...message, kind: 'fragment', bytes: coming.bytes })
 }
 
 function tellHad<T extends AnyCrdt>(
@@ -141,7 +104,7 @@ function hearHad<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  { session, by, upTo, count }: Had,
+  { session, by, upTo, count }: MessageOf<'had'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const peer = state.peers.get(name)
@@ -155,7 +118,7 @@ function hearHad<T extends AnyCrdt>(
 function hearHadPart<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
-  { session, by, upTo, number, had }: HadPart,
+  { session, by, upTo, number, had }: MessageOf<'had part'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const peer = state.peers.get(name)
@@ -174,4 +137,17 @@ export function limitsBeside({ limits, room }: Times, { peers }: SyncState<AnyCr
     if (giving?.kind === 'ranges') bytes -= Math.max(0, heapSize(giving.asker.state) - heapSize(giving.asker.own.state))
   }
   return limitsOf({ limits, room: { ...room, bytes } })
+}
+
+/** What stands for all of a peer's outbox before `upTo` was taken in, or not. */
+function joinWhole<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  { life, upTo }: { readonly life: SyncSession; readonly upTo: number },
+  taken: TakenIn<T>,
+  nowMs: number,
+): Next<T> {
+  const next = advance(name, upTo, settle(name, life, taken, state))
+  return after(releaseAll(context, next, name, life), now => owe(context, now, name, nowMs))
 }

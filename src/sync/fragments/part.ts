@@ -1,15 +1,15 @@
 /**
- * Long fragments in parts: a value that cannot be cut has as many bytes as it has, and other messages go between its parts.
+ * Splits the bytes of a long fragment into parts, so that other messages can pass a single large value.
  *
- * The first part asks whether the peer takes parts: earlier releases get the whole fragment in its place (`node/connection-codec.ts`). The
- * others follow when the peer says how much it has. Left out: networks that lose messages, where fragments are sent as they are.
+ * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The others follow when
+ * the peer reports progress. Parts are used on reliable connections only.
  */
 import { DecodeError } from '../../codec/decode-error'
 import { type MemoryLimits, sizeMaxDefault } from '../../codec/format'
-import type { SyncMessage } from '../sync-message'
+import type { MessageOf } from '../sync-message'
 
-export type Fragment = Extract<SyncMessage, { kind: 'fragment' }>
-export type Part = Extract<SyncMessage, { kind: 'part' }>
+export type Fragment = MessageOf<'fragment'>
+export type Part = MessageOf<'part'>
 
 /** What is longer is sent in parts of this size. */
 const partBytesMax = 128 * 1024
@@ -85,9 +85,4 @@ export function withPart(known: Coming | undefined, part: Part, limits: MemoryLi
   }
   room.set(bytes, from)
   return { number, size, had, bytes: room }
-}
-
-/** The bytes of a fragment, once all of it has come. */
-export function wholeOf({ size, had, bytes }: Coming): Uint8Array | undefined {
-  return had < size ? undefined : bytes
 }

@@ -1,16 +1,16 @@
 /**
- * Giving all there is in fragments, to a peer that has nothing of it: some at a time, so that no step takes long.
+ * Sends a large state or delta in fragments, a few per step, so that no step takes long.
  */
 import { memoByIdentity } from '../../base/memo'
 import type { AnyCrdt } from '../../crdt/contract'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDelta } from '../../replica/replica'
 import type { Context } from '../extensions'
-import type { GivingFragments, Lacking } from '../far'
 import { outboxEnd } from '../outbox'
 import { type OutStream, sent } from '../stream'
 import type { SyncEffect } from '../sync'
 import { type Next, type Peer, peerWith, type SyncState, withPeer } from '../sync-state'
+import type { GivingFragments, Lacking } from '../transfer'
 import { encodeHead, type Fragments, fragmentsOf, nextFragment } from './fragment'
 import { partsAfter, partsOf } from './part'
 

@@ -1,14 +1,12 @@
 /**
- * Fingerprints of persistent maps: two maps of equal content have equal ones, and others almost never.
+ * Fingerprints of persistent maps and their ranges. Equal maps have equal fingerprints, and different maps almost never do.
  *
- * The shape of a map follows from its content alone, so a node's fingerprint is a hash over those of its entries and
- * sub-nodes in their order, with their number. It is remembered with the node, so that after an edit only the path to it is
- * computed anew. 64 bits keep accidents away, and nothing is kept from an adversary who crafts states to collide: ask only
- * peers that are trusted to relay.
+ * A map's shape depends only on its content, so a node's fingerprint hashes its size, entries and children in order. It is cached per
+ * node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones: compare only with trusted peers.
  */
 import { memoByIdentity } from '../../base/memo'
 import { hashWriter } from '../../codec/hash-writer'
-import { type AnyChamp, champNode, dataLength } from '../../collections/champ'
+import { type AnyChamp, champNode, childAt, dataLength } from '../../collections/champ'
 import type { Scalar } from '../../collections/key'
 import type { AnyCrdt } from '../../crdt/contract'
 import { placesOf } from '../place'
@@ -108,4 +106,37 @@ export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number)
     if (left === 0) return false
   }
   return true
+}
+
+/** The sub-ranges of a range, by their next five bits: which hold something, and their fingerprints. */
+export interface Children {
+  readonly kind: 'children'
+  readonly bits: number
+  readonly prints: readonly Fingerprint[]
+}
+
+/** Up to so many entries are compared by a list of them, more by the fingerprints of parts. */
+export const listMax = 32
+
+/** The parts of a node at a level. */
+export function childrenOf(prints: Fingerprinter, node: AnyChamp, level: number): Children {
+  const bits = (node.dataMap | node.nodeMap) >>> 0
+  const held: Fingerprint[] = []
+  for (let rest = bits; rest !== 0; rest &= rest - 1) held.push(prints.node(childAt(node, rest & -rest, level)))
+  return { kind: 'children', bits, prints: held }
+}
+
+/** Calls `visit` for each part that either side holds, with what is held here, and with the fingerprint there. */
+export function eachChild(
+  node: AnyChamp,
+  level: number,
+  theirs: Pick<Children, 'bits' | 'prints'>,
+  visit: (digit: number, child: AnyChamp, theirs: Fingerprint | undefined) => void,
+): void {
+  let at = 0
+  for (let digit = 0; digit < 32; digit++) {
+    const bit = 1 << digit
+    const print = theirs.bits & bit ? theirs.prints[at++] : undefined
+    if (print !== undefined || (node.dataMap | node.nodeMap) & bit) visit(digit, childAt(node, bit, level), print)
+  }
 }

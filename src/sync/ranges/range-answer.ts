@@ -1,7 +1,7 @@
 /**
- * The side that is asked where it differs: a function of its version and the question, so it remembers nothing.
+ * Answers range queries. An answer depends only on a version and the query.
  *
- * All questions of one reconciliation are to be answered from one version, which the caller keeps while it is asked.
+ * The caller must answer all queries of one comparison from the same version.
  */
 import type { Limits } from '../../codec/format'
 import { type AnyChamp, champEntries, champOf } from '../../collections/champ'
@@ -10,18 +10,25 @@ import type { Scalar } from '../../collections/key'
 import type { AnyCrdt } from '../../crdt/contract'
 import type { Delta } from '../../replica/replica'
 import { type Place, placesOf } from '../place'
-import { type Fingerprint, fingerprinterOf, printOf, samePrint } from './fingerprint'
+import {
+  type Children,
+  childrenOf,
+  eachChild,
+  type Fingerprint,
+  fingerprinterOf,
+  listMax,
+  printOf,
+  samePrint,
+} from './fingerprint'
 import {
   type AnswerWriter,
   type AskedRange,
   answerWriter,
-  type Children,
   decodeAsk,
   type Listed,
   type Prefix,
   type UnknownRange,
-} from './range-body'
-import { childrenOf, eachChild, listMax, mapOf } from './range-tree'
+} from './range-codec'
 
 /** So few are told without asking what the other side has. */
 const tellMax = 4
@@ -98,4 +105,9 @@ function answerList(place: Place, prefix: Prefix, { prints }: Listed, node: AnyC
   for (const [key, value] of champEntries(node)) if (!lacks.delete(nameOf(entry(key, value)))) more.push([key, value])
   if (lacks.size === 0 && more.length === 0) return
   answer.add({ place, prefix, holds: { kind: 'changes', lacks: [...lacks.values()], state: champOf(more) } })
+}
+
+/** The entries of any node as a map. */
+function mapOf(node: AnyChamp): AnyChamp {
+  return champOf(champEntries(node))
 }

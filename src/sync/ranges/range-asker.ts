@@ -1,13 +1,11 @@
 /**
- * The side that finds out what another version holds where the two differ, as a persistent value.
+ * The querying side of a range comparison, as an immutable value.
  *
- * It asks about ranges of its maps by fingerprint and is told of those that differ, finer each time, until it knows what the
- * other version holds there. What comes out is that version, built out of its own; so the exact difference each way is at
- * hand, and is merged and sent as any other delta. One side asks, both come to have everything.
+ * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its own. The exact
+ * difference in each direction is then an ordinary delta.
  *
- * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ: ranges are prefixes of hashes, since the tree is
- * there already and its shape is agreed on; only one side remembers anything; the states of entries are told, so that a
- * removal is known from the dots seen and not from absence.
+ * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes, because both sides
+ * already have that tree. Only one side keeps state. Answers carry entries, so a removal follows from the dots seen, not from absence.
  */
 import { type CausalContext, emptyContext } from '../../clock/causal-context'
 import type { Limits } from '../../codec/format'
@@ -18,9 +16,8 @@ import type { AnyCrdt, State } from '../../crdt/contract'
 import { decode } from '../../replica/encode'
 import { type Delta, makeDelta } from '../../replica/replica'
 import { type Place, placesOf } from '../place'
-import { type Fingerprint, fingerprinterOf, printOf, samePrint } from './fingerprint'
-import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-body'
-import { childrenOf, eachChild, listMax } from './range-tree'
+import { childrenOf, eachChild, type Fingerprint, fingerprinterOf, listMax, printOf, samePrint } from './fingerprint'
+import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-codec'
 
 /** How many ranges one question is about at most. */
 const rangesMax = 64

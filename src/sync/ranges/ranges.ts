@@ -10,17 +10,27 @@ import type { AnyCrdt } from '../../crdt/contract'
 import { diff } from '../../replica/diff'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { Context, RangesExtension, Times } from '../extensions'
-import type { Asked, Giving } from '../far'
 import { encodeHead } from '../fragments/fragment'
 import { limitsBeside } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { greet, greetAnew } from '../greet'
-import { notUnderstood, passedOn, peerOf, settle } from '../hear-changes'
+import { notUnderstood, passedOn, settle } from '../receive-changes'
 import { sendTo } from '../send'
 import { type OutStream, sent } from '../stream'
-import type { SyncMessage } from '../sync-message'
-import { after, heard, type Next, type Peer, peerWith, type SyncState, stateWith, withPeer } from '../sync-state'
+import type { MessageOf } from '../sync-message'
+import {
+  after,
+  heard,
+  type Next,
+  type Peer,
+  peerOf,
+  peerWith,
+  type SyncState,
+  stateWith,
+  withPeer,
+} from '../sync-state'
 import { attempt, takeDelta } from '../take-in'
+import type { Asked, Giving } from '../transfer'
 import { warmFingerprints } from './fingerprint'
 import { answerRanges } from './range-answer'
 import { askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-asker'
@@ -91,7 +101,7 @@ function answerPeer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>,
   if (!warmFingerprints(context.type, version.state, warmEntries)) return warmLater(state)
   const answered: Asked = { ...asked, ask: undefined }
   const next = withPeer(state, name, peerWith(peer, { asked: answered }))
-  const bytes = attempt(state, () => answerRanges<AnyCrdt>(context.type, version, ask.bytes, context.limits))
+  const bytes = attempt(() => answerRanges<AnyCrdt>(context.type, version, ask.bytes, context.limits))
   if (!(bytes instanceof Uint8Array)) {
     const isRefused = bytes.kind === 'refused'
     const effect = isRefused ? ({ kind: 'refused', from: name, reason: bytes.reason } as const) : needsUpgrade
@@ -123,9 +133,6 @@ function warmLater<T extends AnyCrdt>(state: SyncState<T>): Next<T> {
   return { state: stateWith(state, { isWarming: true }), effects: [{ kind: 'timer', timer: 'warm', afterMs: 1 }] }
 }
 
-type Ask = Extract<SyncMessage, { kind: 'ask' }>
-type Answer = Extract<SyncMessage, { kind: 'answer' }>
-
 /** How many waiting times a peer that asks is expected to ask on. */
 const patience = 4
 
@@ -134,7 +141,7 @@ function hearAsk<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  ask: Ask,
+  ask: MessageOf<'ask'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   if (ask.to !== state.session) return greetAnew(state, name, nowMs)
@@ -154,7 +161,7 @@ function hearAnswer<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  { session, to, begun, round, head, bytes }: Answer,
+  { session, to, begun, round, head, bytes }: MessageOf<'answer'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const known = state.peers.get(name)
@@ -163,7 +170,7 @@ function hearAnswer<T extends AnyCrdt>(
   const { life, asker } = giving
   if (life !== session || giving.begun !== begun || asker.round !== round) return { state, effects: [] }
   const peer = heard(known, nowMs)
-  const next = attempt(state, () => withAnswer(asker, bytes, head, limitsBeside(context, state)))
+  const next = attempt(() => withAnswer(asker, bytes, head, limitsBeside(context, state)))
   if ('kind' in next && next.kind === 'refused')
     return { state: without(state, name, peer), effects: [{ kind: 'refused', from: name, reason: next.reason }] }
   if ('kind' in next) return instead(context, notUnderstood(without(state, name, peer), name), name, nowMs)

@@ -1,5 +1,5 @@
 /**
- * A peer does not take what it was sent: what it was is found out delta by delta, and told to whoever decides what to do.
+ * Handles a peer's rejection: finds the rejected delta by resending one at a time, then reports it to the node.
  */
 import type { Moment } from '../base/protocol'
 import { type CausalContext, contextLeq, contextsDisjoint, emptyContext, joinContexts } from '../clock/causal-context'
@@ -11,17 +11,15 @@ import { placesOf } from './place'
 import type { Rejected } from './rejection'
 import { sendTo } from './send'
 import { sentSingly, stopped } from './stream'
-import type { SyncMessage } from './sync-message'
+import type { MessageOf } from './sync-message'
 import { heard, type Next, peerWith, type SyncState, withPeer } from './sync-state'
-
-type Rejection = Extract<SyncMessage, { kind: 'rejected' }>
 
 /** Sends several deltas that were rejected again, one at a time; of one it says so, and sends nothing behind it. */
 export function hearRejected<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  { session, by, seen, again, data, reason, word, wallMs }: Rejection,
+  { session, by, seen, again, data, reason, word, wallMs }: MessageOf<'rejected'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const peer = state.peers.get(name)

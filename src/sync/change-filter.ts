@@ -1,6 +1,5 @@
 /**
- * Which changes of others are not taken: those that were given up here before, and those whose stamps are too far ahead. What else is not
- * taken is the affair of a rule from outside.
+ * Decides if a peer's changes are accepted. It checks changes discarded earlier, the application's rule, memory and stamps, in that order.
  */
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
 import { stampMax } from '../clock/hlc'
@@ -8,16 +7,54 @@ import { countReplicas } from '../clock/replica-map'
 import type { DotWithStamp, Writer } from '../codec/format'
 import { sizeWriter } from '../codec/size-writer'
 import type { AnyCrdt } from '../crdt/contract'
-import type { Delta } from '../replica/replica'
+import type { Delta, Replica } from '../replica/replica'
+import type { Context } from './extensions'
 import type { Barred, Rejection, Span } from './rejection'
-import type { SyncMessage } from './sync-message'
+import type { MessageOf } from './sync-message'
 import type { SyncState } from './sync-state'
 
 /** What is told to the sender of a change. */
-export type Answer = Omit<Extract<SyncMessage, { kind: 'rejected' }>, 'kind' | 'session' | 'by'>
+type Answer = Omit<MessageOf<'rejected'>, 'kind' | 'session' | 'by'>
+
+/** The reason why a delta is not joined. */
+export type Filtered =
+  /** The peer is to be told why. */
+  | { readonly kind: 'rejected'; readonly answer: Answer }
+  /** It will be sent again: nothing is known yet that decides, or what it rests on is not here. */
+  | { readonly kind: 'later'; readonly note: string }
+  | { readonly kind: 'refused'; readonly reason: string }
+
+/** Why changes are not joined, if they are no fault but not wanted. */
+export function judge<T extends AnyCrdt>(
+  { type, judge: rule, fits, elsewhere, clockAheadMs, now }: Context<T>,
+  state: SyncState<T>,
+  from: string,
+  delta: Delta<T>,
+  after: Replica<T>,
+): Filtered | undefined {
+  const { replica: before } = state
+  const rejected = (why: Rejection, wallMs?: number) =>
+    ({ kind: 'rejected', answer: answerTo(state, why, before, after, wallMs) }) as const
+  const barred = barredIn(state, from, before, after)
+  if (barred !== undefined) return rejected({ ...barred, word: barred.peer }, barred.isFast ? now?.fromMs : undefined)
+  const rejection = rule?.(from, { before, after }, delta)
+  if (rejection !== undefined) return rejected(rejection)
+  const role = state.peers.get(from)?.role
+  const problem = fits?.(delta, { before, after }, elsewhere)
+  // Without a server it is not said who gives way: a small device must not make others give up what they hold.
+  if (problem !== undefined)
+    return role === undefined ? { kind: 'refused', reason: problem } : rejected({ reason: problem, data: [] })
+  if (now === undefined || role === 'server') return undefined
+  const judging = { aheadMs: clockAheadMs, isClient: role === 'client', hasRule: rule !== undefined }
+  const isAhead = isTooFarAhead(type, before, delta, judging, now)
+  if (isAhead === 'unknown') return { kind: 'later', note: 'clock in doubt' }
+  return isAhead ? rejected({ reason: tooFarAhead, data: [] }, now.toMs) : undefined
+}
+
+const tooFarAhead = 'Its time is too far ahead of the clock of the other store.'
 
 /** The answer to changes that are not taken. */
-export function answerTo(
+function answerTo(
   { barred }: SyncState<AnyCrdt>,
   { reason, data, word }: Rejection,
   before: Delta<AnyCrdt>,
@@ -29,7 +66,7 @@ export function answerTo(
 }
 
 /** Why changes are not taken that were given up here before; undefined for all others. A server is always believed. */
-export function barredIn(
+function barredIn(
   { barred, peers }: SyncState<AnyCrdt>,
   from: string,
   before: Delta<AnyCrdt>,
@@ -49,7 +86,7 @@ const perMs = 1024
 const yearMs = 365 * 86_400_000
 
 /** Who judges a clock, and of whom. */
-export interface Judging {
+interface Judging {
   readonly aheadMs: number
   readonly isClient: boolean
   /** Whether changes are judged here: mostly nobody else does, where no peer is a server. */
@@ -62,7 +99,7 @@ export interface Judging {
  * Stamps may always be a second ahead of those that are here: else whoever has seen these could not write any more. Among equals a clock
  * must be a year ahead, since nobody knows whose is right; and who has nothing yet takes all that leaves stamps for later changes.
  */
-export function isTooFarAhead<T extends AnyCrdt>(
+function isTooFarAhead<T extends AnyCrdt>(
   type: T,
   before: Delta<T>,
   delta: Delta<T>,

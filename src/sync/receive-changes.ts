@@ -1,32 +1,23 @@
 /**
- * An interval of a peer's outbox has come: joined when its turn is there, and held, or joined all the same, when it is early.
+ * Receives intervals of a peer's outbox. The next one in order is joined; an early one is held or joined, depending on the delivery.
  */
 import type { Moment } from '../base/protocol'
 import { type CausalContext, joinContexts, sharedContext } from '../clock/causal-context'
 import { replicaIdParts } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
+import { acknowledge, authorsWith, owe } from './acks'
 import type { Context } from './extensions'
-import { acknowledge, authorsWith, greet, greetAnew, owe } from './greet'
+import { greet, greetAnew } from './greet'
 import { advanced, type Early, emptyInbox, heldBytes, hold, type Inbox, released } from './inbox'
 import { outboxEnd } from './outbox'
 import { sendToAll } from './send'
 import { streamWith } from './stream'
 import type { SyncEffect } from './sync'
-import type { SyncMessage, SyncSession } from './sync-message'
-import {
-  after,
-  heard,
-  type Next,
-  type Peer,
-  peerWith,
-  type SyncState,
-  unknownPeer,
-  withPeer,
-  withPeers,
-} from './sync-state'
-import { type TakenIn, takeIn } from './take-in'
+import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
+import { after, heard, type Next, type Peer, peerOf, peerWith, type SyncState, withPeer, withPeers } from './sync-state'
+import { type TakenIn, takeIn, type Unreadable } from './take-in'
 
-type Changes = Extract<SyncMessage, { kind: 'changes' }>
+type Changes = MessageOf<'changes'>
 
 /** Takes in what has come, and acknowledges what is joined without a gap. */
 export function hearChanges<T extends AnyCrdt>(
@@ -37,7 +28,7 @@ export function hearChanges<T extends AnyCrdt>(
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   if (message.to !== state.session) return greetAnew(state, name, nowMs)
-  const peer = state.peers.get(name) ?? unknownPeer
+  const peer = peerOf(state, name)
   const inbox = peer.inbox?.life === message.session ? peer.inbox : emptyInbox(message.session)
   const isKnown = peer.out?.life === message.session
   const isNext = message.from <= inbox.position
@@ -77,7 +68,7 @@ function hearNext<T extends AnyCrdt>(
     next = { state: withPeers(grown, grown.peers.with(name, now), authors), effects }
   } else {
     const start = withPeer(state, name, heard(peer, nowMs, peer.seen, inbox))
-    next = settle(name, session, 'state' in taken ? { ...taken, state: start } : taken, start)
+    next = settle(name, session, taken, start)
   }
   return after(next, now => owe(context, now, name, nowMs, isPatient))
 }
@@ -99,19 +90,6 @@ export function passedOn<T extends AnyCrdt>(
   return after(next, now => sendToAll(context, now, nowMs, false))
 }
 
-/** What stands for all of a peer's outbox before `upTo` was taken in, or not. */
-export function joinWhole<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  { life, upTo }: { readonly life: SyncSession; readonly upTo: number },
-  taken: TakenIn<T>,
-  nowMs: number,
-): Next<T> {
-  const next = advance(name, upTo, settle(name, life, taken, state))
-  return after(releaseAll(context, next, name, life), now => owe(context, now, name, nowMs))
-}
-
 /** What comes in its turn is joined, and with it what was held until now. */
 function inTurn<T extends AnyCrdt>(
   context: Context<T>,
@@ -125,7 +103,12 @@ function inTurn<T extends AnyCrdt>(
 }
 
 /** Joins what was held until now and whose turn has come. */
-function releaseAll<T extends AnyCrdt>(context: Context<T>, first: Next<T>, name: string, life: SyncSession): Next<T> {
+export function releaseAll<T extends AnyCrdt>(
+  context: Context<T>,
+  first: Next<T>,
+  name: string,
+  life: SyncSession,
+): Next<T> {
   let next = first
   for (let turn = releasedFrom(next.state, name); turn !== undefined; turn = releasedFrom(next.state, name)) {
     const [interval, inbox] = turn
@@ -157,7 +140,11 @@ function join<T extends AnyCrdt>(
 }
 
 /** Counts what was joined; all else comes again. */
-function advance<T extends AnyCrdt>(name: string, upTo: number, { state, effects, isTaken }: Settled<T>): Next<T> {
+export function advance<T extends AnyCrdt>(
+  name: string,
+  upTo: number,
+  { state, effects, isTaken }: Settled<T>,
+): Next<T> {
   if (!isTaken) return { state, effects }
   const peer = peerOf(state, name)
   const inbox = advanced(peer.inbox as Inbox, upTo)
@@ -210,27 +197,18 @@ export function settle<T extends AnyCrdt>(
 ): Settled<T> {
   switch (taken.kind) {
     case 'upgrade':
-      return {
-        state: notUnderstood(before, name),
-        effects: [{ kind: 'note', note: 'needs upgrade' }],
-        isTaken: false,
-      }
     case 'refused':
-      return {
-        state: taken.state,
-        effects: [{ kind: 'refused', from: name, reason: taken.reason }],
-        isTaken: false,
-      }
+      return { ...notTaken(before, name, taken), isTaken: false }
     case 'rejected': {
       const message: SyncMessage = { kind: 'rejected', session: life, by: before.session, ...taken.answer }
       const effects: SyncEffect<T>[] = [
         { kind: 'note', note: 'change rejected' },
         { kind: 'send', to: name, message },
       ]
-      return { state: taken.state, effects, isTaken: false }
+      return { state: before, effects, isTaken: false }
     }
     case 'later':
-      return { state: taken.state, effects: [{ kind: 'note', note: taken.note }], isTaken: false }
+      return { state: before, effects: [{ kind: 'note', note: taken.note }], isTaken: false }
     case 'joined': {
       const peer = peerOf(taken.state, name)
       const seen =
@@ -256,7 +234,9 @@ export function notUnderstood<T extends AnyCrdt>(state: SyncState<T>, name: stri
   return withPeer(state, name, peerWith(peerOf(state, name), { needsUpgrade: true }))
 }
 
-/** A peer, known or not. */
-export function peerOf({ peers }: SyncState<AnyCrdt>, name: string): Peer {
-  return peers.get(name) ?? unknownPeer
+/** Notes that something cannot be read, or is refused. */
+export function notTaken<T extends AnyCrdt>(state: SyncState<T>, name: string, taken: Unreadable): Next<T> {
+  return taken.kind === 'refused'
+    ? { state, effects: [{ kind: 'refused', from: name, reason: taken.reason }] }
+    : { state: notUnderstood(state, name), effects: [{ kind: 'note', note: 'needs upgrade' }] }
 }

@@ -1,8 +1,8 @@
 /**
- * What is asked and answered while two versions find where they differ, as bytes.
+ * Encodes and decodes range queries and answers.
  *
- * A range is all entries of one place whose keys' hashes begin with a prefix. Places are named, with their types, since the
- * other side may run another schema.
+ * A range is the entries of one field whose key hashes start with a prefix. Fields are sent with name and type, because the peer may have
+ * another schema.
  */
 import type { CausalContext } from '../../clock/causal-context'
 import { counterMax } from '../../clock/dot'
@@ -14,17 +14,10 @@ import { popcount } from '../../collections/champ'
 import type { AnyCrdt } from '../../crdt/contract'
 import { fingerprintOf, shapeOf } from '../../crdt/shape'
 import { type Place, placesOf } from '../place'
-import type { Fingerprint } from './fingerprint'
+import type { Children, Fingerprint } from './fingerprint'
 
 /** Five bits of a hash a step, from the root of a map. */
 export type Prefix = readonly number[]
-
-/** The sub-ranges of a range, by their next five bits: which hold something, and their fingerprints. */
-export interface Children {
-  readonly kind: 'children'
-  readonly bits: number
-  readonly prints: readonly Fingerprint[]
-}
 
 /** The fingerprints of all entries of a range in hash order; of a state that is no map, its own if it is not bottom. */
 export interface Listed {
