@@ -16,26 +16,26 @@ import { deltaOf } from '../replica/replica'
 import type { BroadcastExtension, Context } from './extensions'
 import { isLong } from './far'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
-import { give, isByWriter, isFarBehind, type Load, loadOf, seenWith, startFragments } from './send'
-import { acknowledged, type Common, type CommonFlight, type OutStream, skippedTo, streamWith } from './stream'
+import { isByWriter, isFarBehind, type Payload, payloadOf, seenWith, sendCatchUp, startFragments } from './send'
+import { acknowledged, type OutStream, type SharedFlight, type SharedStream, skippedTo, streamWith } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
-import { heard, type Next, type Peer, peerWith, type SyncState, stateWith, withPeers } from './sync-state'
-import type { Whole } from './transfer'
+import { markActive, type Next, type Peer, peerWith, type SyncState, stateWith, withPeers } from './sync-state'
+import type { Snapshot } from './transfer'
 
-/** Of more deltas it is not looked up who has some of them: each peer is sent what it lacks. */
+/** With more deltas than this, each peer gets its own message. */
 const entriesMax = 64
 
-/** Sends one message to all peers that are in step, or come to be. */
-function sendInStep<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
-  const { outbox, session, common } = state
+/** Sends one message to all peers that are in step or can rejoin. */
+function sendBroadcast<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
+  const { outbox, session, shared } = state
   const end = outboxEnd(outbox)
-  const isKept = common.next >= outboxFirst(outbox) && end - common.next <= entriesMax
-  const entries = isKept ? [...logItems(outbox.entries, common.next - outboxFirst(outbox))] : []
+  const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
+  const entries = isKept ? [...logItems(outbox.entries, shared.next - outboxFirst(outbox))] : []
   /** Made for the first that is to get it: a client has nobody to pass on to. */
-  let load: Load | undefined
+  let load: Payload | undefined
   let withLoad: SyncState<T> | undefined
   const isWhole = (): boolean => {
-    if (withLoad === undefined) [load, withLoad] = loadOf(context, state, common.next, nobody, false)
+    if (withLoad === undefined) [load, withLoad] = payloadOf(context, state, shared.next, nobody, false)
     return load?.isWhole === true && load.flight.upTo === end && load.bytes !== undefined
   }
   const builder = {}
@@ -51,16 +51,16 @@ function sendInStep<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>,
       to.push(name)
       lives.push(out.life)
     } else if (out.isInStep)
-      peers = peers.with(name, peerWith(peer, { out: apart(out, common, context.windowBytes) }), builder)
+      peers = peers.with(name, peerWith(peer, { out: detach(out, shared, context.windowBytes) }), builder)
   }
   if (load?.bytes === undefined || to.length === 0) {
-    return { state: stateWith(withLoad ?? state, { peers, common: skippedTo(common, end) }), effects: [] }
+    return { state: stateWith(withLoad ?? state, { peers, shared: skippedTo(shared, end) }), effects: [] }
   }
   const { flight, bytes, brief } = load
-  const message = { kind: 'changes', session, from: common.next, upTo: end, bytes, brief, isPatient: true } as const
-  const next = withCommon(common, { ...flight, sentMs: nowMs }, context.windowBytes)
+  const message = { kind: 'changes', session, from: shared.next, upTo: end, bytes, brief, isPatient: true } as const
+  const next = withBroadcast(shared, { ...flight, sentMs: nowMs }, context.windowBytes)
   return {
-    state: stateWith(withLoad ?? state, { peers, common: next }),
+    state: stateWith(withLoad ?? state, { peers, shared: next }),
     effects: [{ kind: 'broadcast', to, lives, message }],
   }
 }
@@ -68,7 +68,7 @@ function sendInStep<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>,
 /** A reader that has nothing. */
 const nobody = { peer: '', life: 0, seen: emptyContext() }
 
-/** Whether the last message to a peer ended where that to those in step did. */
+/** Returns true if the last message to a peer ended at the shared position. */
 function isInStep<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -76,10 +76,10 @@ function isInStep<T extends AnyCrdt>(
   peer: Peer,
   out: OutStream,
 ): boolean {
-  const { common } = state
-  if (out.isInStep) return !lags(out, common)
-  if (peer.giving !== undefined) return false
-  if (out.next !== common.next || out.at !== common.next || out.isStopped || out.isSlow || out.retries > 0) return false
+  const { shared } = state
+  if (out.isInStep) return !lags(out, shared)
+  if (peer.transfer !== undefined) return false
+  if (out.next !== shared.next || out.at !== shared.next || out.isStopped || out.isSlow || out.retries > 0) return false
   return out.next >= out.singlyUpTo && !isByWriter(context, state, name) && !isFarBehind(context, state, peer, out)
 }
 
@@ -89,27 +89,26 @@ function lacksAll(name: string, { seen }: Peer, entries: readonly OutboxEntry<An
   return true
 }
 
-/** Whoever has not acknowledged one of so many messages is not in step any more. */
+/** A peer with more unacknowledged broadcasts than this is detached. */
 const flightsMax = 256
 
-/** What was sent after one message more. */
-function withCommon({ flights, first }: Common, flight: CommonFlight, windowBytes: number): Common {
+/** Records a broadcast, and drops those that exceed the window. */
+function withBroadcast({ flights, first }: SharedStream, flight: SharedFlight, windowBytes: number): SharedStream {
   const all = [...flights, flight]
   let bytes = all.reduce((sum, each) => sum + each.bytes, 0)
   let gone = 0
   while (gone < all.length - 1 && (all.length - gone > flightsMax || bytes > windowBytes))
-    bytes -= (all[gone++] as CommonFlight).bytes
+    bytes -= (all[gone++] as SharedFlight).bytes
   const { upTo: next, sentMs } = flight
-  return { next, flights: gone === 0 ? all : all.slice(gone), first: gone === 0 ? first : (all[gone - 1] as CommonFlight).upTo, sentMs } // biome-ignore format: one line
+  return { next, flights: gone === 0 ? all : all.slice(gone), first: gone === 0 ? first : (all[gone - 1] as SharedFlight).upTo, sentMs } // biome-ignore format: one line
 }
 
-/** Whether a peer in step has not acknowledged for long. */
-function lags({ base, next }: OutStream, { first }: Common): boolean {
+/** Returns true if a peer has not acknowledged a broadcast that was dropped. */
+function lags({ base, next }: OutStream, { first }: SharedStream): boolean {
   return Math.max(base, next) < first
 }
 
-/** The stream to a peer by itself: the same, with its own account of what is on its way. */
-function apart(out: OutStream, { next, flights, first, sentMs }: Common, windowBytes: number): OutStream {
+function detach(out: OutStream, { next, flights, first, sentMs }: SharedStream, windowBytes: number): OutStream {
   if (!out.isInStep) return out
   const since = flights.filter(({ upTo }) => upTo > Math.max(out.next, out.base))
   // What is not known any more fills the window: nothing else is sent before it is acknowledged.
@@ -119,40 +118,37 @@ function apart(out: OutStream, { next, flights, first, sentMs }: Common, windowB
   return streamWith(out, { isInStep: false, next, at: next, flights: all, sinceMs, sentMs })
 }
 
-/** When the first message that a peer in step has not acknowledged was sent; undefined if there is none. */
-function waitingSince({ base, next, flights, sinceMs }: OutStream, common: Common): number | undefined {
+function waitingSince({ base, next, flights, sinceMs }: OutStream, shared: SharedStream): number | undefined {
   if (flights.length > 0) return sinceMs
   const from = Math.max(base, next)
   // Most have acknowledged all but the last ones.
-  let at = common.flights.length
-  while (at > 0 && (common.flights[at - 1] as CommonFlight).upTo > from) at--
-  const sentMs = common.flights[at]?.sentMs
+  let at = shared.flights.length
+  while (at > 0 && (shared.flights[at - 1] as SharedFlight).upTo > from) at--
+  const sentMs = shared.flights[at]?.sentMs
   return sentMs === undefined ? undefined : Math.max(sentMs, sinceMs)
 }
 
-/**
- * The state after a peer in step has acknowledged what all got, as each client does every second: it stays in step. Undefined if there is
- * more to it.
- */
-function hearAckInStep<T extends AnyCrdt>(
+function receiveAck<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   { session, by, upTo, saved }: MessageOf<'ack'>,
   nowMs: number,
 ): SyncState<T> | undefined {
-  const { peers, common, whole } = state
+  const { peers, shared, snapshot } = state
   const peer = peers.get(name)
   if (peer?.out?.isInStep !== true || by !== peer.out.life || session !== state.session) return undefined
-  if (countReplicas(saved) > 0 || peer.giving !== undefined || whole?.last === name) return undefined
+  if (countReplicas(saved) > 0 || peer.transfer !== undefined || snapshot?.last === name) return undefined
   // What was sent to all was all there was. Older messages are not kept.
-  const flight = common.flights.findLast(each => each.upTo <= upTo)
-  if (flight === undefined || upTo > common.next) return undefined
+  const flight = shared.flights.findLast(each => each.upTo <= upTo)
+  if (flight === undefined || upTo > shared.next) return undefined
   const seen = joinContexts(seenWith(peer, upTo), flight.after)
-  return withPeers(state, peers.with(name, heard(peer, nowMs, seen, peer.inbox, acknowledged(peer.out, upTo, nowMs))))
+  return withPeers(
+    state,
+    peers.with(name, markActive(peer, nowMs, seen, peer.inbox, acknowledged(peer.out, upTo, nowMs))),
+  )
 }
 
-/** Gives a client that has nothing all there is, as others that came before it. */
-function giveWhole<T extends AnyCrdt>(
+function sendSnapshot<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -160,26 +156,26 @@ function giveWhole<T extends AnyCrdt>(
   out: OutStream,
   nowMs: number,
 ): Next<T> {
-  const whole = wholeFor(context, state, name, out)
-  const { upTo, version: delta, bytes } = whole
-  const next = stateWith(state, { whole })
+  const snapshot = snapshotFor(context, state, name, out)
+  const { upTo, version: delta, bytes } = snapshot
+  const next = stateWith(state, { snapshot })
   if (bytes === undefined) return startFragments(context, next, name, peer, out, nowMs, { upTo, delta })
-  return give(next, name, peer, out, true, delta, bytes, nowMs, upTo, bytes.length < context.windowBytes)
+  return sendCatchUp(next, name, peer, out, true, delta, bytes, nowMs, upTo, bytes.length < context.windowBytes)
 }
 
-/** What was made since is sent behind a version, until it is so much. */
+/** A snapshot is reused until this many changes have followed it. */
 const newerMax = 64
 
-/** All there is, or was a few changes ago, for one client more. */
-function wholeFor<T extends AnyCrdt>(
+/** Returns a recent snapshot, or encodes a new one. */
+function snapshotFor<T extends AnyCrdt>(
   { type, messageBytes }: Context<T>,
-  { whole, outbox, replica }: SyncState<T>,
+  { snapshot, outbox, replica }: SyncState<T>,
   name: string,
   { next }: OutStream,
-): Whole<T> {
+): Snapshot<T> {
   const upTo = outboxEnd(outbox)
   const least = Math.max(next, outboxFirst(outbox), upTo - newerMax)
-  if (whole !== undefined && whole.upTo >= least) return { ...whole, last: name }
+  if (snapshot !== undefined && snapshot.upTo >= least) return { ...snapshot, last: name }
   const version = deltaOf(replica)
   const bytes = isLong(type, version.state) ? undefined : encode(type, version)
   const isShort = bytes !== undefined && bytes.length <= messageBytes
@@ -188,9 +184,9 @@ function wholeFor<T extends AnyCrdt>(
 
 /** The extension. */
 export const broadcast: BroadcastExtension = {
-  send: sendInStep,
-  sendSnapshot: giveWhole,
-  receiveAck: hearAckInStep,
-  detach: apart,
+  send: sendBroadcast,
+  sendSnapshot,
+  receiveAck,
+  detach,
   waitingSince,
 }

@@ -13,19 +13,19 @@ import type { Barred, Rejection, Span } from './rejection'
 import type { MessageOf } from './sync-message'
 import type { SyncState } from './sync-state'
 
-/** What is told to the sender of a change. */
-type Answer = Omit<MessageOf<'rejected'>, 'kind' | 'session' | 'by'>
+/** The content of a `rejected` message. */
+type RejectionBody = Omit<MessageOf<'rejected'>, 'kind' | 'session' | 'by'>
 
 /** The reason why a delta is not joined. */
 export type Filtered =
   /** The peer is to be told why. */
-  | { readonly kind: 'rejected'; readonly answer: Answer }
+  | { readonly kind: 'rejected'; readonly answer: RejectionBody }
   /** It will be sent again: nothing is known yet that decides, or what it rests on is not here. */
   | { readonly kind: 'later'; readonly note: string }
   | { readonly kind: 'refused'; readonly reason: string }
 
-/** Why changes are not joined, if they are no fault but not wanted. */
-export function judge<T extends AnyCrdt>(
+/** Returns the reason not to join a valid delta, or undefined to accept it. */
+export function filterChange<T extends AnyCrdt>(
   { type, judge: rule, fits, elsewhere, clockAheadMs, now }: Context<T>,
   state: SyncState<T>,
   from: string,
@@ -34,7 +34,7 @@ export function judge<T extends AnyCrdt>(
 ): Filtered | undefined {
   const { replica: before } = state
   const rejected = (why: Rejection, wallMs?: number) =>
-    ({ kind: 'rejected', answer: answerTo(state, why, before, after, wallMs) }) as const
+    ({ kind: 'rejected', answer: rejectionBody(state, why, before, after, wallMs) }) as const
   const barred = barredIn(state, from, before, after)
   if (barred !== undefined) return rejected({ ...barred, word: barred.peer }, barred.isFast ? now?.fromMs : undefined)
   const rejection = rule?.(from, { before, after }, delta)
@@ -53,19 +53,18 @@ export function judge<T extends AnyCrdt>(
 
 const tooFarAhead = 'Its time is too far ahead of the clock of the other store.'
 
-/** The answer to changes that are not taken. */
-function answerTo(
+function rejectionBody(
   { barred }: SyncState<AnyCrdt>,
   { reason, data, word }: Rejection,
   before: Delta<AnyCrdt>,
   after: Delta<AnyCrdt>,
   wallMs?: number,
-): Answer {
+): RejectionBody {
   const again = barred.reduce((all, each) => (each.reason === '' ? joinContexts(all, each.dots) : all), emptyContext())
   return { seen: subtractContexts(after.seen, before.seen), again, reason, data, word, wallMs }
 }
 
-/** Why changes are not taken that were given up here before; undefined for all others. A server is always believed. */
+/** Finds a change that was discarded here earlier. Changes from a server are always accepted. */
 function barredIn(
   { barred, peers }: SyncState<AnyCrdt>,
   from: string,
@@ -85,25 +84,24 @@ function barredIn(
 const perMs = 1024
 const yearMs = 365 * 86_400_000
 
-/** Who judges a clock, and of whom. */
-interface Judging {
+interface ClockCheck {
   readonly aheadMs: number
   readonly isClient: boolean
-  /** Whether changes are judged here: mostly nobody else does, where no peer is a server. */
+  /** True if this node has a change filter of the application. */
   readonly hasRule: boolean
 }
 
 /**
- * Whether the stamps of a change are too far ahead of the clock here; `unknown` when that depends on a jump of the clock.
+ * Returns true if a change's stamps are too far ahead of this clock, and `unknown` if that depends on a recent clock jump.
  *
- * Stamps may always be a second ahead of those that are here: else whoever has seen these could not write any more. Among equals a clock
- * must be a year ahead, since nobody knows whose is right; and who has nothing yet takes all that leaves stamps for later changes.
+ * A stamp may always be a second later than the stamps here, or writers who have seen those would be locked out. Between equal peers the
+ * limit is at least a year, since either clock may be wrong. An empty replica accepts any of their stamps that leaves room for later ones.
  */
 function isTooFarAhead<T extends AnyCrdt>(
   type: T,
   before: Delta<T>,
   delta: Delta<T>,
-  { aheadMs, isClient, hasRule }: Judging,
+  { aheadMs, isClient, hasRule }: ClockCheck,
   { fromMs, toMs }: Span,
 ): boolean | 'unknown' {
   const stamp = Math.max(delta.stamp, latestStampIn(type, delta.state))

@@ -9,11 +9,11 @@ import type { Moment } from '../base/protocol'
 import type { AnyCrdt } from '../crdt/contract'
 import type { Span } from './rejection'
 import type { Room } from './room'
-import type { Common, OutStream } from './stream'
+import type { OutStream, SharedStream } from './stream'
 import type { SyncOptions } from './sync'
 import type { MessageOf, SyncMessage } from './sync-message'
 import type { Next, Peer, SyncState } from './sync-state'
-import type { GivingFragments, Lacking } from './transfer'
+import type { FragmentTransfer, Lacking } from './transfer'
 
 /** Gives the machine access to code that a small client does not need. */
 export interface SyncExtensions {
@@ -44,7 +44,7 @@ export interface FragmentsExtension {
   /** Starts a transfer, by default of the whole state. */
   readonly begin: Send<[lacking?: Lacking]>
   /** Repeats the first unacknowledged fragment. */
-  readonly resend: Send<[giving: GivingFragments]>
+  readonly resend: Send<[transfer: FragmentTransfer]>
   readonly receive: Receive<'fragment' | 'part' | 'had' | 'had part'>
 }
 
@@ -62,9 +62,9 @@ export interface BroadcastExtension {
     nowMs: number,
   ): SyncState<T> | undefined
   /** Returns a stream that tracks its own messages in flight again. */
-  detach(out: OutStream, common: Common, windowBytes: number): OutStream
+  detach(out: OutStream, shared: SharedStream, windowBytes: number): OutStream
   /** Returns the send time of the oldest unacknowledged message, if there is one. */
-  waitingSince(out: OutStream, common: Common): number | undefined
+  waitingSince(out: OutStream, shared: SharedStream): number | undefined
 }
 
 type Send<More extends unknown[] = []> = <T extends AnyCrdt>(

@@ -6,16 +6,16 @@ import type { AnyChamp } from '../collections/champ'
 import type { AnyCrdt } from '../crdt/contract'
 import { placesOf } from './place'
 
-/** A peer reads so many entries in some 15 ms, and what takes so much memory. More goes in fragments. */
+/** A peer decodes this many entries, or this much memory, in about 15 ms. */
 const entriesMax = 10_000
 const memoryMax = 2 * 1024 * 1024
 
-/** Whether a state had better be read in fragments. O(state) once. */
+/** Returns true if a state should travel in fragments. O(state) once. */
 export function isLong(type: AnyCrdt, state: unknown): boolean {
   return isLarge(type, state, entriesMax) || heapSize(state) > memoryMax
 }
 
-/** Whether a state has more entries in its maps than `most`, where long texts and lists count, too. */
+/** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
 export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
   for (const { type: of, get } of placesOf(type)) {

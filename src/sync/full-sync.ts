@@ -22,10 +22,10 @@ export const allExtensions: SyncExtensions = {
  *
  * Concurrent changes of all replicas come to every one, and what comes of them is the rule of the type. With delivery `causal`
  * no replica ever has a change without everything that its author had seen; with `arrival` it may, for a while. Nothing that was
- * acknowledged in the lives of both is sent again. Bounded are the deltas kept, the bytes on their way to a peer, the bytes held,
+ * acknowledged in the sessions of both is sent again. Bounded are the deltas kept, the bytes in flight to a peer, the bytes held,
  * and the peers known that are no members.
  *
- * A change costs O(1) while others are gathered or on their way, and O(peers) else; what is sent is joined and encoded once for
+ * A change costs O(1) while others are gathered or in flight, and O(peers) else; what is sent is joined and encoded once for
  * all who lack the same. A message costs what decoding and `merge` cost.
  *
  * Before `start` no other event means anything.
@@ -46,7 +46,7 @@ export const allExtensions: SyncExtensions = {
  * ```
  *
  * @see Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), algorithm 2. We differ: positions hold
- *   between one life of the sender and one of the receiver, so no counter needs to survive a crash.
+ *   between one session of the sender and one of the receiver, so no counter needs to survive a crash.
  * @see Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019): no echo, and only what
  *   is news is passed on.
  */

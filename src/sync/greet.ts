@@ -5,25 +5,25 @@ import type { Moment } from '../base/protocol'
 import { joinContexts, sharedContext } from '../clock/causal-context'
 import { joinVersions } from '../clock/version-vector'
 import type { AnyCrdt } from '../crdt/contract'
-import { authorsWith, isAllSaved, owe } from './acks'
+import { authorsWith, isAllSaved, scheduleAck } from './acks'
 import type { Context, Times } from './extensions'
 import { outboxEnd, outboxPosition } from './outbox'
-import { seenWith, sendOrGather } from './send'
+import { seenWith, sendOrBatch } from './send'
 import { acknowledged, outStream, streamWith } from './stream'
 import type { SyncEffect, SyncView } from './sync'
 import type { MessageOf } from './sync-message'
 import {
   after,
-  heard,
+  markActive,
   type Next,
   type Peer,
   peerOf,
   peerWith,
+  releaseSnapshot,
   type SyncState,
   stateWith,
   unknownPeer,
   withNewRow,
-  withoutReader,
   withPeer,
   withRow,
 } from './sync-state'
@@ -32,12 +32,12 @@ type Hello = MessageOf<'hello'>
 
 const neverSent = 'It acknowledges what was never sent to it.'
 
-/** Says hello to a peer. */
-export function greet<T extends AnyCrdt>(state: SyncState<T>, name: string, nowMs: number): Next<T> {
+/** Sends `hello` to a peer. */
+export function sendHandshake<T extends AnyCrdt>(state: SyncState<T>, name: string, nowMs: number): Next<T> {
   const peer = peerOf(state, name)
   const message = helloTo(state, peer)
   const { saved } = state
-  const next: Peer = peerWith(peer, { helloMs: nowMs, unanswered: peer.unanswered + 1, toldSaved: saved })
+  const next: Peer = peerWith(peer, { helloMs: nowMs, unanswered: peer.unanswered + 1, announcedSaved: saved })
   const known = message.heard === undefined && message !== state.hello ? stateWith(state, { hello: message }) : state
   const met = withPeer(known, name, next)
   // It may have been the first to have what is not saved here yet, and waits for that.
@@ -50,7 +50,7 @@ export function helloBack(view: SyncView<AnyCrdt>, { session }: Hello): Hello {
   return { ...helloTo(view as SyncState<AnyCrdt>, unknownPeer), heard: session }
 }
 
-/** The hello for a peer: the one that another got, if it says the same. */
+/** Returns the `hello` for a peer, reusing the last one if it is equal. */
 function helloTo({ session, replica, saved, epoch, hello }: SyncState<AnyCrdt>, { out }: Peer): Hello {
   const { seen } = replica
   const heard = out?.life
@@ -58,8 +58,8 @@ function helloTo({ session, replica, saved, epoch, hello }: SyncState<AnyCrdt>, 
   return isSame ? hello : { kind: 'hello', session, heard, seen, saved, epoch }
 }
 
-/** A peer has said hello: what it has, in which life. It is sent what it lacks. */
-export function hearHello<T extends AnyCrdt>(
+/** Records a peer's session and version, and sends it what it lacks. */
+export function receiveHandshake<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -68,28 +68,31 @@ export function hearHello<T extends AnyCrdt>(
 ): Next<T> {
   const before = peerOf(state, name)
   const isUnheard = hello.heard !== state.session
-  const isMeeting = isUnheard && isUnderWay(context, before, hello, nowMs)
-  const known = isMeeting ? peerWith(heard(before, nowMs), { unanswered: before.unanswered }) : heard(before, nowMs)
+  const isMeeting = isUnheard && isHandshakeInFlight(context, before, hello, nowMs)
+  const known = isMeeting
+    ? peerWith(markActive(before, nowMs), { unanswered: before.unanswered })
+    : markActive(before, nowMs)
   const isNew = known.out?.life !== hello.session
-  const peer = isNew ? reborn(state, known, hello) : seenAgain(state, known, hello, nowMs)
+  const peer = isNew ? withNewSession(state, known, hello) : withSameSession(state, known, hello, nowMs)
   const matrix = (isNew ? withNewRow : withRow)(state, name, hello.epoch, hello.saved)
   const notes: SyncEffect<T>[] = isNew && known.out !== undefined ? [{ kind: 'note', note: 'new life of a peer' }] : []
   let next: Next<T> = { state: withPeer(stateWith(state, { matrix }), name, peer), effects: notes }
-  if (isUnheard && !isMeeting) next = after(next, now => greet(now, name, nowMs))
+  if (isUnheard && !isMeeting) next = after(next, now => sendHandshake(now, name, nowMs))
   // Earlier releases say hello again and again, and forget who is silent.
-  else if (context.isReliable && !isUnheard && !isNew) next = after(next, now => owe(context, now, name, nowMs))
-  // What a member has saved since its own handshake could not be acknowledged to an unknown life.
-  else if (context.isReliable && peer.toldSaved !== state.saved && state.members.includes(state.self))
-    next = after(next, now => owe(context, now, name, nowMs))
-  return after(next, now => sendOrGather(context, now, name, nowMs))
+  else if (context.isReliable && !isUnheard && !isNew) next = after(next, now => scheduleAck(context, now, name, nowMs))
+  // What a member has saved since its own handshake could not be acknowledged to an unknown session.
+  else if (context.isReliable && peer.announcedSaved !== state.saved && state.members.includes(state.self))
+    next = after(next, now => scheduleAck(context, now, name, nowMs))
+  return after(next, now => sendOrBatch(context, now, name, nowMs))
 }
 
 /**
- * Whether a hello is on its way to a peer already: two that meet say hello at once, and need no second one. Lost ones are repeated. Not
- * for a life that follows another: if it is a replay, the living one must hear so that it can say who it is. Nor for a known
- * peer on a reliable connection: it may have changed its connection and forgotten that hello, which nothing would repeat.
+ * Returns true if our `hello` crossed the peer's, so that no second one is needed.
+ *
+ * A new session is always answered: if it is a replay, the running one can then correct it. So is a known peer on a reliable connection:
+ * it may have reconnected and forgotten our `hello`, which nothing would repeat.
  */
-function isUnderWay(
+function isHandshakeInFlight(
   { retryMs, isReliable }: Times,
   { unanswered, helloMs, out }: Peer,
   { session }: Hello,
@@ -98,17 +101,30 @@ function isUnderWay(
   return unanswered > 0 && nowMs - helloMs < retryMs && (out === undefined || (out.life === session && !isReliable))
 }
 
-/** What is known when a peer is heard in another life than before. */
-function reborn({ outbox, replica }: SyncState<AnyCrdt>, peer: Peer, { session, seen: has, saved }: Hello): Peer {
+/** Resets the knowledge about a peer that has a new session. */
+function withNewSession(
+  { outbox, replica }: SyncState<AnyCrdt>,
+  peer: Peer,
+  { session, seen: has, saved }: Hello,
+): Peer {
   const seen = sharedContext(has, replica.seen)
   const out = outStream(session, outboxPosition(outbox, 0, seen))
   const inbox = peer.inbox?.life === session ? peer.inbox : undefined
-  const taking = peer.taking?.life === session ? peer.taking : undefined
-  return peerWith(peer, { giving: undefined, asked: undefined, taking, seen, saved, out, inbox, needsUpgrade: false })
+  const incoming = peer.incoming?.life === session ? peer.incoming : undefined
+  return peerWith(peer, {
+    transfer: undefined,
+    query: undefined,
+    incoming,
+    seen,
+    saved,
+    out,
+    inbox,
+    needsUpgrade: false,
+  })
 }
 
-/** What is known when a peer says hello again: it may have got from others what was meant for it. */
-function seenAgain({ outbox, replica }: SyncState<AnyCrdt>, peer: Peer, hello: Hello, nowMs: number): Peer {
+/** Updates a peer from a repeated `hello`. It may have received our pending changes from others. */
+function withSameSession({ outbox, replica }: SyncState<AnyCrdt>, peer: Peer, hello: Hello, nowMs: number): Peer {
   const seen = sharedContext(joinContexts(peer.seen, hello.seen), replica.seen)
   const before = peer.out && acknowledged(peer.out, outboxPosition(outbox, peer.out.base, seen), nowMs)
   // It may have got from others what it rejected from here.
@@ -116,16 +132,21 @@ function seenAgain({ outbox, replica }: SyncState<AnyCrdt>, peer: Peer, hello: H
     before?.isStopped === true && before.base > (peer.out?.base ?? 0)
       ? streamWith(before, { isStopped: false })
       : before
-  return peerWith(peer, { seen, saved: joinVersions(peer.saved, hello.saved), out, giving: stillGiven(peer, out) })
+  return peerWith(peer, {
+    seen,
+    saved: joinVersions(peer.saved, hello.saved),
+    out,
+    transfer: remainingTransfer(peer, out),
+  })
 }
 
-/** What a peer is given, until it is known to have more. */
-function stillGiven({ out, giving }: Peer, now: Peer['out']): Peer['giving'] {
-  return (now?.base ?? 0) > (out?.base ?? 0) ? undefined : giving
+/** Returns the running transfer, which ends when the acknowledged position advances. */
+function remainingTransfer({ out, transfer }: Peer, now: Peer['out']): Peer['transfer'] {
+  return (now?.base ?? 0) > (out?.base ?? 0) ? undefined : transfer
 }
 
-/** A peer has joined what it was sent. */
-export function hearAck<T extends AnyCrdt>(
+/** Records that a peer has joined what it was sent. */
+export function receiveAck<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -134,7 +155,7 @@ export function hearAck<T extends AnyCrdt>(
 ): Next<T> {
   const known = state.peers.get(name)
   if (session !== state.session || known?.out === undefined || by !== known.out.life) {
-    if (session === state.session) return greetAnew(state, name, nowMs)
+    if (session === state.session) return restartHandshake(state, name, nowMs)
     return { state, effects: [{ kind: 'note', note: 'old session dropped' }] }
   }
   if (upTo > outboxEnd(state.outbox)) return { state, effects: [{ kind: 'refused', from: name, reason: neverSent }] }
@@ -143,16 +164,16 @@ export function hearAck<T extends AnyCrdt>(
     seen: seenWith(known, upTo),
     saved: joinVersions(known.saved, saved),
     out,
-    giving: stillGiven(known, out),
+    transfer: remainingTransfer(known, out),
   }
-  const peer = peerWith(heard(known, nowMs), told)
+  const peer = peerWith(markActive(known, nowMs), told)
   const matrix = withRow(state, name, epoch, saved)
-  const whole = withoutReader(state.whole, name)
-  return sendOrGather(context, withPeer(stateWith(state, { matrix, whole }), name, peer), name, nowMs)
+  const snapshot = releaseSnapshot(state.snapshot, name)
+  return sendOrBatch(context, withPeer(stateWith(state, { matrix, snapshot }), name, peer), name, nowMs)
 }
 
-/** What a peer sent is of another session: it is dropped, and the peer is said hello. */
-export function greetAnew<T extends AnyCrdt>(state: SyncState<T>, name: string, nowMs: number): Next<T> {
+/** Drops a message of another session, and sends `hello`. */
+export function restartHandshake<T extends AnyCrdt>(state: SyncState<T>, name: string, nowMs: number): Next<T> {
   const dropped: Next<T> = { state, effects: [{ kind: 'note', note: 'old session dropped' }] }
-  return after(dropped, now => greet(now, name, nowMs))
+  return after(dropped, now => sendHandshake(now, name, nowMs))
 }

@@ -13,7 +13,7 @@ export interface Early {
   readonly bytes: Uint8Array | undefined
 }
 
-/** What was heard from one life of a peer. */
+/** The stream from one session of a peer. */
 export interface Inbox {
   readonly life: SyncSession
   /** All of its outbox before this is joined here. */
@@ -25,7 +25,7 @@ export interface Inbox {
 /** How many early intervals are held. */
 const earlyMax = 256
 
-/** The inbox of a life of which nothing was heard. */
+/** Returns the inbox of a new session. */
 export function emptyInbox(life: SyncSession): Inbox {
   return { life, position: 0, early: [] }
 }
@@ -50,7 +50,7 @@ export function advanced(inbox: Inbox, upTo: number): Inbox {
   return upTo <= position ? inbox : { life, position: upTo, early }
 }
 
-/** The early interval whose turn has come, and the inbox without it. */
+/** Removes and returns the first early interval, if it is now in order. */
 export function released(inbox: Inbox): readonly [Early, Inbox] | undefined {
   const [first, ...early] = inbox.early
   return first === undefined || first.from > inbox.position ? undefined : [first, { ...inbox, early }]

@@ -19,18 +19,18 @@ import type { SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { SyncState } from './sync-state'
 
-/** The life of a machine: a number that no other life has; 0 before the start. */
+/** Returns the session of a machine; 0 before the start. */
 export function sessionOf(view: SyncView<AnyCrdt>): SyncSession {
   return (view as SyncState<AnyCrdt>).session
 }
 
-/** What a peer is known to have in a life of it; nothing when it is another one that was heard last. */
+/** Returns what a peer is known to have in a session, or nothing if that is not its latest one. */
 export function hasIn(view: SyncView<AnyCrdt>, name: string, session: SyncSession): CausalContext {
   const peer = (view as SyncState<AnyCrdt>).peers.get(name)
   return peer?.out?.life === session ? peer.seen : emptyContext()
 }
 
-/** What came from peers that can still be asked for it: the copy that this life began with, and deltas since. */
+/** Returns the changes that came from peers which can send them again. */
 export function broughtBy(view: SyncView<AnyCrdt>, isThere: (peer: string) => boolean): CausalContext {
   const { copied, outbox } = view as SyncState<AnyCrdt>
   let brought = copied && isThere(copied.from) ? copied.seen : emptyContext()
@@ -39,12 +39,12 @@ export function broughtBy(view: SyncView<AnyCrdt>, isThere: (peer: string) => bo
   return brought
 }
 
-/** Whether there is a way to a peer, as far as is known. */
+/** Returns true if a peer is known and not disconnected. */
 export function isReachable(view: SyncView<AnyCrdt>, name: string): boolean {
   return (view as SyncState<AnyCrdt>).peers.get(name)?.isLost === false
 }
 
-/** The changes of this life that somebody lacks who has seen `seen`, in their order; undefined where that is not all that is lacking. */
+/** Returns the outbox entries that `seen` lacks, or undefined if it also lacks older changes. */
 export function changesBeyond<T extends AnyCrdt>(
   view: SyncView<T>,
   seen: CausalContext,
@@ -59,7 +59,7 @@ export function isStopped(view: SyncView<AnyCrdt>, name: string): boolean {
   return (view as SyncState<AnyCrdt>).peers.get(name)?.out?.isStopped === true
 }
 
-/** The changes of this life, the latest of them. */
+/** Returns the entries of the outbox. */
 export function changesOf<T extends AnyCrdt>(view: SyncView<T>): readonly OutboxEntry<T>[] {
   return [...logItems((view as SyncState<T>).outbox.entries, 0)]
 }
@@ -68,7 +68,7 @@ export function changesOf<T extends AnyCrdt>(view: SyncView<T>): readonly Outbox
 const recentMax = 100
 
 /**
- * What a peer is known to have, made of what this life began with and its changes; or just the former, where the peer may lack some of it.
+ * What a peer is known to have, made of what this session began with and its changes; or just the former, where the peer may lack some of it.
  * Undefined where changes since are not all known one by one, or `lacking` ones are from before.
  */
 export function copyOf<T extends AnyCrdt>(
@@ -88,7 +88,7 @@ export function copyOf<T extends AnyCrdt>(
   return { copy, copied: { from: name, seen: copy.seen } }
 }
 
-/** The changes of this life from a number on, and the number that comes next. `isWhole`: none of them was dropped. */
+/** The changes of this session from a number on, and the number that comes next. `isWhole`: none of them was dropped. */
 export function changesFrom(
   view: SyncView<AnyCrdt>,
   first: number,

@@ -21,7 +21,7 @@ export interface OutboxEntry<T extends AnyCrdt> {
   readonly delta: Delta<T>
   /** Its encoding where it is at hand. */
   readonly bytes: Uint8Array | undefined
-  /** The peer, and the life of it, from which it came; undefined for what was made here. */
+  /** The peer, and the session of it, from which it came; undefined for what was made here. */
   readonly from: string | undefined
   readonly life: SyncSession
 }
@@ -50,7 +50,7 @@ export interface Outbox<T extends AnyCrdt> {
   readonly entries: Log<OutboxEntry<T>>
   /** Of the first delta, and of every one after an eighth of `max` more. */
   readonly milestones: readonly Milestone[]
-  /** What all deltas of this life took in memory, also those that are gone. */
+  /** What all deltas of this session took in memory, also those that are gone. */
   readonly bytes: number
   /** How often deltas were let go since they took too much memory. */
   readonly releases: number
@@ -77,7 +77,7 @@ const knownMax = 4
 /** The bytes of a longer delta are not kept beside it, but for the latest that were asked for. */
 const longBytes = 16_384
 
-/** The outbox of a life that begins with what has been seen `before`. */
+/** The outbox of a session that begins with what has been seen `before`. */
 export function emptyOutbox<T extends AnyCrdt>(before: CausalContext, max: number): Outbox<T> {
   const milestones = [{ number: 1, before, bytes: 0 }]
   return { entries: noEntries, milestones, bytes: 0, releases: 0, max, known: noneKnown }
@@ -158,7 +158,7 @@ export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: Caus
  * The deltas from `first` on as one, less those that the reader has; undefined when it has them all. Of deltas that would have more
  * than `bytesMax` together the first, so that no message is larger than others take.
  *
- * It has what came from it in this life, and of what others wrote what it said that it had seen. `isOfOne`: only what the same writers made.
+ * It has what came from it in this session, and of what others wrote what it said that it had seen. `isOfOne`: only what the same writers made.
  */
 export function outboxInterval<T extends AnyCrdt>(
   type: T,

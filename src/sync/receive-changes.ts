@@ -5,44 +5,56 @@ import type { Moment } from '../base/protocol'
 import { type CausalContext, joinContexts, sharedContext } from '../clock/causal-context'
 import { replicaIdParts } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
-import { acknowledge, authorsWith, owe } from './acks'
+import { authorsWith, scheduleAck, sendAck } from './acks'
 import type { Context } from './extensions'
-import { greet, greetAnew } from './greet'
+import { restartHandshake, sendHandshake } from './greet'
 import { advanced, type Early, emptyInbox, heldBytes, hold, type Inbox, released } from './inbox'
 import { outboxEnd } from './outbox'
 import { sendToAll } from './send'
 import { streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
-import { after, heard, type Next, type Peer, peerOf, peerWith, type SyncState, withPeer, withPeers } from './sync-state'
-import { type TakenIn, takeIn, type Unreadable } from './take-in'
+import {
+  after,
+  markActive,
+  type Next,
+  type Peer,
+  peerOf,
+  peerWith,
+  type SyncState,
+  withPeer,
+  withPeers,
+} from './sync-state'
+import { type Applied, applyBytes, type Unreadable } from './take-in'
 
 type Changes = MessageOf<'changes'>
 
-/** Takes in what has come, and acknowledges what is joined without a gap. */
-export function hearChanges<T extends AnyCrdt>(
+/** Applies an interval, and acknowledges what is joined without a gap. */
+export function receiveChanges<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   message: Changes,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
-  if (message.to !== state.session) return greetAnew(state, name, nowMs)
+  if (message.to !== state.session) return restartHandshake(state, name, nowMs)
   const peer = peerOf(state, name)
   const inbox = peer.inbox?.life === message.session ? peer.inbox : emptyInbox(message.session)
   const isKnown = peer.out?.life === message.session
   const isNext = message.from <= inbox.position
   if (isNext && isKnown && inbox.early.length === 0)
-    return passedOn(context, state, hearNext(context, state, name, peer, inbox, message, nowMs), nowMs)
-  const start = withPeer(state, name, heard(peer, nowMs, peer.seen, inbox))
-  const next = isNext ? inTurn(context, start, name, message, nowMs) : early(context, start, name, message)
-  // Whoever is heard in a life that has not said hello is asked who it is.
-  const greeted = isKnown ? next : after(next, now => greet(now, name, nowMs))
-  return passedOn(context, state, greeted, nowMs)
+    return forward(context, state, receiveNext(context, state, name, peer, inbox, message, nowMs), nowMs)
+  const start = withPeer(state, name, markActive(peer, nowMs, peer.seen, inbox))
+  const next = isNext
+    ? receiveInOrder(context, start, name, message, nowMs)
+    : receiveEarly(context, start, name, message)
+  // Whoever is heard in a session that has not said hello is asked who it is.
+  const greeted = isKnown ? next : after(next, now => sendHandshake(now, name, nowMs))
+  return forward(context, state, greeted, nowMs)
 }
 
-/** What a known peer sends while nothing of it waits, as mostly: does what `inTurn` does, and writes the peer and the state once. */
-function hearNext<T extends AnyCrdt>(
+/** The fast path of `receiveInOrder`, for a known peer with no early intervals. It updates the state once. */
+function receiveNext<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -51,11 +63,11 @@ function hearNext<T extends AnyCrdt>(
   { session, bytes, brief, upTo, isPatient }: Changes,
   nowMs: number,
 ): Next<T> {
-  const taken = takeIn(context, state, name, session, bytes, brief)
+  const taken = applyBytes(context, state, name, session, bytes, brief)
   let next: Next<T>
   if (taken.kind === 'joined') {
     const { state: grown, effects } = taken
-    const now = heard(
+    const now = markActive(
       peer,
       nowMs,
       peer.seen === state.replica.seen
@@ -67,20 +79,20 @@ function hearNext<T extends AnyCrdt>(
     const authors = authorsOf(grown, name, taken.seen)
     next = { state: withPeers(grown, grown.peers.with(name, now), authors), effects }
   } else {
-    const start = withPeer(state, name, heard(peer, nowMs, peer.seen, inbox))
-    next = settle(name, session, taken, start)
+    const start = withPeer(state, name, markActive(peer, nowMs, peer.seen, inbox))
+    next = recordResult(name, session, taken, start)
   }
-  return after(next, now => owe(context, now, name, nowMs, isPatient))
+  return after(next, now => scheduleAck(context, now, name, nowMs, isPatient))
 }
 
-/** The stream to a peer that has sent what is new: if it had all before, it has all. */
-function outAfter({ outbox }: SyncState<AnyCrdt>, grown: SyncState<AnyCrdt>, { out, giving }: Peer): Peer['out'] {
-  if (out === undefined || giving !== undefined || out.isInStep || out.next !== outboxEnd(outbox)) return out
+/** Advances the stream past a peer's own delta, if the peer was up to date before. */
+function outAfter({ outbox }: SyncState<AnyCrdt>, grown: SyncState<AnyCrdt>, { out, transfer }: Peer): Peer['out'] {
+  if (out === undefined || transfer !== undefined || out.isInStep || out.next !== outboxEnd(outbox)) return out
   return outbox === grown.outbox ? out : streamWith(out, { next: outboxEnd(grown.outbox) })
 }
 
-/** After a step that may have made the replica grow: others are sent what they lack of it. */
-export function passedOn<T extends AnyCrdt>(
+/** Forwards to other peers what a step has added to the replica. */
+export function forward<T extends AnyCrdt>(
   context: Context<T>,
   before: SyncState<T>,
   next: Next<T>,
@@ -90,8 +102,8 @@ export function passedOn<T extends AnyCrdt>(
   return after(next, now => sendToAll(context, now, nowMs, false))
 }
 
-/** What comes in its turn is joined, and with it what was held until now. */
-function inTurn<T extends AnyCrdt>(
+/** Joins the next interval, and the held ones that follow it. */
+function receiveInOrder<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -99,10 +111,10 @@ function inTurn<T extends AnyCrdt>(
   nowMs: number,
 ): Next<T> {
   const next = releaseAll(context, join(context, state, name, message.session, message), name, message.session)
-  return after(next, now => owe(context, now, name, nowMs, message.isPatient))
+  return after(next, now => scheduleAck(context, now, name, nowMs, message.isPatient))
 }
 
-/** Joins what was held until now and whose turn has come. */
+/** Joins the held intervals that are now in order. */
 export function releaseAll<T extends AnyCrdt>(
   context: Context<T>,
   first: Next<T>,
@@ -124,7 +136,7 @@ function releasedFrom(state: SyncState<AnyCrdt>, name: string): readonly [Early,
   return inbox && released(inbox)
 }
 
-/** Joins an interval whose turn has come; without bytes it is joined already. */
+/** Joins an interval. One without bytes was joined when it arrived. */
 function join<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -134,37 +146,42 @@ function join<T extends AnyCrdt>(
 ): Next<T> {
   const settled =
     bytes === undefined
-      ? { state, effects: [], isTaken: true }
-      : settle(name, life, takeIn(context, state, name, life, bytes, brief), state)
+      ? { state, effects: [], isJoined: true }
+      : recordResult(name, life, applyBytes(context, state, name, life, bytes, brief), state)
   return advance(name, upTo, settled)
 }
 
-/** Counts what was joined; all else comes again. */
+/** Advances the inbox if the interval was joined. Otherwise the peer will resend it. */
 export function advance<T extends AnyCrdt>(
   name: string,
   upTo: number,
-  { state, effects, isTaken }: Settled<T>,
+  { state, effects, isJoined }: Recorded<T>,
 ): Next<T> {
-  if (!isTaken) return { state, effects }
+  if (!isJoined) return { state, effects }
   const peer = peerOf(state, name)
   const inbox = advanced(peer.inbox as Inbox, upTo)
   return { state: withPeer(state, name, peerWith(peer, { inbox })), effects }
 }
 
 /**
- * What comes early: held for its turn, or joined at once and then counted when what precedes it has come. Where changes are judged all
- * is held: what precedes it may be rejected, and would leave a hole.
+ * Holds an early interval, or joins it without advancing the inbox. With a change filter it is always held, because rejecting an
+ * earlier interval would leave a gap.
  */
-function early<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, message: Changes): Next<T> {
+function receiveEarly<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  message: Changes,
+): Next<T> {
   const { from, upTo, bytes, session } = message
   const notes: SyncEffect<T>[] = [{ kind: 'note', note: 'gap in delta interval' }]
   // A change without its bytes is none without those before it.
   if (bytes.length === 0) return { state, effects: notes }
   const isHeld = context.delivery === 'causal' || context.judge !== undefined || state.barred.length > 0
-  const joined: Settled<T> = isHeld
-    ? { state, effects: [], isTaken: true }
-    : settle(name, session, takeIn(context, state, name, session, bytes), state)
-  if (!joined.isTaken) return { state: joined.state, effects: [...notes, ...joined.effects] }
+  const joined: Recorded<T> = isHeld
+    ? { state, effects: [], isJoined: true }
+    : recordResult(name, session, applyBytes(context, state, name, session, bytes), state)
+  if (!joined.isJoined) return { state: joined.state, effects: [...notes, ...joined.effects] }
   const peer = peerOf(joined.state, name)
   const before = peer.inbox as Inbox
   const free = context.heldBytesMax - heldByOthers(joined.state, name)
@@ -174,7 +191,7 @@ function early<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name
     state: withPeer(joined.state, name, peerWith(peer, { inbox })),
     effects: [...notes, ...joined.effects],
   }
-  return after(held, now => acknowledge(now, name))
+  return after(held, now => sendAck(now, name))
 }
 
 function heldByOthers({ peers }: SyncState<AnyCrdt>, name: string): number {
@@ -183,32 +200,32 @@ function heldByOthers({ peers }: SyncState<AnyCrdt>, name: string): number {
   return sum
 }
 
-/** What became of something of a peer, and whether it is here now. */
-export interface Settled<T extends AnyCrdt> extends Next<T> {
-  readonly isTaken: boolean
+/** A step that may have joined a delta. */
+export interface Recorded<T extends AnyCrdt> extends Next<T> {
+  readonly isJoined: boolean
 }
 
-/** Notes what became of something of a peer, and tells the peer if it is rejected. */
-export function settle<T extends AnyCrdt>(
+/** Records the result of applying a delta, and sends a rejection if there is one. */
+export function recordResult<T extends AnyCrdt>(
   name: string,
   life: SyncSession,
-  taken: TakenIn<T>,
+  taken: Applied<T>,
   before: SyncState<T>,
-): Settled<T> {
+): Recorded<T> {
   switch (taken.kind) {
     case 'upgrade':
     case 'refused':
-      return { ...notTaken(before, name, taken), isTaken: false }
+      return { ...reportUnreadable(before, name, taken), isJoined: false }
     case 'rejected': {
       const message: SyncMessage = { kind: 'rejected', session: life, by: before.session, ...taken.answer }
       const effects: SyncEffect<T>[] = [
         { kind: 'note', note: 'change rejected' },
         { kind: 'send', to: name, message },
       ]
-      return { state: before, effects, isTaken: false }
+      return { state: before, effects, isJoined: false }
     }
     case 'later':
-      return { state: before, effects: [{ kind: 'note', note: taken.note }], isTaken: false }
+      return { state: before, effects: [{ kind: 'note', note: taken.note }], isJoined: false }
     case 'joined': {
       const peer = peerOf(taken.state, name)
       const seen =
@@ -219,24 +236,25 @@ export function settle<T extends AnyCrdt>(
       return {
         state: withPeers(next, next.peers, authorsOf(next, name, taken.seen)),
         effects: taken.effects,
-        isTaken: true,
+        isJoined: true,
       }
     }
   }
 }
 
-/** Whose changes came: a writer may have moved here from the server that passes them on. */
+/** Adds the sender and the writers to the authors. A writer may have moved here from the server that forwards its changes. */
 function authorsOf(state: SyncState<AnyCrdt>, from: string, { ids }: CausalContext): readonly string[] {
   return authorsWith(state, [from, ...ids.map(id => replicaIdParts(id).name)])
 }
 
-export function notUnderstood<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
+/** Records that a peer has a newer schema. */
+export function markNeedsUpgrade<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
   return withPeer(state, name, peerWith(peerOf(state, name), { needsUpgrade: true }))
 }
 
-/** Notes that something cannot be read, or is refused. */
-export function notTaken<T extends AnyCrdt>(state: SyncState<T>, name: string, taken: Unreadable): Next<T> {
+/** Reports bytes that are invalid or of a newer schema. */
+export function reportUnreadable<T extends AnyCrdt>(state: SyncState<T>, name: string, taken: Unreadable): Next<T> {
   return taken.kind === 'refused'
     ? { state, effects: [{ kind: 'refused', from: name, reason: taken.reason }] }
-    : { state: notUnderstood(state, name), effects: [{ kind: 'note', note: 'needs upgrade' }] }
+    : { state: markNeedsUpgrade(state, name), effects: [{ kind: 'note', note: 'needs upgrade' }] }
 }

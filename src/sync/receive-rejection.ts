@@ -12,10 +12,10 @@ import type { Rejected } from './rejection'
 import { sendTo } from './send'
 import { sentSingly, stopped } from './stream'
 import type { MessageOf } from './sync-message'
-import { heard, type Next, peerWith, type SyncState, withPeer } from './sync-state'
+import { markActive, type Next, peerWith, type SyncState, withPeer } from './sync-state'
 
-/** Sends several deltas that were rejected again, one at a time; of one it says so, and sends nothing behind it. */
-export function hearRejected<T extends AnyCrdt>(
+/** Resends rejected deltas one at a time. When a single one is rejected, reports it and stops the stream. */
+export function receiveRejection<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -28,11 +28,11 @@ export function hearRejected<T extends AnyCrdt>(
   const { out } = peer
   // It is told each time that it is sent the same.
   if (out.isStopped || contextLeq(seen, peer.seen)) return { state, effects: [] }
-  const told = peerWith(heard(peer, nowMs), { giving: undefined })
-  const { count, upTo, isMixed, isMade, isServed, fields } = about(context.type, state, name, out.base, seen)
+  const told = peerWith(markActive(peer, nowMs), { transfer: undefined })
+  const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(context.type, state, name, out.base, seen)
   const [flight] = out.flights
   const isSingle = out.base < out.singlyUpTo
-  // It may be about what was sent before: then what is on its way is answered as well.
+  // It may be about what was sent before: then what is in flight is answered as well.
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return { state, effects: [] }
   if (!isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)) {
     const next = withPeer(state, name, peerWith(told, { out: sentSingly(out, upTo) }))
@@ -62,8 +62,11 @@ export function hearRejected<T extends AnyCrdt>(
   }
 }
 
-/** Which deltas behind a position hold these changes, and whether all were made here, or came from servers that can be reached. `isMixed`: there are others, from before this life. */
-function about(
+/**
+ * Finds the outbox entries with the rejected changes. `isMade`: all were made here. `isServed`: all came from reachable servers.
+ * `isMixed`: some changes are older than the entries.
+ */
+function findRejected(
   type: AnyCrdt,
   { outbox, peers, copied }: SyncState<AnyCrdt>,
   name: string,

@@ -24,7 +24,7 @@ export interface Barred extends Rejection {
   readonly isFast?: boolean
 }
 
-/** What a life began with, if that was the copy of a peer. */
+/** What a session began with, if that was the copy of a peer. */
 export interface Copied {
   readonly from: string
   readonly seen: CausalContext

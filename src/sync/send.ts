@@ -11,13 +11,13 @@ import { type Brief, briefOf } from './brief'
 import type { Context, ExtensionName, Times } from './extensions'
 import { isLarge, isLong } from './far'
 import { outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
-import { bytesUnderWay, type Flight, type OutStream, sent, skippedTo, streamWith } from './stream'
+import { bytesInFlight, type Flight, type OutStream, sent, skippedTo, streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import { after, type Next, type Peer, peerWith, type SyncState, stateWith, withPeer } from './sync-state'
 import type { Lacking } from './transfer'
 
-/** What a message holds. */
-export interface Load {
+/** The content of a `changes` message. */
+export interface Payload {
   readonly flight: Flight
   /** Undefined for what goes in fragments. */
   readonly bytes: Uint8Array | undefined
@@ -27,21 +27,21 @@ export interface Load {
   readonly isWhole: boolean
 }
 
-/** Sends to all peers. What must wait is gathered, and sent when the timer of the batch runs out. O(peers). */
+/** Sends to all peers, and sets the `batch` timer for those that must wait. O(peers). */
 export function sendToAll<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   nowMs: number,
   isBatch: boolean,
 ): Next<T> {
-  if (hasAll(state)) return { state, effects: [] }
+  if (isAllSent(state)) return { state, effects: [] }
   const told = context.isReliable ? broadcastIfDue(context, state, nowMs, isBatch) : { state, effects: [] }
   const effects: SyncEffect<T>[] = [...told.effects]
   let now = told.state
   let hasMore = false
   for (const name of state.peers.keys()) {
     const out = now.peers.get(name)?.out
-    if (out === undefined || (out.isInStep ? now.common.next : out.next) >= outboxEnd(now.outbox)) continue
+    if (out === undefined || (out.isInStep ? now.shared.next : out.next) >= outboxEnd(now.outbox)) continue
     if (out.isInStep) {
       hasMore = true
       continue
@@ -52,16 +52,16 @@ export function sendToAll<T extends AnyCrdt>(
     hasMore ||= isWaiting(context, now, name, nowMs)
   }
   if (!hasMore) return { state: now, effects }
-  const gathering = gather(context, now)
+  const gathering = scheduleBatch(context, now)
   return { state: gathering.state, effects: [...effects, ...gathering.effects] }
 }
 
-/** Whether all peers have all, as the only server of a client that has sent it. */
-function hasAll({ peers, common, outbox }: SyncState<AnyCrdt>): boolean {
+/** Returns true if every peer was sent the whole outbox. */
+function isAllSent({ peers, shared, outbox }: SyncState<AnyCrdt>): boolean {
   const end = outboxEnd(outbox)
   for (const name of peers.keys()) {
     const out = peers.get(name)?.out
-    if (out !== undefined && (out.isInStep ? common.next : out.next) < end) return false
+    if (out !== undefined && (out.isInStep ? shared.next : out.next) < end) return false
   }
   return true
 }
@@ -70,7 +70,7 @@ function hasAll({ peers, common, outbox }: SyncState<AnyCrdt>): boolean {
 export function sendBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
   // Loads the extension for later changes, even if nothing is left to send.
   if (context.isReliable && hasAudience(context, state)) context.extensions.broadcast()
-  return sendToAll(context, stateWith(state, { isGathering: false }), nowMs, true)
+  return sendToAll(context, stateWith(state, { isBatching: false }), nowMs, true)
 }
 
 /** Broadcasts if a message is due. A node that has no peer to broadcast to only advances the shared position. */
@@ -80,15 +80,15 @@ function broadcastIfDue<T extends AnyCrdt>(
   nowMs: number,
   isBatch: boolean,
 ): Next<T> {
-  const { outbox, common } = state
+  const { outbox, shared } = state
   const end = outboxEnd(outbox)
-  const isDue = isBatch || nowMs - common.sentMs >= Math.max(1, spacingMs(context, state))
-  if (common.next >= end || !isDue) return { state, effects: [] }
+  const isDue = isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(context, state))
+  if (shared.next >= end || !isDue) return { state, effects: [] }
   const hasClients = hasAudience(context, state)
   if (hasClients && canUse(context, 'broadcast')) return context.extensions.broadcast().send(context, state, nowMs)
-  const skipped = stateWith(state, { common: skippedTo(common, end) })
+  const skipped = stateWith(state, { shared: skippedTo(shared, end) })
   // Until the timer has loaded the extension, each client gets its own message.
-  return hasClients ? gather(context, skipped) : { state: skipped, effects: [] }
+  return hasClients ? scheduleBatch(context, skipped) : { state: skipped, effects: [] }
 }
 
 /** Returns true if some peer can receive broadcasts. */
@@ -102,7 +102,7 @@ function canUse({ extensions, mayLoad }: Times, name: ExtensionName): boolean {
   return mayLoad || extensions.isLoaded(name)
 }
 
-/** Sends a peer what it lacks, unless it must wait; `isBatch`: also when something is on its way to it. */
+/** Sends a peer what it lacks, unless it must wait. With `isBatch`, messages in flight are no reason to wait. */
 export function sendTo<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -120,8 +120,8 @@ export function sendTo<T extends AnyCrdt>(
 }
 
 /**
- * Whether changes of several writers are sent apart: to an equal, who may have a server that rejects some of them. Whoever gives up a change
- * gives up all that came with it, and would have to wait until that comes again.
+ * Returns true if each writer's changes go in separate messages. A server may reject one of them, and a peer that discards a change
+ * discards its whole message.
  */
 export function isByWriter<T extends AnyCrdt>({ judge }: Context<T>, { peers }: SyncState<T>, name: string): boolean {
   const role = peers.get(name)?.role
@@ -136,12 +136,12 @@ function sendNext<T extends AnyCrdt>(
   isBatch: boolean,
 ): Next<T> {
   const peer = state.peers.get(name)
-  if (peer?.out === undefined || peer.isLost || !mayFly(context, state, peer.out, nowMs, isBatch))
+  if (peer?.out === undefined || peer.isLost || !maySend(context, state, peer.out, nowMs, isBatch))
     return { state, effects: [] }
   const { out } = peer
   if (out.next >= outboxEnd(state.outbox)) return { state, effects: [] }
   if (isFarBehind(context, state, peer, out)) return catchUp(context, state, name, peer, out, nowMs)
-  const [load, next] = loadFor(context, state, name, peer, out)
+  const [load, next] = payloadFor(context, state, name, peer, out)
   if (load === undefined) {
     const stream = streamWith(out, { next: outboxEnd(state.outbox) })
     return { state: withPeer(next, name, peerWith(peer, { out: stream })), effects: [] }
@@ -161,23 +161,23 @@ function messageOf<T extends AnyCrdt>(
   { isReliable: isPatient }: Context<T>,
   { session }: SyncState<T>,
   to: string,
-  { giving }: Peer,
+  { transfer }: Peer,
   { life, flights, retries }: OutStream,
-  { flight: { upTo }, brief }: Load,
+  { flight: { upTo }, brief }: Payload,
   bytes: Uint8Array,
 ): SyncEffect<T> {
-  // When nothing is on its way, the peer has said that it has all before.
+  // When nothing is in flight, the peer has said that it has all before.
   const from = flights.length === 0 ? 0 : (flights[flights.length - 1] as Flight).upTo
   const message = { kind: 'changes', session, to: life, from, upTo, bytes } as const
   if (!isPatient) return { kind: 'send', to, message }
   return {
     kind: 'send',
     to,
-    message: { ...message, isPatient, brief: retries === 0 && giving === undefined ? brief : undefined },
+    message: { ...message, isPatient, brief: retries === 0 && transfer === undefined ? brief : undefined },
   }
 }
 
-/** Sends a long delta in fragments, once nothing else is on its way. */
+/** Sends a long delta in fragments, once nothing else is in flight. */
 function sendInFragments<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -194,7 +194,7 @@ function sendInFragments<T extends AnyCrdt>(
   return { state: withPeer(state, name, peerWith(peer, { out: streamWith(out, { flights }) })), effects: [] }
 }
 
-/** Whether the outbox does not reach back to a peer, or holds for it, who has nothing of a large state, too much for one message. */
+/** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
 export function isFarBehind<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -202,77 +202,84 @@ export function isFarBehind<T extends AnyCrdt>(
   out: OutStream,
 ): boolean {
   const { next, life, flights, singlyUpTo } = out
-  const { seen, giving } = peer
+  const { seen, transfer } = peer
   const { outbox, replica } = state
   if (next < outboxFirst(outbox)) return true
   // Of several that were rejected together each is tried by itself: as a whole they would be rejected again.
   if (flights.length > 0 || next < singlyUpTo) return false
-  if (giving?.kind === 'fragments' && giving.life === life) return true
-  if (isNewcomer(context, state, peer, out)) return true
+  if (transfer?.kind === 'fragments' && transfer.life === life) return true
+  if (needsSnapshot(context, state, peer, out)) return true
   return isLarge(context.type, replica.state, context.largeEntries) && contextsDisjoint(seen, replica.seen)
 }
 
-/** Sends to one peer. What must wait is gathered, and sent when the timer of the batch runs out. */
-export function sendOrGather<T extends AnyCrdt>(
+/** Sends to one peer, or sets the `batch` timer if it must wait. */
+export function sendOrBatch<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   nowMs: number,
 ): Next<T> {
   return after(sendTo(context, state, name, nowMs, false), now =>
-    isWaiting(context, now, name, nowMs) ? gather(context, now) : { state: now, effects: [] },
+    isWaiting(context, now, name, nowMs) ? scheduleBatch(context, now) : { state: now, effects: [] },
   )
 }
 
 /** Whether a peer lacks something that it may be sent with the next batch. */
 function isWaiting<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): boolean {
   const { out, isLost = true } = state.peers.get(name) ?? {}
-  return !isLost && out !== undefined && out.next < outboxEnd(state.outbox) && mayFly(context, state, out, nowMs, true)
+  return !isLost && out !== undefined && out.next < outboxEnd(state.outbox) && maySend(context, state, out, nowMs, true)
 }
 
-/** Sets the timer of the batch, unless it runs. */
-function gather<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
-  if (state.isGathering) return { state, effects: [] }
+/** Sets the `batch` timer, unless it is running. */
+function scheduleBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
+  if (state.isBatching) return { state, effects: [] }
   const afterMs = Math.max(context.batchMs, spacingMs(context, state))
-  return { state: stateWith(state, { isGathering: true }), effects: [{ kind: 'timer', timer: 'batch', afterMs }] }
+  return { state: stateWith(state, { isBatching: true }), effects: [{ kind: 'timer', timer: 'batch', afterMs }] }
 }
 
-/** Between two messages to a peer while others change something: the more peers there are, the longer, so that sending leaves time for all else. */
+/** Returns the least time between two messages to a peer. It grows with the number of peers, to leave time for other work. */
 function spacingMs({ isReliable }: Times, { peers }: SyncState<AnyCrdt>): number {
   return isReliable ? Math.min(100, Math.floor(peers.size / 20)) : 0
 }
 
-/** A peer that was not heard when something was sent again gets nothing more before it is. */
-function mayFly(context: Times, state: SyncState<AnyCrdt>, out: OutStream, nowMs: number, isBatch: boolean): boolean {
+/** Applies backpressure. After a retry, a peer gets nothing more until it answers. */
+function maySend(context: Times, state: SyncState<AnyCrdt>, out: OutStream, nowMs: number, isBatch: boolean): boolean {
   const { isStopped, isSlow, flights, retries, next, singlyUpTo, sentMs } = out
   if (isStopped || isSlow) return false
   const spacing = spacingMs(context, state)
   if (flights.length === 0) return isBatch || nowMs - sentMs >= spacing
   // Acknowledgements may come late, so a lone change does not wait for them.
   const isDue = isBatch || (context.isReliable && nowMs - sentMs >= Math.max(1, spacing))
-  return isDue && retries === 0 && next >= singlyUpTo && bytesUnderWay(out) < context.windowBytes
+  return isDue && retries === 0 && next >= singlyUpTo && bytesInFlight(out) < context.windowBytes
 }
 
-function loadFor<T extends AnyCrdt>(
+function payloadFor<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   { seen }: Peer,
   { next, life, singlyUpTo }: OutStream,
-): readonly [Load | undefined, SyncState<T>] {
+): readonly [Payload | undefined, SyncState<T>] {
   const isOfOne = isByWriter(context, state, name)
-  return loadOf(context, state, next, { peer: name, life, seen }, isOfOne, next < singlyUpTo ? 0 : context.windowBytes)
+  return payloadOf(
+    context,
+    state,
+    next,
+    { peer: name, life, seen },
+    isOfOne,
+    next < singlyUpTo ? 0 : context.windowBytes,
+  )
 }
 
-/** What a reader lacks from a position on. */
-export function loadOf<T extends AnyCrdt>(
+/** Encodes what a reader lacks from a position on. */
+export function payloadOf<T extends AnyCrdt>(
   { type, isReliable, windowBytes, messageBytes }: Context<T>,
   state: SyncState<T>,
   first: number,
   reader: Reader,
   isOfOne: boolean,
   bytesMax: number = windowBytes,
-): readonly [Load | undefined, SyncState<T>] {
+): readonly [Payload | undefined, SyncState<T>] {
   const [interval, outbox] = outboxInterval(type, state.outbox, first, reader, bytesMax, isOfOne)
   const next = outbox === state.outbox ? state : stateWith(state, { outbox })
   if (interval === undefined) return [undefined, next]
@@ -288,7 +295,7 @@ export function loadOf<T extends AnyCrdt>(
   return [{ flight, bytes, brief: isReliable ? briefOf(type, delta) : undefined, delta, isWhole }, next]
 }
 
-/** What a peer has seen, when it has joined all that was sent to it before `upTo`. */
+/** Returns what a peer has seen once it has joined all messages before `upTo`. */
 export function seenWith({ seen, out }: Peer, upTo: number): Peer['seen'] {
   let all = seen
   // The last of them mostly holds the others.
@@ -301,7 +308,10 @@ export function seenWith({ seen, out }: Peer, upTo: number): Peer['seen'] {
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
-/** Gives a peer the next of what it lacks. */
+/**
+ * Brings a peer up to date without the outbox. In order of preference, it gets the changes from the replica's log, a small state,
+ * fragments if it has nothing, or the difference that a range comparison finds.
+ */
 function catchUp<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -311,32 +321,37 @@ function catchUp<T extends AnyCrdt>(
   nowMs: number,
 ): Next<T> {
   const { type, extensions } = context
-  const giving = peer.giving?.life === out.life ? peer.giving : undefined
-  if (giving?.kind === 'fragments')
+  const transfer = peer.transfer?.life === out.life ? peer.transfer : undefined
+  if (transfer?.kind === 'fragments')
     return canUse(context, 'fragments')
-      ? extensions.fragments().resend(context, state, name, peer, out, nowMs, giving)
-      : gather(context, state)
-  if (giving?.kind === 'ranges') return extensions.ranges().compare(context, state, name, peer, out, nowMs)
-  if (giving === undefined && isNewcomer(context, state, peer, out))
+      ? extensions.fragments().resend(context, state, name, peer, out, nowMs, transfer)
+      : scheduleBatch(context, state)
+  if (transfer?.kind === 'ranges') return extensions.ranges().compare(context, state, name, peer, out, nowMs)
+  if (transfer === undefined && needsSnapshot(context, state, peer, out))
     return canUse(context, 'broadcast')
       ? extensions.broadcast().sendSnapshot(context, state, name, peer, out, nowMs)
-      : gather(context, state)
+      : scheduleBatch(context, state)
   const { begin } = state
   // Where something is rejected, what was made since is sent apart, one change at a time.
-  if (giving === undefined && begin && out.base < out.singlyUpTo && !isLarge(type, begin.state, context.largeEntries)) {
+  if (
+    transfer === undefined &&
+    begin &&
+    out.base < out.singlyUpTo &&
+    !isLarge(type, begin.state, context.largeEntries)
+  ) {
     const { kind, delta } = changesSince(type, replicaOf(state.replica.id, begin, emptyDeltaLog()), peer.seen)
     const bytes = encode(type, delta)
     if (bytes.length <= context.windowBytes)
-      return give(state, name, peer, out, kind === 'state', delta, bytes, nowMs, outboxFirst(state.outbox))
+      return sendCatchUp(state, name, peer, out, kind === 'state', delta, bytes, nowMs, outboxFirst(state.outbox))
   }
   const isStateLarge = isLarge(type, state.replica.state, context.largeEntries)
   // Before the log is asked, which may have all of it in one piece.
-  if (giving === undefined && isStateLarge && contextsDisjoint(peer.seen, state.replica.seen))
+  if (transfer === undefined && isStateLarge && contextsDisjoint(peer.seen, state.replica.seen))
     return startFragments(context, state, name, peer, out, nowMs)
   const { kind, delta } =
-    giving === undefined
+    transfer === undefined
       ? changesSince(type, state.replica, peer.seen)
-      : { kind: 'delta', delta: diff(type, state.replica, giving.theirs as Delta<T>) }
+      : { kind: 'delta', delta: diff(type, state.replica, transfer.theirs as Delta<T>) }
   const isMuch = kind === 'state' && isStateLarge
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? nothing : encode(type, delta)
@@ -345,17 +360,17 @@ function catchUp<T extends AnyCrdt>(
     const lacking = { upTo: outboxEnd(state.outbox), delta }
     return startFragments(context, state, name, peer, out, nowMs, lacking)
   }
-  if (isMuch || (giving === undefined && bytes.length > context.windowBytes)) {
+  if (isMuch || (transfer === undefined && bytes.length > context.windowBytes)) {
     if (contextsDisjoint(peer.seen, state.replica.seen)) return startFragments(context, state, name, peer, out, nowMs)
     return canUse(context, 'ranges')
       ? extensions.ranges().compare(context, state, name, peer, out, nowMs)
-      : gather(context, state)
+      : scheduleBatch(context, state)
   }
-  return give(state, name, peer, out, kind === 'state', delta, bytes, nowMs)
+  return sendCatchUp(state, name, peer, out, kind === 'state', delta, bytes, nowMs)
 }
 
-/** Sends a delta that stands for all before, whatever else is on its way. */
-export function give<T extends AnyCrdt>(
+/** Sends a delta that covers everything before `upTo`, regardless of messages in flight. */
+export function sendCatchUp<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   peer: Peer,
@@ -381,11 +396,11 @@ export function give<T extends AnyCrdt>(
   }
 }
 
-/** So many changes are sent as they are. */
+/** Up to this many changes are sent instead of a snapshot. */
 const fewChanges = 8
 
-/** Whether a peer is a client that has nothing of what is here, which is more than a few changes. O(writers of the client). */
-function isNewcomer<T extends AnyCrdt>(
+/** Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the client). */
+function needsSnapshot<T extends AnyCrdt>(
   { type, isReliable, largeEntries }: Context<T>,
   { outbox, replica }: SyncState<T>,
   { role, seen }: Peer,
@@ -406,6 +421,6 @@ export function startFragments<T extends AnyCrdt>(
   nowMs: number,
   lacking?: Lacking,
 ): Next<T> {
-  if (!canUse(context, 'fragments')) return gather(context, state)
+  if (!canUse(context, 'fragments')) return scheduleBatch(context, state)
   return context.extensions.fragments().begin(context, state, name, peer, out, nowMs, lacking)
 }

@@ -17,21 +17,21 @@ export interface Flight {
 }
 
 /** A message to all peers in step, and when it was sent. */
-export interface CommonFlight extends Flight {
+export interface SharedFlight extends Flight {
   readonly sentMs: number
 }
 
-/** What the peers in step were sent. */
-export interface Common {
+/** The stream that all peers in step share. */
+export interface SharedStream {
   /** All of them were sent everything before this. */
   readonly next: number
   /** The latest messages; all that were sent before `first` is not kept. */
-  readonly flights: readonly CommonFlight[]
+  readonly flights: readonly SharedFlight[]
   readonly first: number
   readonly sentMs: number
 }
 
-/** What one life of a peer has been told. */
+/** The stream to one session of a peer. */
 export interface OutStream {
   readonly life: SyncSession
   /** It has all before this. */
@@ -40,24 +40,24 @@ export interface OutStream {
   readonly next: number
   /** Where the last message to it ended; 0 before the first. */
   readonly at: number
-  /** Whether it gets what all others get, see `in-step.ts`. Then `next`, `at` and what is on its way are as they were when that began. */
+  /** True while the peer gets broadcasts. Then `next`, `at` and `flights` keep the values that they had when it joined. */
   readonly isInStep: boolean
   readonly flights: readonly Flight[]
-  /** How often what is on its way was sent again without an acknowledgement of anything. */
+  /** How often what is in flight was sent again without an acknowledgement of anything. */
   readonly retries: number
-  /** When something was sent last, or acknowledged with more still on its way. */
+  /** When something was sent last, or acknowledged with more still in flight. */
   readonly sinceMs: number
   /** When something was sent last. */
   readonly sentMs: number
   /** Before this position deltas are sent one at a time, to find out which of them is rejected. */
   readonly singlyUpTo: number
-  /** Whether the next delta was rejected: nothing more is sent to this life until there is a new way to it. */
+  /** True if the next delta was rejected. Nothing more is sent until the peer reconnects. */
   readonly isStopped: boolean
-  /** Whether its connection takes less than it is sent. */
+  /** True while the connection applies backpressure. */
   readonly isSlow: boolean
 }
 
-/** The stream to a life that has all before `base`. */
+/** Returns the stream to a session that has everything before `base`. */
 export function outStream(life: SyncSession, base: number): OutStream {
   return {
     life,
@@ -86,8 +86,8 @@ export function streamWith(stream: OutStream, parts: Partial<OutStream>): OutStr
   )
 }
 
-/** The number of bytes that are on their way. */
-export function bytesUnderWay({ flights }: OutStream): number {
+/** Returns the number of unacknowledged bytes. */
+export function bytesInFlight({ flights }: OutStream): number {
   return flights.reduce((sum, flight) => sum + flight.bytes, 0)
 }
 
@@ -113,7 +113,7 @@ export function acknowledged(stream: OutStream, upTo: number, nowMs: number): Ou
   return streamWith(stream, { base: upTo, next, flights, retries: 0, sinceMs: nowMs, isStopped: false })
 }
 
-/** The stream when what is on its way is given up and will be sent again, as one. */
+/** Forgets the messages in flight, so that they are resent as one. */
 export function rewound(stream: OutStream): OutStream {
   return streamWith(stream, { next: stream.base, flights: [], retries: stream.retries + 1 })
 }
@@ -129,6 +129,6 @@ export function stopped(stream: OutStream): OutStream {
 }
 
 /** Returns the shared stream at a later position, with no peer in step. */
-export function skippedTo({ sentMs }: Common, end: number): Common {
+export function skippedTo({ sentMs }: SharedStream, end: number): SharedStream {
   return { next: end, flights: [], first: end, sentMs }
 }

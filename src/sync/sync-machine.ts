@@ -9,18 +9,18 @@ import { joinVersions } from '../clock/version-vector'
 import { orderedMap } from '../collections/ordered-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { deltaOf, replica } from '../replica/replica'
-import { acknowledgeOwed, tellSaved } from './acks'
+import { announceSaved, sendDueAcks } from './acks'
 import type { Context, SyncExtensions, Times } from './extensions'
-import { greet, hearAck, hearHello } from './greet'
+import { receiveAck, receiveHandshake, sendHandshake } from './greet'
 import { messageBytesDefault } from './item-size'
 import { isReachable } from './known'
 import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
-import { hearChanges } from './receive-changes'
-import { hearRejected } from './receive-rejection'
+import { receiveChanges } from './receive-changes'
+import { receiveRejection } from './receive-rejection'
 import type { Span } from './rejection'
 import type { Room } from './room'
-import { sendBatch, sendOrGather, sendTo, sendToAll } from './send'
-import { type Common, rewound, streamWith } from './stream'
+import { sendBatch, sendOrBatch, sendTo, sendToAll } from './send'
+import { rewound, type SharedStream, streamWith } from './stream'
 import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import {
   after,
@@ -29,12 +29,12 @@ import {
   type Peer,
   peerOf,
   peerWith,
+  releaseSnapshot,
   type SyncState,
   sessionUnit,
   stateWith,
-  withGrown,
-  withoutReader,
   withPeer,
+  withReplica,
   withRow,
 } from './sync-state'
 
@@ -80,12 +80,11 @@ function contextAt<T extends AnyCrdt>(
   return { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions, mayLoad, elsewhere, room, now } // biome-ignore format: one line
 }
 
-type Of<T extends AnyCrdt, Kind extends SyncEvent<T>['kind']> = Extract<SyncEvent<T>, { readonly kind: Kind }>
+type EventOf<T extends AnyCrdt, Kind extends SyncEvent<T>['kind']> = Extract<SyncEvent<T>, { readonly kind: Kind }>
 
-/** Nothing was sent to anybody. */
-const nothingCommon: Common = { next: 1, flights: [], first: 1, sentMs: Number.NEGATIVE_INFINITY }
+const nothingShared: SharedStream = { next: 1, flights: [], first: 1, sentMs: Number.NEGATIVE_INFINITY }
 
-/** Before the start nothing is known, and nothing but the start means anything. */
+/** Returns the state before `start`, in which other events are ignored. */
 function initial<T extends AnyCrdt>({ type, outboxMax }: Context<T>): SyncState<T> {
   return {
     self: '',
@@ -97,61 +96,60 @@ function initial<T extends AnyCrdt>({ type, outboxMax }: Context<T>): SyncState<
     matrix: matrixClock(0),
     saved: emptyReplicaMap(),
     outbox: emptyOutbox(emptyContext(), outboxMax),
-    common: nothingCommon,
+    shared: nothingShared,
     barred: none,
     copied: undefined,
     begin: undefined,
-    isGathering: false,
-    owed: none,
-    tellMs: Number.POSITIVE_INFINITY,
+    isBatching: false,
+    pendingAcks: none,
+    ackTimerMs: Number.POSITIVE_INFINITY,
     authors: none,
     authorsBefore: none,
     isWarming: false,
     tickMs: Number.POSITIVE_INFINITY,
     hello: undefined,
-    whole: undefined,
+    snapshot: undefined,
   }
 }
 
-/** One step. */
 function step<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: SyncEvent<T>): Next<T> {
-  if (event.kind === 'start') return timed(context, start(context, state, event), event.monotonicMs)
+  if (event.kind === 'start') return withRetryTimer(context, onStart(context, state, event), event.monotonicMs)
   if (state.session === 0) return { state, effects: [] }
-  if (event.kind === 'made') return made(context, state, event)
+  if (event.kind === 'made') return onLocalChange(context, state, event)
   if (event.kind === 'message' && event.message.kind === 'ack' && state.peers.get(event.from)?.out?.isInStep) {
     const told = context.extensions.broadcast().receiveAck(state, event.from, event.message, event.monotonicMs)
     if (told !== undefined) return { state: told, effects: [] }
   }
   const peer = event.kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
-  const apart = peer === undefined ? state : withoutStep(context, state, peer)
-  return timed(context, taken(context, apart, event), event.monotonicMs)
+  const apart = peer === undefined ? state : detachPeer(context, state, peer)
+  return withRetryTimer(context, dispatch(context, apart, event), event.monotonicMs)
 }
 
-function taken<T extends AnyCrdt>(
+function dispatch<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   event: Exclude<SyncEvent<T>, { readonly kind: 'start' | 'made' }>,
 ): Next<T> {
   switch (event.kind) {
     case 'message':
-      return message(context, state, event)
+      return onMessage(context, state, event)
     case 'timer':
-      return timer(context, state, event)
+      return onTimer(context, state, event)
     case 'saved':
-      return saved(context, state, event)
+      return onSaved(context, state, event)
     case 'members':
-      return members(context, state, event)
+      return onMembers(context, state, event)
     case 'connected':
-      return found(context, state, event)
+      return onConnected(context, state, event)
     case 'pressed':
-      return pressed(context, state, event)
+      return onBackpressure(context, state, event)
     case 'disconnected':
-      return { state: lost(state, event.peer), effects: [] }
+      return { state: onDisconnected(state, event.peer), effects: [] }
   }
 }
 
-/** A new life: with what the disk holds, nobody heard, and everybody said hello. */
-function start<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, event: Of<T, 'start'>): Next<T> {
+/** Starts a session with the stored replica. */
+function onStart<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, event: EventOf<T, 'start'>): Next<T> {
   const { replica: held, members: names, epoch, random, wallMs } = event
   const saved = versionOf(event.saved ?? held.seen)
   const isEmpty = held.seen === emptyContext() && held.ahead === emptyContext()
@@ -160,7 +158,7 @@ function start<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, eve
   const state: SyncState<T> = {
     ...unstarted,
     self: replicaIdParts(held.id).name,
-    // 53 bits, and never 0: the random number, and the wall clock for lives that draw the same.
+    // 53 bits, and never 0: the random number, and the wall clock for sessions that draw the same.
     session: random * sessionUnit + (Math.abs(wallMs) % (sessionUnit - 1)) + 1,
     replica: held,
     saved,
@@ -169,11 +167,11 @@ function start<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, eve
     copied: event.copied,
     begin: context.judge === undefined || event.copied ? deltaOf(held) : undefined,
   }
-  return members(context, state, { ...event, kind: 'members', members: names, epoch })
+  return onMembers(context, state, { ...event, kind: 'members', members: names, epoch })
 }
 
-/** The members are others now: what was told in an earlier epoch does not count, and all are said hello. */
-function members<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'members'>): Next<T> {
+/** Changes the members, forgets what they reported in earlier epochs, and sends handshakes. */
+function onMembers<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: EventOf<T, 'members'>): Next<T> {
   const { members: names, epoch, monotonicMs: nowMs } = event
   if (epoch < state.epoch) return { state, effects: [] }
   const isNew = epoch > state.epoch || state.members.length === 0
@@ -183,27 +181,31 @@ function members<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, ev
     state: stateWith(moved, { matrix: withRow(moved, state.self, epoch, state.saved) }),
     effects: [],
   }
-  if (hasNothing(context)) return next
+  if (isUnused(context)) return next
   // Whoever is not connected is greeted when it is.
   const known = [...state.peers.keys()]
   const peers = context.isReliable ? known.filter(name => isReachable(state, name)) : new Set([...names, ...known])
-  for (const name of peers) if (name !== state.self) next = after(next, now => greet(now, name, nowMs))
+  for (const name of peers) if (name !== state.self) next = after(next, now => sendHandshake(now, name, nowMs))
   return next
 }
 
-/** A change made here: noted, and sent if somebody waits for nothing else. */
-function made<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'made'>): Next<T> {
+/** Adds a local change to the outbox, and sends it unless a batch is pending. */
+function onLocalChange<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  event: EventOf<T, 'made'>,
+): Next<T> {
   const { replica: changed, delta, bytes, from, monotonicMs } = event
   if (countReplicas(delta.seen) === 0) return { state: stateWith(state, { replica: changed }), effects: [] }
   const outbox = outboxPush(context.type, state.outbox, { delta, bytes, from, life: 0 }, state.replica.seen)
-  const next = withGrown(state, changed, outbox)
+  const next = withReplica(state, changed, outbox)
   // While a batch is gathered, this is all; half an outbox is gathered at most.
   const isDue = outboxEnd(outbox) % Math.max(1, context.outboxMax >> 1) === 0
-  if (next.peers.size === 0 || (state.isGathering && !isDue)) return { state: next, effects: [] }
-  return timed(context, sendToAll(context, next, monotonicMs, isDue), monotonicMs)
+  if (next.peers.size === 0 || (state.isBatching && !isDue)) return { state: next, effects: [] }
+  return withRetryTimer(context, sendToAll(context, next, monotonicMs, isDue), monotonicMs)
 }
 
-function message<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, event: Of<T, 'message'>): Next<T> {
+function onMessage<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, event: EventOf<T, 'message'>): Next<T> {
   const { from, message: said, wallMs, time, elsewhere = 0, room } = event
   if (from === state.self) return { state, effects: [] }
   const isTimed = options.clockAheadMs < Number.POSITIVE_INFINITY
@@ -212,13 +214,13 @@ function message<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, ev
   const context = 'bytes' in said ? contextAt(options, false, elsewhere, room, now) : options
   switch (said.kind) {
     case 'hello':
-      return hearHello(context, state, from, said, event)
+      return receiveHandshake(context, state, from, said, event)
     case 'changes':
-      return hearChanges(context, state, from, said, event)
+      return receiveChanges(context, state, from, said, event)
     case 'ack':
-      return hearAck(context, state, from, said, event)
+      return receiveAck(context, state, from, said, event)
     case 'rejected':
-      return hearRejected(context, state, from, said, event)
+      return receiveRejection(context, state, from, said, event)
     case 'fragment':
     case 'part':
     case 'had':
@@ -230,54 +232,66 @@ function message<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, ev
   }
 }
 
-function timer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'timer'>): Next<T> {
+function onTimer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: EventOf<T, 'timer'>): Next<T> {
   const { timer: name, monotonicMs: nowMs } = event
   if (name === 'tick') return tick(context, state, nowMs)
   if (name === 'warm') return context.extensions.ranges().warm(context, state)
   if (name === 'batch') return sendBatch(contextAt(context, true), state, nowMs)
-  return name === 'saved' ? acknowledgeOwed(state, nowMs) : { state, effects: [] }
+  return name === 'saved' ? sendDueAcks(state, nowMs) : { state, effects: [] }
 }
 
-/** The disk holds more. It is told soon, with what will have been saved by then. */
-function saved<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'saved'>): Next<T> {
+/** Records what is on disk, and schedules its announcement. */
+function onSaved<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: EventOf<T, 'saved'>): Next<T> {
   const vector = joinVersions(state.saved, versionOf(event.seen))
   if (vector === state.saved) return { state, effects: [] }
   const moved: SyncState<T> = stateWith(state, {
     saved: vector,
     matrix: withRow(state, state.self, state.epoch, vector),
   })
-  return tellSaved(context, moved, event.monotonicMs)
+  return announceSaved(context, moved, event.monotonicMs)
 }
 
 /**
- * Whether a schema has no causal data: then nobody is said hello for them, but who has some is answered. The other class says it always, so
- * that peers are known.
+ * Returns true for the causal machine of a schema without causal data. It answers handshakes but starts none. The eventual machine
+ * always starts them, so that peers are known.
  */
-function hasNothing<T extends AnyCrdt>({ type, delivery }: Context<T>): boolean {
+function isUnused<T extends AnyCrdt>({ type, delivery }: Context<T>): boolean {
   return delivery === 'causal' && type.isOpen === true && type.children.length === 0
 }
 
-/** There is a new way to a peer: what was on its way to it by another is sent again. */
-function found<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'connected'>): Next<T> {
+/** Sends a handshake, and resends what was in flight on the previous connection. */
+function onConnected<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  event: EventOf<T, 'connected'>,
+): Next<T> {
   const { peer: name, role, monotonicMs: nowMs } = event
-  if (name === state.self || hasNothing(context)) return { state, effects: [] }
+  if (name === state.self || isUnused(context)) return { state, effects: [] }
   const peer = peerOf(state, name)
   const out = peer.out && streamWith(rewound(peer.out), { retries: 0, isStopped: false, isSlow: false })
-  const greeted = greet(withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })), name, nowMs)
+  const greeted = sendHandshake(
+    withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })),
+    name,
+    nowMs,
+  )
   return after(greeted, now => sendTo(context, now, name, nowMs, false))
 }
 
-/** A connection is slow, or has caught up: then its peer gets what has gathered. */
-function pressed<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: Of<T, 'pressed'>): Next<T> {
+/** Pauses the stream to a slow connection, or resumes it. */
+function onBackpressure<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  event: EventOf<T, 'pressed'>,
+): Next<T> {
   const { peer: name, isSlow, monotonicMs: nowMs } = event
   const peer = state.peers.get(name)
   if (peer?.out === undefined) return { state, effects: [] }
   const next = withPeer(state, name, peerWith(peer, { out: streamWith(peer.out, { isSlow }) }))
-  return isSlow ? { state: next, effects: [] } : sendOrGather(context, next, name, nowMs)
+  return isSlow ? { state: next, effects: [] } : sendOrBatch(context, next, name, nowMs)
 }
 
-/** A peer cannot be reached: it is left alone until it is heard. A stranger is forgotten. */
-function lost<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
+/** Pauses a member until it sends again. Any other peer is forgotten. */
+function onDisconnected<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
   const peer = state.peers.get(name)
   if (peer === undefined) return state
   const isMember = state.members.includes(name)
@@ -287,37 +301,37 @@ function lost<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T
     for (const [other, known] of peers)
       if (known.out?.isStopped === true)
         peers = peers.with(other, peerWith(known, { out: streamWith(known.out, { isStopped: false }) }))
-  return stateWith(state, { peers, whole: withoutReader(state.whole, name) })
+  return stateWith(state, { peers, snapshot: releaseSnapshot(state.snapshot, name) })
 }
 
 /** How often a waiting time doubles at most. */
 const doublingsMax = 5
-/** After how many unanswered hellos somebody who is no member is forgotten. */
+/** A peer that is not a member is forgotten after this many unanswered handshakes. */
 const hellosMax = 12
 
-/** Says hello to whom it is due, sends again what was not acknowledged, and sets the timer for the next time. */
+/** Sends the heartbeats and retries that are due, and sets the timer again. */
 function tick<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
   let next: Next<T> = { state: stateWith(state, { tickMs: Number.POSITIVE_INFINITY }), effects: [] }
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     if (peer.isLost) continue
     if (peer.unanswered > hellosMax && !state.members.includes(name)) {
-      next = { state: without(next.state, name), effects: next.effects }
+      next = { state: withoutPeer(next.state, name), effects: next.effects }
       continue
     }
-    if (retryDue(context, state, peer) <= nowMs) next = after(next, now => again(context, now, name, nowMs))
-    if (helloDue(context, peer) <= nowMs) next = after(next, now => greet(now, name, nowMs))
+    if (retryDue(context, state, peer) <= nowMs) next = after(next, now => retry(context, now, name, nowMs))
+    if (helloDue(context, peer) <= nowMs) next = after(next, now => sendHandshake(now, name, nowMs))
   }
   return after(next, now => setTick(now, firstDue(context, now), nowMs))
 }
 
-function without<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
+function withoutPeer<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
   return stateWith(state, { peers: state.peers.without(name) })
 }
 
-/** Sends what is on its way to a peer once more, as one. */
-function again<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
-  const alone = withoutStep(context, state, name)
+/** Resends everything in flight to a peer as one message. */
+function retry<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
+  const alone = detachPeer(context, state, name)
   const peer = alone.peers.get(name)
   if (peer?.out === undefined) return { state, effects: [] }
   const ready = withPeer(alone, name, peerWith(peer, { out: rewound(peer.out) }))
@@ -326,11 +340,8 @@ function again<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name
   )
 }
 
-/**
- * The same step, with the timer set if something was sent that may have to be sent again. O(1): nothing is due before the shortest waiting
- * time is over, and only then are all peers looked at.
- */
-function timed<T extends AnyCrdt>(context: Context<T>, next: Next<T>, nowMs: number): Next<T> {
+/** Sets the `tick` timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires. */
+function withRetryTimer<T extends AnyCrdt>(context: Context<T>, next: Next<T>, nowMs: number): Next<T> {
   const dueMs = nowMs + Math.min(context.retryMs, context.heartbeatMs)
   if (next.state.tickMs <= dueMs || !next.effects.some(isAwaited)) return next
   return after(next, state => setTick(state, dueMs, nowMs))
@@ -364,9 +375,9 @@ function helloDue({ isReliable, heartbeatMs, retryMs }: Times, { helloMs, unansw
   return helloMs + waitMs
 }
 
-function retryDue({ retryMs, extensions }: Times, { common }: SyncState<AnyCrdt>, { out }: Peer): number {
+function retryDue({ retryMs, extensions }: Times, { shared }: SyncState<AnyCrdt>, { out }: Peer): number {
   if (out?.isInStep === true)
-    return (extensions.broadcast().waitingSince(out, common) ?? Number.POSITIVE_INFINITY) + retryMs
+    return (extensions.broadcast().waitingSince(out, shared) ?? Number.POSITIVE_INFINITY) + retryMs
   // What a slow connection holds is not sent again.
   if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
   return out.sinceMs + retryMs * doubled(out.retries)
@@ -376,14 +387,14 @@ function doubled(times: number): number {
   return 1 << Math.min(times, doublingsMax)
 }
 
-/** The state in which a peer is not in step, since something concerns it alone. */
-function withoutStep<T extends AnyCrdt>(
+/** Takes a peer out of the broadcast, before an event that concerns it alone. */
+function detachPeer<T extends AnyCrdt>(
   { extensions, windowBytes }: Times,
   state: SyncState<T>,
   name: string,
 ): SyncState<T> {
   const peer = state.peers.get(name)
   if (peer?.out?.isInStep !== true) return state
-  const out = extensions.broadcast().detach(peer.out, state.common, windowBytes)
+  const out = extensions.broadcast().detach(peer.out, state.shared, windowBytes)
   return stateWith(state, { peers: state.peers.with(name, peerWith(peer, { out })) })
 }

@@ -10,12 +10,12 @@ import type { CausalContext } from '../clock/causal-context'
 import type { VersionVector } from '../clock/version-vector'
 import type { Brief } from './brief'
 
-/** A number that no other life of this node has: drawn when it starts. */
+/** Identifies one run of a node. It is drawn at the start. */
 export type SyncSession = number
 
 /** What a replica of one class of data sends to another. */
 export type SyncMessage =
-  /** Who I am in this life, whom I heard, and what I have. Repeated until answered, then as heartbeat. */
+  /** Who I am in this session, whom I heard, and what I have. Repeated until answered, then as heartbeat. */
   | {
       readonly kind: 'hello'
       readonly session: SyncSession
@@ -33,7 +33,7 @@ export type SyncMessage =
   | {
       readonly kind: 'changes'
       readonly session: SyncSession
-      /** The life of the receiver for which it was made; any other does not take it. */
+      /** The session of the receiver for which it was made; any other does not take it. */
       readonly to: SyncSession
       readonly from: number
       readonly upTo: number

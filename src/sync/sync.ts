@@ -18,7 +18,7 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly type: T
   /** `arrival`: joined as it comes. `causal`: only after everything that its author had seen. */
   readonly delivery: 'arrival' | 'causal'
-  /** How long changes are gathered while others are on their way; a lone change leaves at once. 5 if left out. */
+  /** How long changes are gathered while others are in flight; a lone change leaves at once. 5 if left out. */
   readonly batchMs?: number
   /**
    * Whether messages keep their order, and none is lost while a peer is connected, of which the machine is told. Then it is silent while
@@ -33,11 +33,11 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly ackMs?: number
   /** How many deltas are kept for peers that lag behind; beyond, they get what they lack by what they have seen. 1,024 if left out. */
   readonly outboxMax?: number
-  /** How many bytes are on their way to one peer at most; 1 MiB if left out. */
+  /** How many bytes are in flight to one peer at most; 1 MiB if left out. */
   readonly windowBytes?: number
   /** What has more bytes than this is sent in fragments, as far as it can be cut; 16 MiB less 64 KiB if left out. */
   readonly messageBytes?: number
-  /** How many bytes that cannot be taken in yet are held at most: early, or of a newer schema. 4 MiB if left out. */
+  /** How many bytes that cannot be applied yet are held at most: early, or of a newer schema. 4 MiB if left out. */
   readonly heldBytesMax?: number
   /** States with more entries than this in maps and sets travel in fragments, or only where they differ. 2,000 if left out. */
   readonly largeEntries?: number
@@ -70,13 +70,13 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
   (
     | {
         readonly kind: 'start'
-        /** With a fresh id: what is on disk, in the hands of this life's writer. */
+        /** With a fresh id: what is on disk, in the hands of this session's writer. */
         readonly replica: Replica<T>
         readonly members: readonly string[]
         readonly epoch: number
         /** What of it would survive a crash; all if left out. */
         readonly saved?: CausalContext
-        /** Changes that are not taken in again. */
+        /** Changes that are not applied again. */
         readonly barred?: readonly Barred[]
         /** If the replica is the copy of a peer. */
         readonly copied?: Copied | undefined
@@ -108,7 +108,7 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
 /** Changes for many peers. */
 export interface Broadcast {
   readonly to: readonly string[]
-  /** The life of each of them, in the same order. */
+  /** The session of each of them, in the same order. */
   readonly lives: readonly SyncSession[]
   readonly message: Omit<Extract<SyncMessage, { kind: 'changes' }>, 'to'>
 }
@@ -116,7 +116,7 @@ export interface Broadcast {
 /** What the machine asks for. */
 export type SyncEffect<T extends AnyCrdt> =
   | { readonly kind: 'send'; readonly to: string; readonly message: SyncMessage }
-  /** One message to many peers, each in a life of its own: only where connections are reliable. */
+  /** One message to many peers, each in a session of its own: only where connections are reliable. */
   | ({ readonly kind: 'broadcast' } & Broadcast)
   | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number }
   | { readonly kind: 'cancel'; readonly timer: string }
@@ -134,19 +134,19 @@ export interface PeerKnowledge {
   readonly seen: CausalContext
   /** The part of it that would survive a crash there. */
   readonly saved: VersionVector
-  /** When it was heard last, by the monotonic clock; undefined for never in this life. */
+  /** When it was heard last, by the monotonic clock; undefined for never in this session. */
   readonly heardMs: number | undefined
   /** What it is to this node; undefined where neither has connected to the other, or nobody has said so. */
   readonly role: PeerRole | undefined
   /** Whether it runs a newer schema: something of it is held and not joined. */
   readonly needsUpgrade: boolean
-  /** In which of its lives it was heard; undefined until it has said hello. */
+  /** In which of its sessions it was heard; undefined until it has said hello. */
   readonly out: { readonly life: SyncSession } | undefined
 }
 
 /** The parts of the machine's state that others may read; the rest is its own. */
 export interface SyncView<T extends AnyCrdt> {
-  /** Tells this life of the node from its others; 0 before the start. */
+  /** Tells this session of the node from its others; 0 before the start. */
   readonly session: SyncSession
   readonly replica: Replica<T>
   readonly peers: ReadonlyMap<string, PeerKnowledge>

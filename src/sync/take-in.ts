@@ -10,17 +10,17 @@ import { decode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf, type Replica } from '../replica/replica'
 import { type Brief, deltaOfBrief } from './brief'
-import { type Filtered, judge } from './change-filter'
+import { type Filtered, filterChange } from './change-filter'
 import type { Context } from './extensions'
 import { outboxPush } from './outbox'
 import { placesOf } from './place'
 import { limitsOf } from './room'
 import type { SyncEffect } from './sync'
 import type { SyncSession } from './sync-message'
-import { type SyncState, withGrown } from './sync-state'
+import { type SyncState, withReplica } from './sync-state'
 
-/** What came of bytes: the next state and what they had seen; or why they were not joined. */
-export type TakenIn<T extends AnyCrdt> =
+/** The result of applying a delta: the next state, or the reason why it was not joined. */
+export type Applied<T extends AnyCrdt> =
   | {
       readonly kind: 'joined'
       readonly state: SyncState<T>
@@ -30,33 +30,33 @@ export type TakenIn<T extends AnyCrdt> =
   | { readonly kind: 'upgrade' }
   | Filtered
 
-/** Takes in what a peer sent in one of its lives. */
-export function takeIn<T extends AnyCrdt>(
+/** Decodes and applies a peer's delta. */
+export function applyBytes<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   from: string,
   life: SyncSession,
   bytes: Uint8Array,
   brief?: Brief,
-): TakenIn<T> {
-  return attempt(() => {
+): Applied<T> {
+  return catchInvalid(() => {
     if (brief === undefined || bytes.length > 0)
-      return takeDelta(context, state, decode(context.type, bytes, limitsOf(context)), { from, life, bytes })
+      return applyDelta(context, state, decode(context.type, bytes, limitsOf(context)), { from, life, bytes })
     const delta = deltaOfBrief(context.type, state.replica, brief, limitsOf(context))
     if (delta === undefined) return { kind: 'later', note: 'change before it is missing' } as const
     return 'state' in delta
-      ? takeDelta(context, state, delta, { from, life, bytes: undefined })
+      ? applyDelta(context, state, delta, { from, life, bytes: undefined })
       : ({ kind: 'joined', state, effects: [], seen: delta.seen } as const)
   })
 }
 
-/** Takes in a delta that is decoded already. */
-export function takeDelta<T extends AnyCrdt>(
+/** Applies a decoded delta. */
+export function applyDelta<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   delta: Delta<T>,
   source: Source,
-): TakenIn<T> {
+): Applied<T> {
   const { type, canApply } = context
   const { replica } = state
   const { id, seen } = replica
@@ -64,23 +64,23 @@ export function takeDelta<T extends AnyCrdt>(
     const reason = `It holds changes of ${id}, who has not made them: it is forged, or two nodes use one id.`
     return { kind: 'refused', reason }
   }
-  return attempt(() => {
+  return catchInvalid(() => {
     // Also what is no news is compared: it may be a fork.
     const merged = merge(type, replica, delta)
     if (merged === replica) return { kind: 'joined', state, effects: [], seen: delta.seen }
     const answer = canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
     if (answer !== true) return { kind: 'refused', reason: answer || 'It is forbidden by canApply.' }
-    const judged = judge(context, state, source.from, delta, merged)
+    const judged = filterChange(context, state, source.from, delta, merged)
     if (judged !== undefined) return judged
-    return grown(type, state, merged, delta, source)
+    return recordJoin(type, state, merged, delta, source)
   })
 }
 
 /** The result for bytes that are invalid or of a newer schema. */
-export type Unreadable = Extract<TakenIn<AnyCrdt>, { kind: 'upgrade' | 'refused' }>
+export type Unreadable = Extract<Applied<AnyCrdt>, { kind: 'upgrade' | 'refused' }>
 
-/** What came of bytes that may be wrong. */
-export function attempt<Result>(take: () => Result): Result | Unreadable {
+/** Turns decoding errors and forks into results. Other errors pass through. */
+export function catchInvalid<Result>(take: () => Result): Result | Unreadable {
   try {
     return take()
   } catch (error) {
@@ -90,21 +90,21 @@ export function attempt<Result>(take: () => Result): Result | Unreadable {
   }
 }
 
-/** Where something came from, with its bytes where they are at hand. */
+/** The sender of a delta, and its encoding if available. */
 export interface Source {
   readonly from: string
   readonly life: SyncSession
   readonly bytes: Uint8Array | undefined
 }
 
-/** The state with a replica that has grown. Only what was new is passed on. */
-function grown<T extends AnyCrdt>(
+/** Stores the merged replica, and adds what was new to the outbox. */
+function recordJoin<T extends AnyCrdt>(
   type: T,
   state: SyncState<T>,
   merged: Replica<T>,
   delta: Delta<T>,
   { from, life, bytes }: Source,
-): Extract<TakenIn<T>, { kind: 'joined' }> {
+): Extract<Applied<T>, { kind: 'joined' }> {
   const before = state.replica
   const isWhole = delta.names || contextsDisjoint(delta.seen, before.seen) || isVague(type, delta, bytes)
   const added = isWhole ? delta : newsFor(type, merged, before)
@@ -114,15 +114,15 @@ function grown<T extends AnyCrdt>(
   const outbox = state.peers.size > 1 ? pushed : { ...pushed, known: state.outbox.known }
   return {
     kind: 'joined',
-    state: withGrown(state, merged, outbox),
+    state: withReplica(state, merged, outbox),
     effects: [{ kind: 'joined', delta: added, bytes: entry.bytes, from }],
     seen: delta.seen,
   }
 }
 
 /**
- * Whether a difference could leave out what somebody lacks who gives up an earlier change: where a type does not say which change a value
- * is from, two may have added the same. Long ones are shortened all the same.
+ * Returns true if a short delta must be forwarded whole. In a lattice two changes may add the same value, so a difference could omit
+ * what a peer lacks after discarding the earlier change.
  */
 function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean {
   if (bytes === undefined || bytes.length > vagueBytesMax) return false
@@ -132,8 +132,8 @@ function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | u
 const vagueBytesMax = 16_384
 
 /**
- * What a version has gained, for anybody. Where there was a hole, a difference counts again what lay beyond it, without what that had
- * removed long ago: only who had it knows of that. So others get the whole.
+ * Returns what a version has gained, as a delta for any peer. If a gap was filled, that is the whole state: a difference would claim
+ * the changes beyond the gap without their removals.
  */
 export function newsFor<T extends AnyCrdt>(type: T, merged: Replica<T>, before: Replica<T>): Delta<T> {
   const added = diff(type, merged, before)

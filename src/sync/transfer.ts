@@ -6,12 +6,12 @@
 import type { AnyCrdt } from '../crdt/contract'
 import type { Delta } from '../replica/replica'
 import type { Assembly, Fragments } from './fragments/fragment'
-import type { Coming, Sending } from './fragments/part'
+import type { PartialFragment, Sending } from './fragments/part'
 import type { RangeAsker } from './ranges/range-asker'
 import type { MessageOf, SyncSession } from './sync-message'
 
-/** What a peer is given. */
-export type Giving =
+/** A running transfer to a peer. */
+export type Transfer =
   /** All there was, in fragments. */
   | {
       readonly kind: 'fragments'
@@ -37,17 +37,17 @@ export type Giving =
   | { readonly kind: 'found'; readonly life: SyncSession; readonly theirs: Delta<AnyCrdt> }
 
 /**
- * What a peer was last given in fragments. It puts together all fragments of one life and `upTo`, so those of another version must not
- * follow under the same: the same version is given again.
+ * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted transfer must
+ * send this version again.
  */
-export interface Given {
+export interface LastTransfer {
   readonly life: SyncSession
   readonly upTo: number
   readonly fragments: Fragments<AnyCrdt>
 }
 
-/** All there was at a position of the outbox. */
-export interface Whole<T extends AnyCrdt> {
+/** The whole state at a position of the outbox. */
+export interface Snapshot<T extends AnyCrdt> {
   readonly upTo: number
   readonly version: Delta<T>
   /** Undefined if it goes in fragments. */
@@ -56,27 +56,27 @@ export interface Whole<T extends AnyCrdt> {
   readonly last: string
 }
 
-/** What a peer gives in fragments. */
-export interface Taking {
+/** A transfer in fragments from a peer. */
+export interface IncomingTransfer {
   readonly life: SyncSession
   readonly upTo: number
   readonly assembly: Assembly<AnyCrdt>
   /** The fragment that comes in parts. */
-  readonly coming: Coming | undefined
+  readonly partial: PartialFragment | undefined
 }
 
-/** A version that a peer asks about. */
-export interface Asked {
+/** A comparison that a peer has started, with the version that answers it. */
+export interface Query {
   readonly life: SyncSession
   readonly begun: number
   readonly version: Delta<AnyCrdt>
-  /** Until when it is expected to ask on; meanwhile it is not asked itself. */
+  /** Further queries are expected until this time, so we start no comparison ourselves. */
   readonly untilMs: number
   /** The question that waits for the fingerprints. */
   readonly ask: MessageOf<'ask'> | undefined
 }
 
-/** What stands for all that a peer lacks before a position of the outbox. */
+/** A delta with everything that a peer lacks before a position of the outbox. */
 export interface Lacking {
   readonly upTo: number
   readonly delta: Delta<AnyCrdt>
@@ -85,4 +85,4 @@ export interface Lacking {
 }
 
 /** A running transfer in fragments. */
-export type GivingFragments = Extract<Giving, { kind: 'fragments' }>
+export type FragmentTransfer = Extract<Transfer, { kind: 'fragments' }>

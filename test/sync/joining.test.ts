@@ -32,7 +32,7 @@ function served(rows: number) {
   }
   const joined = (names: readonly string[]) =>
     names.filter(name => equal(type, net.replica(name), net.replica('server'))).length
-  const whole = () => (net.state('server') as SyncState<typeof Rows>).whole
+  const whole = () => (net.state('server') as SyncState<typeof Rows>).snapshot
   return { ...net, set, join, joined, whole, encoded: () => encoded }
 }
 

@@ -151,7 +151,7 @@ export function assemblyOf<T extends AnyCrdt>(type: T, head: Uint8Array, limits:
 /**
  * With one more fragment, numbered from 0; the same when it is there already. O(fragment).
  *
- * @throws DecodeError as `decode`, and nothing was taken in.
+ * @throws DecodeError as `decode`, and nothing was applied.
  */
 export function withFragment<T extends AnyCrdt>(
   assembly: Assembly<T>,

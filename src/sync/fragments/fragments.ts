@@ -6,39 +6,39 @@ import type { Moment } from '../../base/protocol'
 import type { MemoryLimits } from '../../codec/format'
 import type { AnyCrdt } from '../../crdt/contract'
 import type { Delta } from '../../replica/replica'
-import { acknowledge, owe } from '../acks'
+import { scheduleAck, sendAck } from '../acks'
 import type { Context, FragmentsExtension, Times } from '../extensions'
-import { greetAnew } from '../greet'
+import { restartHandshake } from '../greet'
 import { emptyInbox } from '../inbox'
-import { advance, notTaken, passedOn, releaseAll, settle } from '../receive-changes'
+import { advance, forward, recordResult, releaseAll, reportUnreadable } from '../receive-changes'
 import { limitsOf } from '../room'
 import type { MessageOf, SyncSession } from '../sync-message'
-import { after, heard, type Next, peerOf, peerWith, type SyncState, withPeer } from '../sync-state'
-import { attempt, type TakenIn, takeDelta } from '../take-in'
-import type { Taking } from '../transfer'
+import { after, markActive, type Next, peerOf, peerWith, type SyncState, withPeer } from '../sync-state'
+import { type Applied, applyDelta, catchInvalid } from '../take-in'
+import type { IncomingTransfer } from '../transfer'
 import { assembled, assemblyOf, fragmentsHad, withFragment } from './fragment'
 import { type Fragment, type Part, withPart } from './part'
-import { beginFragments, fragmentsAgain, moreFragments, moreParts } from './send-fragments'
+import { beginFragments, moreFragments, moreParts, resendFragment } from './send-fragments'
 
 /** The extension. */
 export const fragments: FragmentsExtension = {
   begin: beginFragments,
-  resend: fragmentsAgain,
+  resend: resendFragment,
   receive(context, state, name, message, moment) {
     switch (message.kind) {
       case 'fragment':
       case 'part':
-        return hearFragment(context, state, name, message, moment)
+        return receiveFragment(context, state, name, message, moment)
       case 'had':
-        return hearHad(context, state, name, message, moment)
+        return receiveProgress(context, state, name, message, moment)
       case 'had part':
-        return hearHadPart(state, name, message, moment)
+        return receivePartProgress(state, name, message, moment)
     }
   },
 }
 
-/** A fragment has come. */
-function hearFragment<T extends AnyCrdt>(
+/** Adds a fragment or a part, and joins the version when it is complete. */
+function receiveFragment<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -46,49 +46,49 @@ function hearFragment<T extends AnyCrdt>(
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const { session: life, upTo } = message
-  if (message.to !== state.session) return greetAnew(state, name, nowMs)
-  const peer = heard(peerOf(state, name), nowMs)
+  if (message.to !== state.session) return restartHandshake(state, name, nowMs)
+  const peer = markActive(peerOf(state, name), nowMs)
   const inbox = peer.inbox?.life === life ? peer.inbox : emptyInbox(life)
   const start = withPeer(state, name, peerWith(peer, { inbox }))
-  if (upTo <= inbox.position) return acknowledge(start, name)
-  const known = peer.taking?.life === life && peer.taking.upTo === upTo ? peer.taking : undefined
-  const taking = attempt(() => assemble(context, state, known, message))
-  if (taking === undefined) return tellHad(start, name, message, 0)
-  if ('kind' in taking) return notTaken(start, name, taking)
-  const { assembly, coming } = taking
-  const whole = coming === undefined ? assembled(assembly) : undefined
+  if (upTo <= inbox.position) return sendAck(start, name)
+  const known = peer.incoming?.life === life && peer.incoming.upTo === upTo ? peer.incoming : undefined
+  const incoming = catchInvalid(() => assemble(context, state, known, message))
+  if (incoming === undefined) return sendProgress(start, name, message, 0)
+  if ('kind' in incoming) return reportUnreadable(start, name, incoming)
+  const { assembly, partial } = incoming
+  const whole = partial === undefined ? assembled(assembly) : undefined
   if (whole === undefined) {
-    const next = withPeer(start, name, peerWith(peer, { inbox, taking }))
-    if (coming === undefined) return tellHad(next, name, message, fragmentsHad(assembly))
-    const { number, had } = coming
+    const next = withPeer(start, name, peerWith(peer, { inbox, incoming }))
+    if (partial === undefined) return sendProgress(next, name, message, fragmentsHad(assembly))
+    const { number, had } = partial
     const progress = { kind: 'had part', session: life, by: state.session, upTo, number, had } as const
     return { state: next, effects: [{ kind: 'send', to: name, message: progress }] }
   }
-  const ready = withPeer(start, name, peerWith(peer, { inbox, taking: undefined }))
-  const taken = takeDelta(context, ready, whole as Delta<T>, { from: name, life, bytes: undefined })
-  const next = joinWhole(context, ready, name, { life, upTo }, taken, nowMs)
-  return passedOn(context, state, next, nowMs)
+  const ready = withPeer(start, name, peerWith(peer, { inbox, incoming: undefined }))
+  const taken = applyDelta(context, ready, whole as Delta<T>, { from: name, life, bytes: undefined })
+  const next = finishTransfer(context, ready, name, { life, upTo }, taken, nowMs)
+  return forward(context, state, next, nowMs)
 }
 
 /** Adds a fragment or a part to a transfer. Returns undefined if it arrives before the head. */
 function assemble<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
-  known: Taking | undefined,
+  known: IncomingTransfer | undefined,
   message: Fragment | Part,
-): Taking | undefined {
+): IncomingTransfer | undefined {
   const { session: life, upTo, number, isLast, head } = message
-  const limits = limitsBeside(context, state)
+  const limits = transferLimits(context, state)
   const assembly = known?.assembly ?? (head && assemblyOf<AnyCrdt>(context.type, head, limits))
   if (assembly === undefined) return undefined
   if (message.kind === 'fragment')
-    return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), coming: undefined }
-  const coming = withPart(known?.coming, message, limits)
-  if (coming.had < coming.size) return { life, upTo, assembly, coming }
-  return assemble(context, state, known, { ...message, kind: 'fragment', bytes: coming.bytes })
+    return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), partial: undefined }
+  const partial = withPart(known?.partial, message, limits)
+  if (partial.had < partial.size) return { life, upTo, assembly, partial }
+  return assemble(context, state, known, { ...message, kind: 'fragment', bytes: partial.bytes })
 }
 
-function tellHad<T extends AnyCrdt>(
+function sendProgress<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   message: Fragment | Part,
@@ -99,8 +99,8 @@ function tellHad<T extends AnyCrdt>(
   return { state, effects: [{ kind: 'send', to: name, message: had }] }
 }
 
-/** A peer has the first fragments: it gets the next. */
-function hearHad<T extends AnyCrdt>(
+/** Sends the next fragments after a `had` message. */
+function receiveProgress<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -109,13 +109,13 @@ function hearHad<T extends AnyCrdt>(
 ): Next<T> {
   const peer = state.peers.get(name)
   if (session !== state.session || peer?.out === undefined || by !== peer.out.life) return { state, effects: [] }
-  const { giving, out } = peer
-  if (giving?.kind !== 'fragments' || giving.life !== by || giving.upTo !== upTo) return { state, effects: [] }
-  return moreFragments(context, state, name, heard(peer, nowMs), out, giving, count, nowMs)
+  const { transfer, out } = peer
+  if (transfer?.kind !== 'fragments' || transfer.life !== by || transfer.upTo !== upTo) return { state, effects: [] }
+  return moreFragments(context, state, name, markActive(peer, nowMs), out, transfer, count, nowMs)
 }
 
-/** A peer has so much of a fragment that comes in parts: it gets the next. */
-function hearHadPart<T extends AnyCrdt>(
+/** Sends the next parts after a `had part` message. */
+function receivePartProgress<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   { session, by, upTo, number, had }: MessageOf<'had part'>,
@@ -123,31 +123,33 @@ function hearHadPart<T extends AnyCrdt>(
 ): Next<T> {
   const peer = state.peers.get(name)
   if (session !== state.session || peer?.out === undefined || by !== peer.out.life) return { state, effects: [] }
-  const { giving, out } = peer
-  const isOther = giving?.kind !== 'fragments' || giving.upTo !== upTo || giving.sending?.fragment.number !== number
-  return isOther ? { state, effects: [] } : moreParts(state, name, heard(peer, nowMs), out, giving, had, nowMs)
+  const { transfer, out } = peer
+  const isOther =
+    transfer?.kind !== 'fragments' || transfer.upTo !== upTo || transfer.sending?.fragment.number !== number
+  return isOther ? { state, effects: [] } : moreParts(state, name, markActive(peer, nowMs), out, transfer, had, nowMs)
 }
 
-/** The limits for one more part of a state that is put together beside the replica, with all such parts. O(peers + what is new). */
-export function limitsBeside({ limits, room }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
+/** Returns the decoding limits, less the memory that unfinished transfers take. O(peers + what is new). */
+export function transferLimits({ limits, room }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
   if (room === undefined) return limits
   let { bytes } = room
-  for (const { taking, giving } of peers.values()) {
-    if (taking !== undefined) bytes -= heapSize(taking.assembly.version.state)
-    if (giving?.kind === 'ranges') bytes -= Math.max(0, heapSize(giving.asker.state) - heapSize(giving.asker.own.state))
+  for (const { incoming, transfer } of peers.values()) {
+    if (incoming !== undefined) bytes -= heapSize(incoming.assembly.version.state)
+    if (transfer?.kind === 'ranges')
+      bytes -= Math.max(0, heapSize(transfer.asker.state) - heapSize(transfer.asker.own.state))
   }
   return limitsOf({ limits, room: { ...room, bytes } })
 }
 
-/** What stands for all of a peer's outbox before `upTo` was taken in, or not. */
-function joinWhole<T extends AnyCrdt>(
+/** Records the result of a complete transfer, which covers the peer's outbox before `upTo`. */
+function finishTransfer<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   { life, upTo }: { readonly life: SyncSession; readonly upTo: number },
-  taken: TakenIn<T>,
+  taken: Applied<T>,
   nowMs: number,
 ): Next<T> {
-  const next = advance(name, upTo, settle(name, life, taken, state))
-  return after(releaseAll(context, next, name, life), now => owe(context, now, name, nowMs))
+  const next = advance(name, upTo, recordResult(name, life, taken, state))
+  return after(releaseAll(context, next, name, life), now => scheduleAck(context, now, name, nowMs))
 }

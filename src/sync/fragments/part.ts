@@ -13,8 +13,8 @@ export type Part = MessageOf<'part'>
 
 /** What is longer is sent in parts of this size. */
 const partBytesMax = 128 * 1024
-/** How many parts are on their way at most: also a slow connection has little that others wait for. */
-const underWayMax = 4
+/** The limit on parts in flight. It is low, so that other messages wait little on a slow connection. */
+const inFlightMax = 4
 
 /** How much of a fragment was sent, in parts of which size. */
 export interface Sending {
@@ -49,14 +49,14 @@ function partOf(fragment: Fragment, from: number, partBytes: number): Part {
 /** The parts that follow when a peer has so many bytes, and what was sent with them. */
 export function partsAfter({ fragment, partBytes, sent }: Sending, had: number): readonly [Part[], Sending] {
   const parts: Part[] = []
-  const end = Math.min(fragment.bytes.length, had + underWayMax * partBytes)
+  const end = Math.min(fragment.bytes.length, had + inFlightMax * partBytes)
   let from = Math.max(sent, had)
   for (; from < end; from += partBytes) parts.push(partOf(fragment, from, partBytes))
   return [parts, { fragment, partBytes, sent: Math.min(from, fragment.bytes.length) }]
 }
 
-/** What has come of a fragment. Versions share the bytes: each reads no further than what it had. */
-export interface Coming {
+/** The received part of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
+export interface PartialFragment {
   readonly number: number
   readonly size: number
   readonly had: number
@@ -70,7 +70,7 @@ const nothing = /* @__PURE__ */ new Uint8Array(0)
  *
  * @throws DecodeError when the whole would be too large.
  */
-export function withPart(known: Coming | undefined, part: Part, limits: MemoryLimits): Coming {
+export function withPart(known: PartialFragment | undefined, part: Part, limits: MemoryLimits): PartialFragment {
   const { number, size, from, bytes } = part
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
   if (size > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, size)

@@ -10,15 +10,15 @@ import { outboxEnd } from '../outbox'
 import { type OutStream, sent } from '../stream'
 import type { SyncEffect } from '../sync'
 import { type Next, type Peer, peerWith, type SyncState, withPeer } from '../sync-state'
-import type { GivingFragments, Lacking } from '../transfer'
+import type { FragmentTransfer, Lacking } from '../transfer'
 import { encodeHead, type Fragments, fragmentsOf, nextFragment } from './fragment'
 import { partsAfter, partsOf } from './part'
 
-/** How many fragments are on their way at most, and where connections are reliable; and how many are made in one step. */
-const underWayMax = 6
-const underWayReliable = 16
+/** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
+const inFlightMax = 6
+const inFlightReliableMax = 16
 const stepMax = 2
-/** So many are remembered as long as they are given, for the next client. */
+/** This many encoded fragments are cached for other peers during a transfer. */
 const sharedMax = 256
 
 const sharedHead = /* @__PURE__ */ memoByIdentity(({ type, version }: Fragments<AnyCrdt>) => encodeHead(type, version))
@@ -31,7 +31,7 @@ const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   ),
 )
 
-/** Begins with the first fragment; where messages may be lost, the second follows when the peer has that. It gives all there is if `lacking` is left out. */
+/** Starts a transfer, by default of the whole state. On an unreliable network the first fragment is sent alone. */
 export function beginFragments<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
@@ -42,10 +42,10 @@ export function beginFragments<T extends AnyCrdt>(
   { upTo, delta, isChange = false }: Lacking = { upTo: outboxEnd(state.outbox), delta: deltaOf(state.replica) },
 ): Next<T> {
   const { life } = out
-  const isAgain = peer.given?.life === life && peer.given.upTo === upTo
-  const fragments = isAgain && peer.given ? peer.given.fragments : sharedFragments(context.type)(delta)
+  const isAgain = peer.lastTransfer?.life === life && peer.lastTransfer.upTo === upTo
+  const fragments = isAgain && peer.lastTransfer ? peer.lastTransfer.fragments : sharedFragments(context.type)(delta)
   const { version } = fragments
-  const giving: GivingFragments = {
+  const transfer: FragmentTransfer = {
     kind: 'fragments',
     life,
     upTo,
@@ -59,13 +59,13 @@ export function beginFragments<T extends AnyCrdt>(
     sending: undefined,
   }
   const most = context.isReliable ? stepMax : 1
-  const next = giveFragments(
+  const next = sendFragments(
     context,
     state,
     name,
-    peerWith(peer, { given: { life, upTo, fragments } }),
+    peerWith(peer, { lastTransfer: { life, upTo, fragments } }),
     out,
-    giving,
+    transfer,
     most,
     nowMs,
   )
@@ -79,24 +79,24 @@ export function moreFragments<T extends AnyCrdt>(
   name: string,
   peer: Peer,
   out: OutStream,
-  giving: GivingFragments,
+  transfer: FragmentTransfer,
   count: number,
   nowMs: number,
 ): Next<T> {
   // It has forgotten what it had, as a server does when a client is gone.
-  if (count === 0 && giving.had > 0) {
-    const anew = { ...giving, had: 0, sent: 0, again: -1, sending: undefined }
-    return giveFragments(context, state, name, peer, { ...out, sinceMs: nowMs, retries: 0 }, anew, stepMax, nowMs)
+  if (count === 0 && transfer.had > 0) {
+    const anew = { ...transfer, had: 0, sent: 0, again: -1, sending: undefined }
+    return sendFragments(context, state, name, peer, { ...out, sinceMs: nowMs, retries: 0 }, anew, stepMax, nowMs)
   }
-  const had = Math.max(giving.had, Math.min(count, giving.sent))
+  const had = Math.max(transfer.had, Math.min(count, transfer.sent))
   // Something that came later than what is missing has come: that is sent again, once.
-  if (had === giving.had)
-    return giving.again === had || giving.sent <= had + 1
+  if (had === transfer.had)
+    return transfer.again === had || transfer.sent <= had + 1
       ? { state, effects: [] }
-      : fragmentsAgain(context, state, name, peer, { ...out, retries: 0 }, nowMs, giving)
-  const sending = giving.sending && giving.sending.fragment.number >= had ? giving.sending : undefined
-  const next = { ...giving, had, sending }
-  return giveFragments(context, state, name, peer, { ...out, sinceMs: nowMs, retries: 0 }, next, stepMax, nowMs)
+      : resendFragment(context, state, name, peer, { ...out, retries: 0 }, nowMs, transfer)
+  const sending = transfer.sending && transfer.sending.fragment.number >= had ? transfer.sending : undefined
+  const next = { ...transfer, had, sending }
+  return sendFragments(context, state, name, peer, { ...out, sinceMs: nowMs, retries: 0 }, next, stepMax, nowMs)
 }
 
 /** The peer has so many bytes of the fragment that it is sent in parts: the next follow. */
@@ -105,79 +105,84 @@ export function moreParts<T extends AnyCrdt>(
   name: string,
   peer: Peer,
   out: OutStream,
-  giving: GivingFragments,
+  transfer: FragmentTransfer,
   had: number,
   nowMs: number,
 ): Next<T> {
-  if (giving.sending === undefined) return { state, effects: [] }
-  const [parts, sending] = partsAfter(giving.sending, had)
-  const next = peerWith(peer, { giving: { ...giving, sending }, out: { ...out, sinceMs: nowMs, retries: 0 } })
+  if (transfer.sending === undefined) return { state, effects: [] }
+  const [parts, sending] = partsAfter(transfer.sending, had)
+  const next = peerWith(peer, { transfer: { ...transfer, sending }, out: { ...out, sinceMs: nowMs, retries: 0 } })
   return { state: withPeer(state, name, next), effects: parts.map(message => ({ kind: 'send', to: name, message })) }
 }
 
-/** Nothing was heard: the first that the peer is not known to have is sent again. */
-export function fragmentsAgain<T extends AnyCrdt>(
+/** Resends the first unacknowledged fragment. */
+export function resendFragment<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   peer: Peer,
   out: OutStream,
   nowMs: number,
-  giving: GivingFragments,
+  transfer: FragmentTransfer,
 ): Next<T> {
-  const from = giving.count === undefined ? giving.had : Math.min(giving.had, giving.count - 1)
-  return giveFragments(
+  const from = transfer.count === undefined ? transfer.had : Math.min(transfer.had, transfer.count - 1)
+  return sendFragments(
     context,
     state,
     name,
     peer,
     out,
-    { ...giving, sent: from, again: from, sending: undefined },
+    { ...transfer, sent: from, again: from, sending: undefined },
     1,
     nowMs,
   )
 }
 
-function giveFragments<T extends AnyCrdt>(
+function sendFragments<T extends AnyCrdt>(
   { windowBytes, messageBytes, isReliable }: Context<T>,
   state: SyncState<T>,
   name: string,
   peer: Peer,
   out: OutStream,
-  from: GivingFragments,
+  from: FragmentTransfer,
   most: number,
   nowMs: number,
 ): Next<T> {
   const effects: SyncEffect<T>[] = []
-  let giving = from
-  const isMore = (): boolean => giving.sent < (giving.count ?? Number.POSITIVE_INFINITY)
-  const underWay = isReliable ? underWayReliable : underWayMax
-  while (effects.length < most && giving.sent < giving.had + underWay && isMore() && giving.sending === undefined) {
-    const [fragment, next] = nextMessage(state, giving)
+  let transfer = from
+  const isMore = (): boolean => transfer.sent < (transfer.count ?? Number.POSITIVE_INFINITY)
+  const underWay = isReliable ? inFlightReliableMax : inFlightMax
+  while (
+    effects.length < most &&
+    transfer.sent < transfer.had + underWay &&
+    isMore() &&
+    transfer.sending === undefined
+  ) {
+    const [fragment, next] = nextMessage(state, transfer)
     const [message = fragment, sending] = (isReliable && partsOf(fragment, messageBytes)) || []
     effects.push({ kind: 'send', to: name, message })
-    giving = { ...next, sending }
+    transfer = { ...next, sending }
   }
   // One flight stands for all of them. Nothing else leaves before a peer has the state that it begins with.
-  const { seen } = giving.version
-  const flight = { upTo: giving.upTo, bytes: giving.isChange ? 0 : windowBytes, seen, after: seen }
+  const { seen } = transfer.version
+  const flight = { upTo: transfer.upTo, bytes: transfer.isChange ? 0 : windowBytes, seen, after: seen }
   const stream = out.flights.length > 0 ? out : sent(out, flight, nowMs)
-  return { state: withPeer(state, name, peerWith(peer, { giving, out: stream })), effects }
+  return { state: withPeer(state, name, peerWith(peer, { transfer, out: stream })), effects }
 }
 
-function nextMessage<T extends AnyCrdt>(state: SyncState<T>, giving: GivingFragments) {
-  const { life: to, upTo, starts, sent: number } = giving
+function nextMessage<T extends AnyCrdt>(state: SyncState<T>, transfer: FragmentTransfer) {
+  const { life: to, upTo, starts, sent: number } = transfer
   const start = starts[number] as (typeof starts)[number]
   const [bytes, rest] = number < sharedMax ? sharedFragment(start) : nextFragment<AnyCrdt>(start)
   const head = number === 0 ? sharedHead(start) : undefined
   const { session } = state
   const isLast = rest === undefined
   const message = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes } as const
-  const next: GivingFragments = {
-    ...giving,
+  const next: FragmentTransfer = {
+    ...transfer,
     sent: number + 1,
     starts: rest === undefined || starts.length > number + 1 ? starts : [...starts, rest],
-    count: isLast ? number + 1 : giving.count,
+    count: isLast ? number + 1 : transfer.count,
   }
   return [message, next] as const
 }

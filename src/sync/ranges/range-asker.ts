@@ -94,7 +94,7 @@ function held({ place, prefix }: Range, state: unknown): AskedRange {
 /**
  * With the answer to the question asked last. The first answer comes with the head of the version that answers.
  *
- * @throws DecodeError as `decode`, and nothing was taken in.
+ * @throws DecodeError as `decode`, and nothing was applied.
  */
 export function withAnswer<T extends AnyCrdt>(
   asker: RangeAsker<T>,

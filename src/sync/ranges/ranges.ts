@@ -11,16 +11,16 @@ import { diff } from '../../replica/diff'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { Context, RangesExtension, Times } from '../extensions'
 import { encodeHead } from '../fragments/fragment'
-import { limitsBeside } from '../fragments/fragments'
+import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
-import { greet, greetAnew } from '../greet'
-import { notUnderstood, passedOn, settle } from '../receive-changes'
+import { restartHandshake, sendHandshake } from '../greet'
+import { forward, markNeedsUpgrade, recordResult } from '../receive-changes'
 import { sendTo } from '../send'
 import { type OutStream, sent } from '../stream'
 import type { MessageOf } from '../sync-message'
 import {
   after,
-  heard,
+  markActive,
   type Next,
   type Peer,
   peerOf,
@@ -29,8 +29,8 @@ import {
   stateWith,
   withPeer,
 } from '../sync-state'
-import { attempt, takeDelta } from '../take-in'
-import type { Asked, Giving } from '../transfer'
+import { applyDelta, catchInvalid } from '../take-in'
+import type { Query, Transfer } from '../transfer'
 import { warmFingerprints } from './fingerprint'
 import { answerRanges } from './range-answer'
 import { askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-asker'
@@ -41,8 +41,8 @@ export const ranges: RangesExtension = {
   warm,
   receive: (context, state, name, message, moment) =>
     message.kind === 'ask'
-      ? hearAsk(context, state, name, message, moment)
-      : hearAnswer(context, state, name, message, moment),
+      ? receiveQuery(context, state, name, message, moment)
+      : receiveAnswer(context, state, name, message, moment),
 }
 
 /** How many entries have their fingerprints computed in one step. */
@@ -56,19 +56,19 @@ function compare<T extends AnyCrdt>(
   out: OutStream,
   nowMs: number,
 ): Next<T> {
-  if (peer.giving?.kind === 'ranges' && peer.giving.life === out.life)
-    return askPeer(context, waiting(context, state, name, peer, out, nowMs), name)
+  if (peer.transfer?.kind === 'ranges' && peer.transfer.life === out.life)
+    return sendQuery(context, pauseStream(context, state, name, peer, out, nowMs), name)
   // The peer is comparing already, and one comparison serves both directions.
-  if (peer.asked?.life === out.life && peer.asked.untilMs > nowMs)
-    return { state: waiting(context, state, name, peer, out, nowMs), effects: [] }
+  if (peer.query?.life === out.life && peer.query.untilMs > nowMs)
+    return { state: pauseStream(context, state, name, peer, out, nowMs), effects: [] }
   const asker = rangeAsker<AnyCrdt>(context.type, deltaOf(state.replica))
-  const giving: Giving = { kind: 'ranges', life: out.life, begun: nowMs, asker }
-  const next = askPeer(context, waiting(context, state, name, peerWith(peer, { giving }), out, nowMs), name)
+  const transfer: Transfer = { kind: 'ranges', life: out.life, begun: nowMs, asker }
+  const next = sendQuery(context, pauseStream(context, state, name, peerWith(peer, { transfer }), out, nowMs), name)
   return { state: next.state, effects: [{ kind: 'note', note: 'ranges compared' }, ...next.effects] }
 }
 
-/** The state in which a peer is sent nothing else until it is heard, or time is out. */
-function waiting<T extends AnyCrdt>(
+/** Fills a peer's window, so that it is sent nothing else until it answers or a retry is due. */
+function pauseStream<T extends AnyCrdt>(
   { windowBytes }: Times,
   state: SyncState<T>,
   name: string,
@@ -81,27 +81,27 @@ function waiting<T extends AnyCrdt>(
   return withPeer(state, name, peerWith(peer, { out: stream }))
 }
 
-/** Asks what is to be asked now, if the fingerprints are known. */
-function askPeer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string): Next<T> {
-  const { giving } = state.peers.get(name) ?? {}
-  if (giving?.kind !== 'ranges') return { state, effects: [] }
-  const { life: to, begun, asker } = giving
+/** Sends the next query, once the fingerprints are computed. */
+function sendQuery<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string): Next<T> {
+  const { transfer } = state.peers.get(name) ?? {}
+  if (transfer?.kind !== 'ranges') return { state, effects: [] }
+  const { life: to, begun, asker } = transfer
   if (!warmFingerprints(context.type, asker.own.state, warmEntries)) return warmLater(state)
   const { session } = state
   const message = { kind: 'ask', session, to, begun, round: asker.round, bytes: askRanges(asker) } as const
   return { state, effects: [{ kind: 'send', to: name, message }] }
 }
 
-/** Answers what a peer asked, if the fingerprints are known. */
-function answerPeer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string): Next<T> {
+/** Answers the pending query, once the fingerprints are computed. */
+function sendAnswer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string): Next<T> {
   const peer = state.peers.get(name)
-  const asked = peer?.asked
-  if (peer === undefined || asked?.ask === undefined) return { state, effects: [] }
-  const { version, ask } = asked
+  const query = peer?.query
+  if (peer === undefined || query?.ask === undefined) return { state, effects: [] }
+  const { version, ask } = query
   if (!warmFingerprints(context.type, version.state, warmEntries)) return warmLater(state)
-  const answered: Asked = { ...asked, ask: undefined }
-  const next = withPeer(state, name, peerWith(peer, { asked: answered }))
-  const bytes = attempt(() => answerRanges<AnyCrdt>(context.type, version, ask.bytes, context.limits))
+  const answered: Query = { ...query, ask: undefined }
+  const next = withPeer(state, name, peerWith(peer, { query: answered }))
+  const bytes = catchInvalid(() => answerRanges<AnyCrdt>(context.type, version, ask.bytes, context.limits))
   if (!(bytes instanceof Uint8Array)) {
     const isRefused = bytes.kind === 'refused'
     const effect = isRefused ? ({ kind: 'refused', from: name, reason: bytes.reason } as const) : needsUpgrade
@@ -110,7 +110,7 @@ function answerPeer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>,
   const head = ask.round === 0 ? encodeHead<AnyCrdt>(context.type, version) : undefined
   const { session } = state
   const { begun, round } = ask
-  const message = { kind: 'answer', session, to: asked.life, begun, round, head, bytes } as const
+  const message = { kind: 'answer', session, to: query.life, begun, round, head, bytes } as const
   return { state: next, effects: [{ kind: 'send', to: name, message }] }
 }
 
@@ -119,9 +119,10 @@ const needsUpgrade = { kind: 'note', note: 'needs upgrade' } as const
 /** The next step of computing fingerprints, and what waits for them. */
 function warm<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
   let next: Next<T> = { state: stateWith(state, { isWarming: false }), effects: [] }
-  for (const [name, { giving, asked }] of state.peers) {
-    if (giving?.kind === 'ranges' && giving.asker.round === 0) next = after(next, now => askPeer(context, now, name))
-    if (asked?.ask !== undefined) next = after(next, now => answerPeer(context, now, name))
+  for (const [name, { transfer, query }] of state.peers) {
+    if (transfer?.kind === 'ranges' && transfer.asker.round === 0)
+      next = after(next, now => sendQuery(context, now, name))
+    if (query?.ask !== undefined) next = after(next, now => sendAnswer(context, now, name))
     // One state a step.
     if (next.state.isWarming) return next
   }
@@ -133,31 +134,29 @@ function warmLater<T extends AnyCrdt>(state: SyncState<T>): Next<T> {
   return { state: stateWith(state, { isWarming: true }), effects: [{ kind: 'timer', timer: 'warm', afterMs: 1 }] }
 }
 
-/** How many waiting times a peer that asks is expected to ask on. */
+/** A peer's next query is expected within this many times `retryMs`. */
 const patience = 4
 
-/** A peer asks what is here. */
-function hearAsk<T extends AnyCrdt>(
+function receiveQuery<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   ask: MessageOf<'ask'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
-  if (ask.to !== state.session) return greetAnew(state, name, nowMs)
-  const peer = heard(peerOf(state, name), nowMs)
+  if (ask.to !== state.session) return restartHandshake(state, name, nowMs)
+  const peer = markActive(peerOf(state, name), nowMs)
   const { session: life, begun } = ask
-  const isOurTurn = peer.giving?.kind === 'ranges' && peer.giving.life === life
+  const isOurTurn = peer.transfer?.kind === 'ranges' && peer.transfer.life === life
   if (isOurTurn && state.self < name) return { state, effects: [{ kind: 'note', note: 'both ask' }] }
-  const giving = isOurTurn ? undefined : peer.giving
-  const isKnown = peer.asked?.life === life && peer.asked.begun === begun
-  const version = isKnown ? (peer.asked as NonNullable<Peer['asked']>).version : deltaOf(state.replica)
-  const asked = { life, begun, version, ask, untilMs: nowMs + patience * context.retryMs }
-  return answerPeer(context, withPeer(state, name, peerWith(peer, { giving, asked })), name)
+  const transfer = isOurTurn ? undefined : peer.transfer
+  const isKnown = peer.query?.life === life && peer.query.begun === begun
+  const version = isKnown ? (peer.query as NonNullable<Peer['query']>).version : deltaOf(state.replica)
+  const query = { life, begun, version, ask, untilMs: nowMs + patience * context.retryMs }
+  return sendAnswer(context, withPeer(state, name, peerWith(peer, { transfer, query })), name)
 }
 
-/** A peer answers. */
-function hearAnswer<T extends AnyCrdt>(
+function receiveAnswer<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
@@ -165,63 +164,73 @@ function hearAnswer<T extends AnyCrdt>(
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const known = state.peers.get(name)
-  const giving = known?.giving
-  if (to !== state.session || known?.out?.life !== session || giving?.kind !== 'ranges') return { state, effects: [] }
-  const { life, asker } = giving
-  if (life !== session || giving.begun !== begun || asker.round !== round) return { state, effects: [] }
-  const peer = heard(known, nowMs)
-  const next = attempt(() => withAnswer(asker, bytes, head, limitsBeside(context, state)))
+  const transfer = known?.transfer
+  if (to !== state.session || known?.out?.life !== session || transfer?.kind !== 'ranges') return { state, effects: [] }
+  const { life, asker } = transfer
+  if (life !== session || transfer.begun !== begun || asker.round !== round) return { state, effects: [] }
+  const peer = markActive(known, nowMs)
+  const next = catchInvalid(() => withAnswer(asker, bytes, head, transferLimits(context, state)))
   if ('kind' in next && next.kind === 'refused')
-    return { state: without(state, name, peer), effects: [{ kind: 'refused', from: name, reason: next.reason }] }
-  if ('kind' in next) return instead(context, notUnderstood(without(state, name, peer), name), name, nowMs)
+    return { state: endComparison(state, name, peer), effects: [{ kind: 'refused', from: name, reason: next.reason }] }
+  if ('kind' in next)
+    return fallBackToFragments(context, markNeedsUpgrade(endComparison(state, name, peer), name), name, nowMs)
   if (isAsking(next)) {
     const out = { ...known.out, sinceMs: nowMs, retries: 0 }
-    return askPeer(context, withPeer(state, name, peerWith(peer, { out, giving: { ...giving, asker: next } })), name)
+    return sendQuery(
+      context,
+      withPeer(state, name, peerWith(peer, { out, transfer: { ...transfer, asker: next } })),
+      name,
+    )
   }
   const theirs = reconciled(next)
-  if (theirs === undefined) return instead(context, without(state, name, peer), name, nowMs)
-  return found(context, state, name, peer, { kind: 'found', life, theirs }, nowMs)
+  if (theirs === undefined) return fallBackToFragments(context, endComparison(state, name, peer), name, nowMs)
+  return exchangeDifference(context, state, name, peer, { kind: 'found', life, theirs }, nowMs)
 }
 
-/** Nothing more is asked, and nothing is on its way. */
-function without<T extends AnyCrdt>(state: SyncState<T>, name: string, peer: Peer): SyncState<T> {
+/** Drops the comparison and frees the window. */
+function endComparison<T extends AnyCrdt>(state: SyncState<T>, name: string, peer: Peer): SyncState<T> {
   const out = peer.out && { ...peer.out, next: peer.out.base, flights: [] }
-  return withPeer(state, name, peerWith(peer, { giving: undefined, out }))
+  return withPeer(state, name, peerWith(peer, { transfer: undefined, out }))
 }
 
-/** It could not be found out: the peer gets all there is. */
-function instead<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
+/** Sends the whole state after a comparison has failed. */
+function fallBackToFragments<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  nowMs: number,
+): Next<T> {
   const peer = peerOf(state, name)
   return peer.out === undefined ? { state, effects: [] } : beginFragments(context, state, name, peer, peer.out, nowMs)
 }
 
-/** What the peer has and we lack is joined, and it is sent what it lacks. */
-function found<T extends AnyCrdt>(
+/** Joins what the peer has and we lack, and sends what it lacks. */
+function exchangeDifference<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
   peer: Peer,
-  giving: Extract<Giving, { kind: 'found' }>,
+  transfer: Extract<Transfer, { kind: 'found' }>,
   nowMs: number,
 ): Next<T> {
-  const { life } = giving
-  const theirs = giving.theirs as Delta<T>
+  const { life } = transfer
+  const theirs = transfer.theirs as Delta<T>
   const seen = sharedContext(joinContexts(peer.seen, theirs.seen), state.replica.seen)
-  const ready = without(state, name, peerWith(peer, { seen }))
+  const ready = endComparison(state, name, peerWith(peer, { seen }))
   const news = diff(context.type, theirs, state.replica)
-  const taken = takeDelta(context, ready, news, { from: name, life, bytes: undefined })
-  const joined = settle(name, life, taken, ready)
+  const taken = applyDelta(context, ready, news, { from: name, life, bytes: undefined })
+  const joined = recordResult(name, life, taken, ready)
   if (taken.kind === 'refused') return joined
   const known: Next<T> = {
-    state: withPeer(joined.state, name, peerWith(peerOf(joined.state, name), { giving })),
+    state: withPeer(joined.state, name, peerWith(peerOf(joined.state, name), { transfer })),
     effects: joined.effects,
   }
   const given = after(known, now => sendTo(context, now, name, nowMs, false))
   // It is told what is here now, so that it need not ask in its turn.
-  return passedOn(
+  return forward(
     context,
     state,
-    after(given, now => greet(now, name, nowMs)),
+    after(given, now => sendHandshake(now, name, nowMs)),
     nowMs,
   )
 }
