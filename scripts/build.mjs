@@ -1,6 +1,6 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
-// - The code is published once, as ES modules (tsup.config.ts). `require` gets the same modules (scripts/common-js.cjs), so that a program that uses
+// - The code is published once, as ES modules (scripts/link.mjs). `require` gets the same modules (scripts/common-js.cjs), so that a program that uses
 //   both has one copy of each class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
 
@@ -9,6 +9,7 @@ import {
   appendFileSync,
   copyFileSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -16,7 +17,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstall, root } from './ensure-install.mjs'
 import { distName, entries, mapEntries, moved } from './entries.mjs'
@@ -41,7 +42,8 @@ function isBuilt() {
     'package.json',
     'tsconfig.json',
     'tsconfig.build.json',
-    'tsup.config.ts',
+    'scripts/chunks.mjs',
+    'scripts/link.mjs',
     'scripts/build.mjs',
     'scripts/entries.mjs',
     'scripts/common-js.cjs',
@@ -52,13 +54,22 @@ function isBuilt() {
 
 async function build() {
   ensureInstall()
-  const { build: tsup } = await import('tsup')
   rmSync(output, { recursive: true, force: true })
   writeDeclarations()
-  await Promise.all([tsup({ outDir: output }), bundleDeclarations()])
+  await Promise.all([writeCode(), bundleDeclarations()])
   writeOtherFormats()
   rmSync(join(root, 'dist'), { recursive: true, force: true })
   renameSync(output, join(root, 'dist'))
+}
+
+async function writeCode() {
+  const { link } = await import('./link.mjs')
+  for (const [path, text] of await link()) {
+    const file = join(output, path)
+    mkdirSync(dirname(file), { recursive: true })
+    if (path === 'cli.js') writeFileSync(file, `#!/usr/bin/env node\n${text}`, { mode: 0o755 })
+    else writeFileSync(file, text)
+  }
 }
 
 /** One declaration file for each source, by the fastest compiler. */

@@ -16,10 +16,20 @@ const { tarball, installed, entries } = packInto(folder)
 renameSync(tarball, join(reports, 'package.tgz'))
 
 const ids = JSON.stringify(entries)
-const required = ['--input-type=commonjs', '-e', `for (const id of ${ids}) require(id)`]
-run('import', ['--input-type=module', '-e', `for (const id of ${ids}) await import(id)`])
+/** Loads each entry point, and opens a store that loads more code. */
+const program = load => `(async () => {
+  for (const id of ${ids}) ${load}(id)
+  const { register, strong } = ${load}('meldkit')
+  const store = await (${load}('meldkit/store')).open({ seats: strong(register(1)) })
+  const outcome = await store.seats.update(seats => seats + 1)
+  if (outcome.value !== 2) throw new Error(JSON.stringify(outcome))
+  await store.close()
+})()`
+const required = ['--input-type=commonjs', '-e', program('require')]
+run('import', ['--input-type=module', '-e', program('await import')])
 run('require', required)
 run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required])
+run('the command', [join(installed, 'dist', 'cli.js'), '--version'])
 console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
@@ -41,6 +51,6 @@ console.log(`The links of ${pages.length} pages lead to files of the package.`)
 
 function run(what, args) {
   if (spawnSync(process.execPath, args, { cwd: folder, stdio: 'inherit' }).status === 0) return
-  console.error(`check:package: ${what} of an entry point failed, see above.`)
+  console.error(`check:package: ${what} failed, see above.`)
   process.exit(1)
 }

@@ -1,0 +1,120 @@
+// Compiles src/ to a list of top-level statements, which scripts/link.mjs distributes over the files of dist/.
+
+import { relative } from 'node:path'
+import { build } from 'esbuild'
+import { parseAst } from 'rollup/parseAst'
+import { root } from './ensure-install.mjs'
+import { command, entries } from './entries.mjs'
+
+/** Returns all code in one scope, in which no name hides another, and the sources that are loaded with `import()`. */
+export async function compile(lazy = []) {
+  const found = new Set(lazy)
+  const keepLazy = ({ onResolve, resolve }) =>
+    onResolve({ filter: /^\./ }, async ({ kind, path, resolveDir }) => {
+      if (kind !== 'dynamic-import') return undefined
+      const { path: file, errors } = await resolve(path, { kind: 'import-statement', resolveDir })
+      const source = relative(root, file).replaceAll('\\', '/')
+      found.add(source)
+      return { path: source, external: true, errors }
+    })
+  const sources = new Set([...Object.values(entries), ...lazy, command])
+  const contents = [...sources].map(source => `export * as '${source}' from './${source}'`).join('\n')
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    stdin: { contents, resolveDir: root },
+    tsconfig: 'tsconfig.build.json',
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    target: 'es2022',
+    write: false,
+    plugins: [{ name: 'keep-lazy', setup: keepLazy }],
+  })
+  return found.size > lazy.length ? compile([...found].sort()) : { code: outputFiles[0].text, lazy }
+}
+
+/**
+ * Returns the top-level statements with the statements that each one `needs`, what declares each name, and for each entry point and lazy
+ * module the local name of each export.
+ */
+export function parse(code) {
+  const statements = []
+  const declared = new Map()
+  const namespaces = new Map()
+  const exportsOf = new Map()
+  let source
+  let end = 0
+  for (const node of parseAst(code).body) {
+    source = /^\/\/ (src\/.*)$/m.exec(code.slice(end, node.start))?.[1] ?? source
+    end = node.end
+    if (node.type === 'ImportDeclaration') {
+      for (const { type, local, start, end } of node.specifiers) {
+        const what = type === 'ImportSpecifier' ? `{ ${code.slice(start, end)} }` : code.slice(start, end)
+        declared.set(local.name, { external: `import ${what} from ${node.source.raw};` })
+      }
+    } else if (node.expression?.callee?.name === '__export') {
+      const [{ name }, { properties }] = node.expression.arguments
+      namespaces.set(
+        name,
+        properties.map(({ key, value }) => [key.name, value.body.name]),
+      )
+    } else if (node.type === 'ExportNamedDeclaration') {
+      for (const { local, exported } of node.specifiers)
+        exportsOf.set(exported.value, new Map(namespaces.get(local.name)))
+    } else {
+      const names = (node.declarations ?? [node]).flatMap(({ id }) => [...namesIn(id)])
+      const statement = { source, names, uses: namesIn(node), assigns: assignedIn(node), text: textOf(node, code) }
+      if (names.length === 0 && source !== command)
+        throw new Error(`${source} may only declare things at its top level: ${statement.text}`)
+      for (const name of names) declared.set(name, statement)
+      statements.push(statement)
+    }
+  }
+  for (const statement of statements) {
+    statement.uses = [...statement.uses].filter(name => declared.has(name) && !statement.names.includes(name))
+    if (statement.uses.some(name => namespaces.has(name)))
+      throw new Error(`${statement.source} uses \`import * as\` as a value. Import the names.`)
+    statement.needs = statement.uses.map(name => declared.get(name)).filter(({ external }) => !external)
+  }
+  // An import cannot be assigned to, so a variable stays in one file with the code that does that.
+  for (const statement of statements) for (const name of statement.assigns) declared.get(name)?.needs?.push(statement)
+  return { statements, declared, exportsOf }
+}
+
+/** Returns the names of the variables in a syntax tree. */
+function namesIn(node, names = new Set()) {
+  if (typeof node !== 'object' || node === null) return names
+  if (node.type === 'Identifier') return names.add(node.name)
+  for (const key in node) if (node.computed || !['key', 'property', 'label'].includes(key)) namesIn(node[key], names)
+  return names
+}
+
+/** Returns the names of the variables that a syntax tree assigns to. */
+function assignedIn(node, names = new Set()) {
+  if (typeof node !== 'object' || node === null) return names
+  const target =
+    node.type === 'UpdateExpression' ? node.argument : /^(AssignmentE|ForIn|ForOf)/.test(node.type) && node.left
+  if (target.type !== 'MemberExpression') namesIn(target, names)
+  for (const key in node) assignedIn(node[key], names)
+  return names
+}
+
+/**
+ * Returns the code of a statement, with a computed constant marked as pure. Otherwise bundlers keep a constant such as `f(a.b)`, and all
+ * that it needs, in every application that uses its file.
+ */
+function textOf(node, code) {
+  const { init } = node.declarations?.[0] ?? {}
+  if (!isComputed(init)) return code.slice(node.start, node.end)
+  const value = code.slice(init.start, init.end)
+  const before = code.slice(node.start, init.start).replace('/* @__PURE__ */ ', '')
+  return `${before}/* @__PURE__ */ (() => (${value}))()${code.slice(init.end, node.end)}`
+}
+
+function isComputed(node) {
+  if (typeof node !== 'object' || node === null || /Function|Class/.test(node.type)) return false
+  return (
+    /Call|New|Member|Binary|Spread|Template/.test(node.type) || node.computed || Object.values(node).some(isComputed)
+  )
+}
