@@ -85,14 +85,16 @@ function writeDeclarations() {
 /** Of each declaration file what entry points show, without the rest. */
 async function bundleDeclarations() {
   const [{ rollup }, { dts }] = await Promise.all([import('rollup'), import('rollup-plugin-dts')])
-  // Bundling would drop the marks of the moved names, so these are added afterwards.
-  const main = join(declarations, 'index.d.ts')
-  writeFileSync(main, readFileSync(main, 'utf8').replace(/^\/\*\* @deprecated .*\nexport \* from .*\n/gm, ''))
+  const input = mapEntries((name, source) => [
+    distName(name),
+    join(declarations, source.replace(/^src\/(.*)\.ts$/, '$1.d.ts')),
+  ])
+  // Bundling would drop the marks of the moved names, so these are added afterwards. Inferred types may still refer to the whole file.
+  const shown = readFileSync(input.index, 'utf8').replace(/^\/\*\* @deprecated .*\nexport \* from .*\n/gm, '')
+  input.index = join(dirname(input.index), 'index-shown.d.ts')
+  writeFileSync(input.index, shown)
   const bundle = await rollup({
-    input: mapEntries((name, source) => [
-      distName(name),
-      join(declarations, source.replace(/^src\/(.*)\.ts$/, '$1.d.ts')),
-    ]),
+    input,
     external: id => /^[\w@]/.test(id),
     plugins: [dts({ tsconfig: join(root, 'tsconfig.build.json') })],
   })
