@@ -55,7 +55,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     classes: [
       ...['access', 'core', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbox', 'input-turns'],
       ...['life', 'link', 'links', 'lives', 'network', 'open', 'outbound-queue', 'peer-events', 'refusals', 'repeats'],
-      ...['rights', 'shell', 'strangers', 'timers', 'turns', 'unmet', 'waiters', 'watchers', 'ways'],
+      ...['rights', 'rules', 'shell', 'strangers', 'timers', 'turns', 'waiters', 'watchers', 'ways'],
     ],
   },
   transport: {

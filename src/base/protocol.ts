@@ -35,8 +35,8 @@ export type ProtocolEvent<Message, Request, Stored> = Moment &
         readonly damaged: readonly string[]
       }
     | { readonly kind: 'message'; readonly from: string; readonly message: Message }
-    /** A timer that was set has run out. */
-    | { readonly kind: 'timer'; readonly timer: string }
+    /** A timer has run out. `detail` is that of the effect that set it. */
+    | { readonly kind: 'timer'; readonly timer: string; readonly detail?: unknown }
     /** A client asks. A retry comes with the id of the first attempt, perhaps to another node or before it. */
     | {
         readonly kind: 'request'
@@ -54,8 +54,8 @@ export type ProtocolEvent<Message, Request, Stored> = Moment &
 export type ProtocolEffect<Message, Reply, Stored> =
   /** Best effort: may be lost, doubled, late and out of order. */
   | { readonly kind: 'send'; readonly to: string; readonly message: Message }
-  /** Sets a timer, in place of one of the same name. */
-  | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number }
+  /** Sets a timer, in place of one of the same name. `detail` is returned with the event, so the name need not be parsed. */
+  | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number; readonly detail?: unknown }
   | { readonly kind: 'cancel'; readonly timer: string }
   /** Writes one record; undefined deletes it. Answered by `persisted`, in the order of the effects. */
   | { readonly kind: 'persist'; readonly token: number; readonly key: string; readonly value: Stored | undefined }

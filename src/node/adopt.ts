@@ -5,6 +5,7 @@
  * server's snapshot and merges its own changes into it. Until then it exchanges no data with the server, and the application reads and
  * edits as before. Left out: when a server retires writers (`retire.ts`), and its answers (`answer-past.ts`).
  */
+
 import {
   type CausalContext,
   contextLeq,
@@ -36,15 +37,15 @@ import {
   withoutEdition,
 } from './edition'
 import type { RetiredAnswer } from './node-message'
+import type { Turn } from './part'
 import { peersOf } from './partial-state'
 import { withoutFields } from './partial-type'
 import type { Remade } from './remake'
 import { begin, endRetake, fetchCopy, isFetched, nothing } from './retake'
-import { lifeIn, note, persist, send, type Turn } from './turn'
+import { lifeIn, note, persist, send, setTimer } from './turn'
 
 /** When to ask again: messages may be lost, or an edge server may have no connection to its server. */
 const askMs = { reliable: 5000, lossy: 500 }
-export const askTimer = 'ask'
 
 /** The server's handshake names another edition: asks which of the writers known here are retired. */
 export function askForPast(
@@ -88,7 +89,7 @@ export function ask(
   send(turn, running.peer, { to: 'retired', of, kind: 'ask', number, via: [], seen: asked, isWhole })
   turn[of] = { ...turn[of], retake: { ...running, edition: { ...edition, number, asked, past: undefined } } }
   const afterMs = isReliable ? askMs.reliable : askMs.lossy
-  turn.effects.push({ kind: 'timer', timer: `${askTimer} ${of}`, afterMs })
+  setTimer(turn, [of, 'ask'], afterMs)
 }
 
 /** Whether the question covered all writers known here: other peers may have sent more since. */

@@ -5,10 +5,13 @@
  * nothing is missing that the member had when it was asked. So no clock is compared with another's. Left out: who is asked when
  * (`age-steps.ts`), and what it means for a node (`age.ts`).
  */
+
 import { once } from '../base/memo'
 import type { Moment } from '../base/protocol'
 import { type CausalContext, contextLeq, subtractContexts } from '../clock/causal-context'
+import type { SyncSession } from '../sync/sync-message'
 import type { DataClass } from './node-message'
+import type { Turn } from './part'
 
 /** When members were asked, by both clocks of who asked. */
 export interface AskedAt {
@@ -103,3 +106,19 @@ function settled(member: MemberAge, seen: CausalContext): MemberAge {
   if (newest === undefined) return member
   return { proven: newest.at, open: member.open.filter(({ at }) => at.number > newest.at.number) }
 }
+
+/** What a node asks members to learn how old it is, and what they answer: the question's number counts in one life of the asker. */
+export type AgeMessage =
+  | { readonly to: 'age'; readonly kind: 'ask'; readonly of: DataClass; readonly asker: SyncSession; readonly number: number }
+  /** `has`: what is here, less what the asker is known to have. */
+  | { readonly to: 'age'; readonly kind: 'answer'; readonly of: DataClass; readonly asker: SyncSession; readonly number: number; readonly epoch: number; readonly has: CausalContext } // biome-ignore format: one line
+
+/** The smallest bound on the age of each class; of a class without one nobody is asked. */
+export type Bounds = { readonly [Of in DataClass]?: number }
+
+/** What the part adds to the state of a node. */
+export interface WithAges {
+  ages: Readonly<Record<DataClass, AgeState>>
+}
+
+export type AgeContext = Turn & WithAges

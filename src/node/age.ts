@@ -3,8 +3,10 @@
  *
  * Left out: how they are asked, and what an answer proves (`age-steps.ts`, `age-state.ts`).
  */
+
 import type { Moment } from '../base/protocol'
 import { type CausalContext, countDots, joinContexts, subtractContexts } from '../clock/causal-context'
+import type { WithAges } from './age-state'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
 import type { NodeState } from './node-state'
@@ -35,7 +37,7 @@ export function isSetBack(aheadMs: number, { wallMs, monotonicMs }: Now): boolea
  * A member alone is never behind; who knows no members never knows.
  */
 export function ageIn(
-  state: Pick<NodeState, 'self' | 'members' | 'ages'> & Partial<Pick<NodeState, 'aheadMs'>>,
+  state: Pick<NodeState, 'self' | 'members'> & WithAges & Partial<Pick<NodeState, 'aheadMs'>>,
   of: DataClass,
   now: Now,
 ): number | undefined {
@@ -51,7 +53,7 @@ export function ageIn(
 }
 
 /** The other members of whom it is proven that nothing is missing that they had so long ago. */
-export function provenBy(state: NodeState, of: DataClass, now: Now, boundMs: number): readonly string[] {
+export function provenBy(state: NodeState & WithAges, of: DataClass, now: Now, boundMs: number): readonly string[] {
   if (isSetBack(state.aheadMs, now)) return []
   return othersIn(state).filter(name => {
     const at = state.ages[of].members.get(name)?.proven
@@ -65,7 +67,7 @@ export function othersIn({ self, members }: Pick<NodeState, 'self' | 'members'>)
 }
 
 /** How many writes of a class members are known to have that are not here. O(m w) for m members and w writers. */
-export function missingWrites(state: NodeState, of: DataClass): number {
+export function missingWrites(state: NodeState & WithAges, of: DataClass): number {
   const { replica, peers } = state[of].sync
   let missing: CausalContext = { ids: [], values: [] }
   for (const name of othersIn(state)) {

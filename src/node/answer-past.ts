@@ -1,21 +1,25 @@
 /**
  * Answers to clients that know writers which are retired here, and imports of data that name such writers.
  */
+
 import { emptyContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import { diff } from '../replica/diff'
 import { decode, encode } from '../replica/encode'
+import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
+import { emptyDelta } from '../replica/replica'
 import type { ClassParts } from './class-data'
-import { adopted, editionOf, isAncestor, isSummary, pastOf } from './edition'
+import { adopted, editionNumber, editionOf, isAncestor, isSummary, pastOf } from './edition'
+import { noLimits } from './load'
 import { votersOf } from './members'
 import type { DataClass, RetiredAnswer, RetiredAsk } from './node-message'
+import type { Turn } from './part'
 import { hiddenFor, peersOf } from './partial-state'
 import { withoutFields } from './partial-type'
-import { pastSince } from './retire'
-import { send, type Turn } from './turn'
+import { send } from './turn'
 
 /** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
 export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: RetiredAsk): void {
@@ -94,4 +98,25 @@ export function inEdition(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>
   const isLater = (_: ReplicaId, i: number): boolean => (version.chains.values[i]?.at(-1)?.stamp ?? 0) > since
   if (there === '' && version.seen.ids.every(isLater)) return version
   return 'It is too old for this client, or from another store. Import it on the server.'
+}
+
+/**
+ * All that was retired since an edition, or since the beginning if that edition is unknown here; undefined if a part is missing. Each edition
+ * retires the summary writer of the previous one.
+ */
+export function pastSince(
+  turn: Turn,
+  { of, type }: Pick<ClassParts, 'of' | 'type'>,
+  edition: string,
+): Delta<AnyCrdt> | undefined {
+  const { sync, retired } = turn[of]
+  let all = emptyDelta<AnyCrdt>(type)
+  for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
+    const bytes = retired.pasts.get(editionNumber(at))
+    if (bytes === undefined) return undefined
+    const past = decode(type, bytes, noLimits)
+    all = merge(type, all, past)
+    at = editionOf(past.seen)
+  }
+  return all
 }

@@ -2,6 +2,7 @@
  * A store that gets its storage late, such as a second tab, merges what it had in memory into the stored data. If the two have different
  * editions, the version from memory is set aside on disk, until this node or its server can translate it.
  */
+
 import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../clock/causal-context'
 import { countReplicas } from '../clock/replica-map'
 import { DecodeError } from '../codec/decode-error'
@@ -12,24 +13,23 @@ import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { isUnsent } from './apart'
-import { readBlobs, withBlobs } from './blobs'
+import { readBlobs, readText, withBlobs } from './blobs'
 import { type ClassParts, keepOwn } from './class-data'
 import type { Aside } from './class-state'
 import { adopted, editionOf } from './edition'
 import { noLimits, numbersOf } from './load'
 import type { DataClass, RetiredAnswer } from './node-message'
-import type { NodeRequest } from './node-request'
+import { classes } from './node-message'
+import type { ReplicatedRequest } from './node-request'
 import type { NodeState } from './node-state'
-import { classes } from './partial'
+import type { Turn } from './part'
 import { withoutFields } from './partial-type'
-import { readText } from './strong-codec'
-import { lifeIn, note, persist, send, type Turn } from './turn'
+import { lifeIn, note, persist, send, setTimer } from './turn'
 
-export const asideTimer = 'aside'
 const askMs = 2000
 
 /** The requests that give the data of a node to the one that replaces it. */
-export function joinsOf(state: NodeState): readonly NodeRequest[] {
+export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
   return classes.flatMap(of => {
     const { sync, retired } = state[of]
     const join = { kind: 'join', of, isOwn: true } as const
@@ -84,7 +84,7 @@ export function askAboutAside(turn: Turn, of: DataClass): void {
     const seen = joinContexts(version.seen, version.ahead)
     send(turn, turn.self, { to: 'retired', of, kind: 'ask', number, via: [], seen, isWhole: true })
   }
-  if (aside.length > 0) turn.effects.push({ kind: 'timer', timer: `${asideTimer} ${of}`, afterMs: askMs })
+  if (aside.length > 0) setTimer(turn, [of, 'aside'], askMs)
 }
 
 /** Merges the version that an answer is about. Its record is deleted with a later answer, once the result is saved. */

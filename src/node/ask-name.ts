@@ -3,8 +3,8 @@
  */
 import { parseOperationId } from '../base/operation-id'
 import type { BlobReader, BlobWriter } from './blobs'
+import { readText, writeText } from './blobs'
 import type { AskName } from './node-message'
-import { readText, writeText } from './strong-codec'
 
 /** Whether two asks are one, which came twice. */
 export function isSameAsk(a: AskName, b: AskName): boolean {

@@ -3,8 +3,10 @@
  *
  * So a delta is put into a message, and taken out of it, without being looked at.
  */
+
 import { type ByteReader, readerLender } from '../codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../codec/byte-writer'
+import { checksum, putUint32, uint32At } from '../codec/checksum'
 import { DecodeError } from '../codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../codec/format'
 
@@ -72,3 +74,38 @@ export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from:
 
 const lendLength = /* @__PURE__ */ readerLender()
 const lendHead = /* @__PURE__ */ readerLender()
+
+export function writeText({ head }: BlobWriter, text: string): void {
+  head.value(text)
+}
+
+export function readText({ head }: Pick<BlobReader, 'head'>): string {
+  const text = head.value()
+  if (typeof text === 'string' && text.length <= 1024) return text
+  return head.refuse('a text of at most 1,024 units', text)
+}
+
+const sumBytes = 4
+
+/** A record with its checksum; the mark tells it from other kinds. */
+export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Array {
+  const body = withBlobs(write)
+  const bytes = new Uint8Array(sumBytes + body.length)
+  bytes.set(body, sumBytes)
+  putUint32(bytes, 0, checksum(body, 0, body.length, mark))
+  return bytes
+}
+
+/** What is in such a record. Throws `DecodeError`. */
+export function opened<Whole>(bytes: Uint8Array, mark: number, read: (from: BlobReader) => Whole): Whole {
+  const sum = checksum(bytes, Math.min(sumBytes, bytes.length), bytes.length, mark)
+  if (bytes.length < sumBytes || uint32At(bytes, 0) !== sum)
+    throw new DecodeError('checksum', 0, `the checksum ${sum}`, bytes.length)
+  return readBlobs(bytes.subarray(sumBytes), {}, read)
+}
+
+export function readFlag({ head }: BlobReader): boolean {
+  const flag = head.uint()
+  if (flag > 1) head.refuse('0 or 1', flag)
+  return flag === 1
+}

@@ -18,8 +18,9 @@ import { load, numbersOf } from './load'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
 import type { NodeReply } from './node-request'
+import type { Turn } from './part'
 import { withoutFields } from './partial-type'
-import { note, persist, send, type Turn } from './turn'
+import { cancelTimer, note, persist, send, setTimer } from './turn'
 
 /** What a class of data is made of. */
 export interface ClassParts {
@@ -106,15 +107,15 @@ export function hear(turn: Turn, parts: ClassParts, event: SyncEvent<AnyCrdt>): 
   for (const effect of step.effects) {
     if (effect.kind === 'joined') keep(turn, parts, effect.delta, effect.bytes)
     else if (effect.kind === 'rejected') turn.rejected.push({ of, told: effect })
-    else carryOut(turn, of, of, effect)
+    else carryOut(turn, of, 'sync', effect)
   }
 }
 
-/** Does what a sync machine asks for, but for what concerns the data. `timers`: the word before the names of its timers. */
+/** Does what a sync machine asks for, but for what concerns the data. `machine` identifies it in its timers. */
 export function carryOut(
   turn: Turn,
   of: DataClass,
-  timers: string,
+  machine: MachineName,
   effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' | 'rejected' }>,
 ): void {
   switch (effect.kind) {
@@ -127,15 +128,15 @@ export function carryOut(
       if (turn[of].retired.coming === undefined) turn.effects.push({ kind: 'broadcast', of, to, lives, message })
       else
         to.forEach((peer, i) => {
-          carryOut(turn, of, timers, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
+          carryOut(turn, of, machine, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
         })
       break
     }
     case 'timer':
-      turn.effects.push({ kind: 'timer', timer: `${timers} ${effect.timer}`, afterMs: effect.afterMs })
+      setTimer(turn, [of, machine, effect.timer], effect.afterMs)
       break
     case 'cancel':
-      turn.effects.push({ kind: 'cancel', timer: `${timers} ${effect.timer}` })
+      cancelTimer(turn, [of, machine, effect.timer])
       break
     case 'refused':
       note(turn, 'sync message refused')
@@ -196,7 +197,7 @@ function keep(turn: Turn, parts: ClassParts, delta: Delta<AnyCrdt>, bytes: Uint8
     return
   }
   if (disk.gathered === undefined && disk.writing === undefined) {
-    turn.effects.push({ kind: 'timer', timer: `disk ${of}`, afterMs: groupMs })
+    setTimer(turn, [of, 'disk'], groupMs)
   }
   turn[of] = classWith(turn[of], sync, gather(disk, delta, bytes, isVolatile))
 }
@@ -297,3 +298,9 @@ export function saved(turn: Turn, parts: ClassParts, token: number): void {
   tell(turn, parts, { kind: 'saved', seen: writing.seen })
   write(turn, parts)
 }
+
+/** The classes of data of a node. */
+export type Classes = { readonly [Of in DataClass]: ClassParts }
+
+/** A sync machine of a class: the main one, the one that fetches a snapshot, or that of the partial copy with this number. */
+export type MachineName = 'sync' | 'retake' | number

@@ -4,6 +4,7 @@
  * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`), and what is
  * stable (`clock/matrix-clock.ts`).
  */
+
 import { contextOf, countDots } from '../clock/causal-context'
 import { stableVector } from '../clock/matrix-clock'
 import type { ReplicaId } from '../clock/replica-id'
@@ -14,9 +15,9 @@ import { isReachable } from '../sync/known'
 import { type ClassParts, keepOwn } from './class-data'
 import type { NodeParts } from './node-parts'
 import type { NodeState } from './node-state'
-import { note, type Turn } from './turn'
+import type { Turn } from './part'
+import { note, setTimer } from './turn'
 
-export const compactTimer = 'compact'
 /** A member that was not heard for so long does not count as the one that compacts. */
 const heardWithinMs = 10_000
 
@@ -51,14 +52,14 @@ function keepingTombstones(type: AnyCrdt): AnyCrdt {
 export function followGrowth(turn: Turn, { compactMs }: Pick<NodeParts, 'compactMs'>, before: NodeState): void {
   const isSame = turn.eventual.sync.replica === before.eventual.sync.replica
   if (isSame && turn.causal.sync.replica === before.causal.sync.replica) return
-  if (turn.members.members.includes(turn.self)) compactLater(turn, compactMs)
+  compactLater(turn, compactMs)
 }
 
 /** Sets the timer, unless it runs. */
 export function compactLater(turn: Turn, compactMs: number): void {
   if (turn.isCompacting) return
   turn.isCompacting = true
-  turn.effects.push({ kind: 'timer', timer: compactTimer, afterMs: compactMs })
+  setTimer(turn, ['replicated', 'compact'], compactMs)
 }
 
 /** Whether no member of a smaller name is there. */

@@ -6,6 +6,7 @@
  * the one before had, too: when somebody types, all but the letter. Format: the byte 0, with which no other message
  * begins, then flags, then what they announce. Left out: all other messages (`wire.ts`).
  */
+
 import { isReplicaId, type ReplicaId } from '../clock/replica-id'
 import { countReplicas, emptyReplicaMap } from '../clock/replica-map'
 import { type ByteReader, readerLender } from '../codec/byte-reader'
@@ -15,9 +16,10 @@ import type { Limits } from '../codec/format'
 import { stateStart } from '../sync/brief'
 import type { Broadcast } from '../sync/sync'
 import type { SyncMessage, SyncSession } from '../sync/sync-message'
-import { encodeForEarlier } from './earlier-releases'
 import type { DataClass, NodeMessage } from './node-message'
-import { decodeMessage, encodeMessage, readVector, writeVector } from './wire'
+import { readVector, writeVector } from './sync-codec'
+import type { Codecs } from './wire'
+import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
 
 /** Encodes and decodes the messages of one connection, each direction in its order. */
 export interface ConnectionCodec {
@@ -85,7 +87,8 @@ type Ack = Extract<SyncMessage, { kind: 'ack' }>
 const longBytes = 1024
 
 /** Makes the codec of a connection. `isShort`: whether the other end knows the short forms, and bytes among values. */
-export const connectionCodec = (isShort: boolean, last: LastShort): ConnectionCodec => new StatefulCodec(isShort, last)
+export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs): ConnectionCodec =>
+  new StatefulCodec(isShort, last, codecs)
 
 const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
 
@@ -96,12 +99,13 @@ class StatefulCodec implements ConnectionCodec {
   constructor(
     private readonly isShort: boolean,
     private readonly last: LastShort,
+    private readonly codecs: Codecs,
   ) {}
 
   changes(data: DataClass, message: Broadcast['message'], to: SyncSession): Uint8Array {
     return this.isShort
       ? encodeChanges(of(this.sent, data), data, message, to, this.last)
-      : encodeMessage({ to: data, sync: { ...message, to } })
+      : encodeMessage({ to: data, sync: { ...message, to } }, this.codecs)
   }
 
   encode(message: NodeMessage): Uint8Array {
@@ -111,11 +115,11 @@ class StatefulCodec implements ConnectionCodec {
         return encodeChanges(of(this.sent, to), to, sync, sync.to, this.last)
       if (sync.kind === 'ack') return encodeAck(of(this.sent, to), to, sync)
     }
-    return this.isShort ? encodeMessage(message) : encodeForEarlier(message)
+    return this.isShort ? encodeMessage(message, this.codecs) : encodeForEarlier(message, this.codecs)
   }
 
   decode(bytes: Uint8Array, limits: Limits): NodeMessage {
-    if (bytes[0] !== 0) return decodeMessage(bytes, limits)
+    if (bytes[0] !== 0) return decodeMessage(bytes, limits, this.codecs)
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
     const to = (flags & isCausal) === 0 ? 'eventual' : 'causal'

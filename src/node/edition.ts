@@ -184,3 +184,6 @@ function withCounts(
 function hasWriter({ seen }: Delta<AnyCrdt>, id: ReplicaId): boolean {
   return getOf(seen, id) !== undefined
 }
+
+/** How long no writer is retired after a peer was connected that cannot follow. */
+export const retirePauseMs = 30 * 24 * 3_600_000

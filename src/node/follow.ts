@@ -1,16 +1,16 @@
 /**
  * Chooses the peer whose edition a replica takes. Left out: comparing editions (`apart.ts`), and taking one (`adopt.ts`).
  */
+
 import { isReachable } from '../sync/known'
-import type { PeerRole } from '../sync/sync'
 import { ask, askForPast } from './adopt'
 import type { ClassParts } from './class-data'
 import type { Hello } from './class-state'
 import { editionNumber, editionOf } from './edition'
 import type { DataClass } from './node-message'
-import { syncWith } from './partial-state'
-import { endRetake, roleOf } from './retake'
-import type { Turn } from './turn'
+import type { Turn } from './part'
+import { roleAt } from './partial-state'
+import { endRetake } from './retake'
 
 /** Looks for a peer to follow, after a connection has closed or the members have changed. */
 export function followAny(turn: Turn, parts: ClassParts): void {
@@ -65,9 +65,4 @@ function hasBetter(turn: Turn, of: DataClass, peer: string): boolean {
     if (counts && isReachable(turn[of].sync, name) && !turn[of].retired.apart.has(name)) return true
   }
   return false
-}
-
-export function roleAt(turn: Turn, of: DataClass, peer: string): PeerRole | undefined {
-  const { retake } = turn[of]
-  return retake?.peer === peer ? roleOf(retake) : syncWith(turn, of, peer).peers.get(peer)?.role
 }

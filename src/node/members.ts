@@ -1,8 +1,3 @@
-/**
- * Who the members are, as plain data: what a register of its own keeps, and what every message of strong data is fenced by.
- *
- * Left out: how they change (`membership.ts`).
- */
 import { InvariantError, invariant } from '../base/error'
 import { type Configuration, configuration, jointConfiguration } from '../quorum/configuration'
 import { majorities } from '../quorum/counts'
@@ -81,4 +76,9 @@ export function jointMembers({ epoch, members, removed }: Members, next: readonl
 export function settledMembers({ epoch, members, next = members, removed }: Members): Members {
   const gone = members.filter(name => !next.includes(name))
   return membersOf(epoch + 1, next, undefined, [...removed, ...gone])
+}
+
+export function isAlone({ self, members }: { readonly self: string; readonly members: Members }): boolean {
+  const voters = votersOf(members)
+  return voters.length === 1 && voters[0] === self
 }

@@ -1,18 +1,12 @@
-/**
- * What a node hears and asks for: the vocabulary of `base/protocol.ts` and the few words that a shell with connections adds.
- */
-import type { Machine } from '../base/machine'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../base/protocol'
-import type { AnyCrdt } from '../crdt/contract'
 import type { Broadcast, PeerRole } from '../sync/sync'
 import type { IncomingChange } from './incoming'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeReply, NodeRequest } from './node-request'
-import type { NodeState } from './node-state'
 
 /** What happens to a node. */
-export type NodeEvent<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
-  | Exclude<ProtocolEvent<NodeMessage, NodeRequest<E, C>, Uint8Array>, { readonly kind: 'start' }>
+export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
+  | Exclude<ProtocolEvent<Message, Request, Uint8Array>, { readonly kind: 'start' }>
   | NodeStart
   /** A connection to a peer opened or closed. Everything works without being told. */
   | (Moment & PeerEvent)
@@ -39,8 +33,8 @@ export type PeerEvent =
   | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
 
 /** What a node asks for. */
-export type NodeEffect =
-  | ProtocolEffect<NodeMessage, NodeReply, Uint8Array>
+export type NodeEffect<Message = NodeMessage> =
+  | ProtocolEffect<Message, NodeReply, Uint8Array>
   /** A peer does not take a change that was made here. Said once for each. */
   | {
       readonly kind: 'rejected'
@@ -54,9 +48,5 @@ export type NodeEffect =
   /** What came from a peer was refused: end its connection. */
   | { readonly kind: 'disconnect'; readonly peer: string; readonly reason: string }
 
-/** One node as a machine. */
-export type NodeMachine<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> = Machine<
-  NodeState<E, C>,
-  NodeEvent<E, C>,
-  NodeEffect
->
+/** A request with its operation id. */
+export type RequestEvent<Request> = Extract<ProtocolEvent<never, Request, never>, { readonly kind: 'request' }>

@@ -1,22 +1,18 @@
 /**
  * What a node is made with and what it remembers.
  */
+
 import type { CausalContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
-import type { Quorum } from '../policy/quorum'
 import type { SyncOptions } from '../sync/sync'
-import type { AgeState } from './age-state'
 import type { ClassState } from './class-state'
 import type { Judge } from './incoming'
 import type { StoreLimits } from './limits'
 import type { Members } from './members'
-import type { DataClass } from './node-message'
+import type { DataClass, NodeMessage } from './node-message'
 import type { PartialState } from './partial-state'
-import type { QuorumDataState } from './quorum-data-state'
 import type { SteadyClock } from './steady-clock'
-import type { StrongState } from './strong-state'
-import type { WeakState, WeakTimes } from './weak-state'
 
 /** What a node is made with. Numbers of milliseconds and bytes have defaults. */
 export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> {
@@ -24,22 +20,14 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly eventual: E
   /** All causal data as one type. */
   readonly causal: C
-  /** The keys of the registers of strong data: the groups, and the names of data without one. */
-  readonly strong: readonly string[]
   /** The fields in each register of strong data that has another name, as those of groups do. */
   readonly groups?: { readonly [key: string]: readonly string[] }
-  /** The weak data; none if left out. */
-  readonly weak?: readonly WeakTimes[]
-  /** Quorum data by key, no two keys of these and strong data the same; none if left out. */
-  readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
   /** How both classes are synchronized. */
   readonly sync?: NodeSyncOptions
   /** How long changes gather before they are written; 0 if left out. */
   readonly groupMs?: number
   /** Whether there is no disk: then records are asked for without their bytes, which would be made for nobody. False if left out. */
   readonly isVolatile?: boolean
-  /** How many operations on strong data may be under way or wait; beyond, they are refused. 1,000 if left out. */
-  readonly operationsMax?: number
   /** How often a member looks whether something can be compacted; 60,000 if left out. */
   readonly compactMs?: number
   /** From how many newly stable dots on it is done; 1,000 if left out. */
@@ -50,21 +38,16 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly retireMs?: number
   /** How many such writers there must be, and at least a quarter of all; default 200, and none are retired where messages may be lost. */
   readonly retireMin?: number
-  /** Up to which age data of a class are young enough: members are asked what they have, a few times in so many milliseconds. */
-  readonly bounds?: Bounds
   /** What the data may take in memory. */
   readonly limits?: StoreLimits
   /** Decides about every change of others, before anything of it is applied; all are allowed if left out. */
   readonly judge?: Judge
 }
 
-/** The smallest bound on the age of each class; of a class without one nobody is asked. */
-export type Bounds = { readonly [Of in DataClass]?: number }
-
 /** What of synchronization an application may set. */
 export type NodeSyncOptions = Omit<SyncOptions<AnyCrdt>, 'type' | 'delivery' | 'canApply' | 'judge' | 'fits'>
 
-/** What a node remembers. */
+/** The state that every node has. Other parts add properties of their own (`Part.initial`). */
 export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> {
   readonly self: string
   /** A number that no other life of the node has; 0 before the start. */
@@ -74,13 +57,8 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly clock: SteadyClock
   readonly eventual: ClassState<E>
   readonly causal: ClassState<C>
-  /** What members have said about the age of each class. */
-  readonly ages: Readonly<Record<DataClass, AgeState>>
   /** All causal data that were here when this life made its last change of them: whoever has that change has all of it. */
   readonly past: CausalContext
-  readonly strong: StrongState
-  readonly weak: WeakState
-  readonly quorum: QuorumDataState
   /** What is shared with peers that do not get all fields. */
   readonly partial: PartialState
   /** What becomes of the writers between two starts; undefined where each start has new ones. */
@@ -88,6 +66,9 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly members: Members
   /** Whether this node was told that it is a member no more. */
   readonly isRemoved: boolean
+  readonly voting: Voting
+  /** The names of the parts that the schema does not need, and that a peer or a record has asked for. */
+  readonly added: readonly string[]
   /** Whether the timer runs after which a member looks whether something can be compacted: only while something changes. */
   readonly isCompacting: boolean
   /** The token of the last write that was asked for. */
@@ -123,4 +104,25 @@ export interface LeftWriter {
   readonly id: ReplicaId
   readonly counter: number
   readonly hash: number
+}
+
+/** An answer that leaves when the write of this token, and so all before it, is on disk. */
+export interface HeldAnswer {
+  readonly token: number
+  readonly to: string
+  readonly message: NodeMessage
+}
+
+/** The state shared by all parts that ask members. */
+export interface Voting {
+  /** The token of the last write of a vote, a copy or the members. No answer leaves before it is on disk. */
+  readonly token: number
+  /** Answers that wait for the disk, ascending by token. */
+  readonly held: readonly HeldAnswer[]
+  /** Counts the proposals and the operation ids of this node since its start. */
+  readonly runs: number
+  /** The members that the store was opened with. The disk overrides them, but they are trusted to name the current ones. */
+  readonly given: readonly string[]
+  /** Keys that this step has transferred to the next members. */
+  readonly transferred: readonly string[]
 }

@@ -6,9 +6,9 @@ import type { ByteReader } from '../codec/byte-reader'
 import { byteReader } from '../codec/byte-reader'
 import type { ByteWriter } from '../codec/byte-writer'
 import { byteWriter } from '../codec/byte-writer'
+import { readText } from './blobs'
 import type { PartialMessage } from './node-message'
 import type { PartialState } from './partial-state'
-import { readText } from './strong-codec'
 
 /** The key of the record. Storages of nodes that get everything have none. */
 export const partialRecord = 'partial'

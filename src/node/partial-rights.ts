@@ -4,38 +4,36 @@
  * A node that lacks fields synchronizes with nobody who has not answered what it says of that: who takes its copy for the whole would
  * believe that the missing fields were emptied.
  */
+
 import { type CausalContext, contextLeq, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
 import { replicaIdParts } from '../clock/replica-id'
 import { mapReplicas } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
 import type { StructState } from '../crdt/struct'
-import { type Delta, emptyDelta, loggedDeltas, type Replica } from '../replica/replica'
+import { loggedDeltas, type Replica } from '../replica/replica'
 import { broughtBy, isReachable } from '../sync/known'
 import type { PeerRole } from '../sync/sync'
-import { type ClassParts, tell } from './class-data'
-import type { PeerEvent } from './node-event'
+import { type Classes, tell } from './class-data'
+import { followWriters, isIn, lacksFor, lacksOf, learn, setLacks, tellLacks, union } from './lacking'
 import type { DataClass, PartialMessage } from './node-message'
-import type { NodeRequest } from './node-request'
-import { type Classes, classes, endCopies, isSame, partialWith, share, unshare } from './partial'
-import { encodePartial, partialRecord, readRecord } from './partial-codec'
-import { emptyPartial, type PartialPeer, peersOf, type Rights, syncWith } from './partial-state'
-import { withoutFields } from './partial-type'
+import { classes } from './node-message'
+import type { Taken, Turn } from './part'
+import { endCopies, share, unshare } from './partial'
+import { isSame, type PartialPeer, partialWith, peersOf, type Rights, syncWith } from './partial-state'
 import { endRetake, retake } from './retake'
-import { note, persist, send, type Taken, type Turn } from './turn'
+import { note } from './turn'
 
-/** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
-const writersMax = 1000
 /** With how many peers known it is forgotten what those lack that are gone. */
 const peersMax = 1000
 
-/** Reads what this node lacks. Storages of earlier releases say nothing: they lack nothing. */
-export function startPartial(turn: Turn, records: ReadonlyMap<string, Uint8Array>): void {
-  turn.partial = { ...emptyPartial(), ...readRecord(records.get(partialRecord)) }
+/** A new connection. See `PeerEvent`. */
+export interface Connected extends Pick<Rights, 'peer' | 'role'> {
+  readonly hidden: readonly string[]
+  readonly denied: readonly string[] | undefined
 }
 
 /** A connection has opened. */
-export function connectPeer(turn: Turn, parts: Classes, event: Extract<PeerEvent, { kind: 'connected' }>): void {
-  const { peer, role, hidden = [], denied = role === 'server' ? hidden : undefined } = event
+export function connectPeer(turn: Turn, parts: Classes, { peer, role, hidden, denied }: Connected): void {
   for (const of of classes) endRetake(turn, parts[of], peer)
   if (denied !== undefined) followRights(turn, parts, { peer, role, denied: union(denied) })
   // What a peer has said in a connection before, it may have said before this one was known here.
@@ -112,14 +110,6 @@ export function isSilent(turn: Turn, parts: Classes, of: DataClass, from: string
   return true
 }
 
-/** After each step: a new life writes under new names, and its changes never concern what it lacks. */
-export function followWriters(turn: Turn, parts: Classes): void {
-  if (turn.partial.lacks.length === 0 || turn.life === 0) return
-  const own = classes.map(of => ({ writer: turn[of].sync.replica.id, without: lacksOf(turn, parts, of) }))
-  if (!learn(turn, own)) return
-  for (const [name, { isSilent }] of turn.partial.peers) if (!isSilent) tellLacks(turn, parts, name, true)
-}
-
 /** The replica of a class was replaced by the copy of a peer, which may have other fields. */
 export function followCopy(turn: Turn, parts: Classes, { of, without }: Taken): void {
   const { size } = turn.partial.copies
@@ -150,58 +140,10 @@ function remember(turn: Turn, peer: string, known: PartialPeer | undefined): voi
   turn.partial = partialWith(turn.partial, { peers })
 }
 
-function tellLacks(turn: Turn, parts: Classes, to: string, isAnswer: boolean): void {
-  const lacks = lacksFor(turn, parts, to)
-  const { writers } = turn.partial
-  const told = Array.from(writers, ([writer, without]) => ({ writer, without }))
-  send(turn, to, { to: 'partial', isAnswer, lacks, writers: told })
-}
-
 /** Nobody speaks for others that are here themselves. Of others, a peer is believed as it is with what it passes on of them. */
 function isBelieved(turn: Turn, from: string, writer: string): boolean {
   const name = writer.split('#')[0] as string
   return name === from || (name !== turn.self && !peersOf(turn, 'eventual').has(name))
-}
-
-/** Remembers which fields writers never change, and returns whether that is news. It stays true: who gets more fields takes a new name. */
-function learn(turn: Turn, told: PartialMessage['writers']): boolean {
-  const writers = new Map(turn.partial.writers)
-  const news = told.filter(({ writer, without }) => !without.every(name => writers.get(writer)?.includes(name)))
-  if (news.length === 0) return false
-  for (const { writer, without } of news) writers.set(writer, union(writers.get(writer) ?? [], without))
-  turn.partial = partialWith(turn.partial, { writers: new Map([...writers].slice(-writersMax)) })
-  if (turn.partial.lacks.length > 0) persist(turn, partialRecord, encodePartial(turn.partial))
-  return true
-}
-
-/** The fields of a class that this node lacks. */
-function lacksOf({ partial }: Turn, parts: Classes, of: DataClass): readonly string[] {
-  return partial.lacks.filter(name => isIn(parts, of, name))
-}
-
-const isIn = (parts: Classes, of: DataClass, name: string): boolean =>
-  parts[of].type.children.some(([field]) => field === name)
-
-/**
- * The fields that this node lacks as far as a peer is concerned: not those whose copy it fetches there, but those that it may not read
- * any more.
- */
-function lacksFor(turn: Turn, parts: Classes, peer: string): readonly string[] {
-  return classes.flatMap(of => {
-    const { retake } = turn[of]
-    return retake?.peer === peer ? [] : union(lacksOf(turn, parts, of), retake?.fewer?.fields ?? [])
-  })
-}
-
-function setLacks(turn: Turn, parts: Classes, of: DataClass, denied: readonly string[]): void {
-  const others = turn.partial.lacks.filter(name => !isIn(parts, of, name))
-  const lacks = union(
-    others,
-    denied.filter(name => isIn(parts, of, name)),
-  )
-  if (isSame(lacks, turn.partial.lacks)) return
-  turn.partial = partialWith(turn.partial, { lacks })
-  persist(turn, partialRecord, lacks.length === 0 ? undefined : encodePartial(turn.partial))
 }
 
 /**
@@ -240,30 +182,6 @@ function followRights(turn: Turn, parts: Classes, rights: Rights): void {
   refresh(turn, parts, peer)
 }
 
-/**
- * What comes from elsewhere without what is lacking here. The last life of a store may have lacked more than is known here: then this one
- * does, too.
- */
-export function joinable(turn: Turn, parts: Classes, asked: Extract<NodeRequest, { kind: 'join' }>): Delta<AnyCrdt> {
-  const { of, delta, without = [] } = asked
-  const { type } = parts[of]
-  const more = without.filter(name => !turn.partial.lacks.includes(name))
-  if (more.some(name => isIn(parts, of, name))) {
-    setLacks(turn, parts, of, union(turn.partial.lacks, more))
-    const replica = withoutFields(type, turn[of].sync.replica, turn.partial.lacks)
-    tell(turn, parts[of], { kind: 'made', replica, delta: emptyDelta(type) })
-  }
-  return withoutFields(type, delta, turn.partial.lacks)
-}
-
-/** Why a local change is not made: others would not get it. */
-export function lackingProblem({ partial }: Turn, { type }: ClassParts, delta: Delta<AnyCrdt>): string | undefined {
-  const name = partial.lacks.find((_, i) => withoutFields(type, delta, partial.lacks.slice(i, i + 1)) !== delta)
-  return (
-    name && `${name}: it cannot be changed here, since this store cannot read it. Ask its server for the permission.`
-  )
-}
-
 /** The writers that this node has used since its start: a page takes a new one each time it is hidden. */
 function ownWriters(turn: Turn, of: DataClass): readonly string[] {
   const { sync } = turn[of]
@@ -283,9 +201,4 @@ function neverHeld({ seen, log }: Replica<AnyCrdt>, { children }: AnyCrdt, field
     known = joinContexts(known, delta.seen)
   }
   return contextLeq(seen, known)
-}
-
-/** All names of some lists, ascending. */
-function union(...lists: readonly (readonly string[])[]): readonly string[] {
-  return [...new Set(lists.flat())].sort()
 }

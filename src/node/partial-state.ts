@@ -1,10 +1,7 @@
-/**
- * What a node remembers of peers with which it does not share all fields, and who of all machines synchronizes with a peer.
- */
 import { once } from '../base/memo'
 import type { AnyCrdt } from '../crdt/contract'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
-import type { ClassState } from './class-state'
+import type { ClassState, Retake } from './class-state'
 import type { DataClass } from './node-message'
 import type { PartialType } from './partial-type'
 
@@ -94,3 +91,31 @@ export function hiddenFor({ partial }: Pick<OfNode, 'partial'>, peer: string): r
 }
 
 const none: readonly string[] = []
+
+/** The fields of registers whose name is not that of a field. */
+export type Groups = { readonly [key: string]: readonly string[] }
+
+/** Whether a register holds a field of a list. Its data are read and changed together. */
+export function holdsHidden(groups: Groups, key: string, hidden: readonly string[]): boolean {
+  return hidden.length > 0 && (groups[key] ?? [key]).some(name => hidden.includes(name))
+}
+
+/** The state with some parts changed. */
+export function partialWith(state: PartialState, parts: Partial<PartialState>): PartialState {
+  return { ...state, ...parts }
+}
+
+/** Whether two ascending lists are equal. */
+export function isSame(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((name, i) => name === b[i])
+}
+
+/** What the peer is to this node. */
+export function roleOf({ peer, sync, edition }: Retake<AnyCrdt>): PeerRole | undefined {
+  return edition === undefined ? sync.peers.get(peer)?.role : edition.role
+}
+
+export function roleAt(node: OfNode, of: DataClass, peer: string): PeerRole | undefined {
+  const { retake } = node[of]
+  return retake?.peer === peer ? roleOf(retake) : syncWith(node, of, peer).peers.get(peer)?.role
+}

@@ -5,6 +5,7 @@
  * pass on what others changed there. So a change that may concern hidden fields is only taken from who has all of it.
  * Left out: who lacks what (`partial-rights.ts`).
  */
+
 import { type CausalContext, subtractContexts } from '../clock/causal-context'
 import { DecodeError } from '../codec/decode-error'
 import type { AnyCrdt } from '../crdt/contract'
@@ -12,18 +13,14 @@ import { ForkedReplicaError } from '../replica/chain'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import type { SyncEvent, SyncView } from '../sync/sync'
-import { type ClassParts, carryOut, keepOwn, saved, type Told, tell } from './class-data'
-import { votersOf } from './members'
+import type { Classes } from './class-data'
+import { type ClassParts, carryOut, keepOwn, type Told, tell } from './class-data'
 import type { DataClass } from './node-message'
-import { copyFor, type PartialCopy, type PartialPeer, type PartialState } from './partial-state'
+import { classes } from './node-message'
+import type { Gained, Turn } from './part'
+import { copyFor, isSame, type PartialCopy, type PartialPeer, partialWith } from './partial-state'
 import { joinPart, partialReplica, partialType, partOf } from './partial-type'
-import { type Gained, note, type Turn } from './turn'
-
-/** The classes of data of a node. */
-export type Classes = { readonly [Of in DataClass]: ClassParts }
-
-export const classes: readonly DataClass[] = ['eventual', 'causal']
-export const copyTimer = 'partial'
+import { note } from './turn'
 
 /** A connection that has opened, for a sync machine. */
 export type Way = Extract<Told, { kind: 'connected' }>
@@ -108,7 +105,7 @@ export function tellCopy(turn: Turn, parts: Classes, copy: PartialCopy, told: To
     if (effect.kind === 'joined') absorb(turn, parts, copy, effect.delta)
     // Who has all fields does not give way to who lacks some.
     else if (effect.kind === 'rejected') note(turn, 'rejected change kept')
-    else carryOut(turn, of, `${copyTimer} ${number}`, effect)
+    else carryOut(turn, of, number, effect)
   }
 }
 
@@ -118,41 +115,7 @@ export function endCopies(turn: Turn, of: DataClass): void {
   turn.partial = partialWith(turn.partial, { copies })
 }
 
-/** A timer of a copy, perhaps one that is gone. */
-export function copyTimerOut(turn: Turn, parts: Classes, name: string): void {
-  const space = name.indexOf(' ')
-  const copy = turn.partial.copies.get(Number(name.slice(0, space)))
-  if (copy !== undefined) tellCopy(turn, parts, copy, { kind: 'timer', timer: name.slice(space + 1) })
-}
-
-/** All writes up to a token are on disk. */
-export function savedClasses(turn: Turn, parts: Classes, token: number): void {
-  for (const of of classes) {
-    const { disk } = turn[of]
-    saved(turn, parts[of], token)
-    if (turn[of].disk !== disk) tellCopies(turn, parts, of, { kind: 'saved', seen: turn[of].disk.saved })
-  }
-}
-
-/** The members are others now. Those that get everything belong to the whole. */
-export function tellMembers(turn: Turn, parts: Classes): void {
-  const { epoch } = turn.members
-  for (const of of classes) {
-    tell(turn, parts[of], { kind: 'members', members: votersOf(turn.members), epoch })
-    tellCopies(turn, parts, of, { kind: 'members', members: [], epoch })
-  }
-}
-
-/** Tells the machines of both classes that synchronize with a peer. */
-export function tellBoth(turn: Turn, parts: Classes, peer: string, told: Told): void {
-  for (const of of classes) {
-    const copy = copyFor(turn, of, peer)
-    if (copy === undefined) tell(turn, parts[of], { ...told })
-    else tellCopy(turn, parts, copy, { ...told })
-  }
-}
-
-function tellCopies(turn: Turn, parts: Classes, of: DataClass, told: Told): void {
+export function tellCopies(turn: Turn, parts: Classes, of: DataClass, told: Told): void {
   for (const { number } of [...turn.partial.copies.values()].filter(copy => copy.of === of))
     tellCopy(turn, parts, turn.partial.copies.get(number) as PartialCopy, { ...told })
 }
@@ -218,14 +181,4 @@ function endForked(turn: Turn, { number, peers }: PartialCopy, error: unknown): 
 function put(turn: Turn, copy: PartialCopy): PartialCopy {
   turn.partial = partialWith(turn.partial, { copies: new Map(turn.partial.copies).set(copy.number, copy) })
   return copy
-}
-
-/** The state with some parts changed. */
-export function partialWith(state: PartialState, parts: Partial<PartialState>): PartialState {
-  return { ...state, ...parts }
-}
-
-/** Whether two ascending lists are equal. */
-export function isSame(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((name, i) => name === b[i])
 }

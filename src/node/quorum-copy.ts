@@ -25,10 +25,8 @@ import { change } from '../replica/change'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../replica/replica'
-import { readBlobs, withBlobs } from './blobs'
+import { readBlobs, readText, withBlobs, writeText } from './blobs'
 import { isPlainDatum } from './datum'
-import type { QuorumRecipe } from './node-request'
-import { readText, writeText } from './strong-codec'
 
 /** A copy, of whichever kind. */
 export type Copy = object
@@ -103,7 +101,7 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
         to.head.value(value)
       })
       if (!holdsBytes(value)) return bytes
-      // A 0 in front says so: see `earlier-releases.ts`.
+      // A 0 in front says so: see `MessageCodec.forEarlier`.
       const marked = new Uint8Array(1 + bytes.length)
       marked.set(bytes, 1)
       return marked
@@ -147,3 +145,6 @@ function joinedCopies<T extends AnyCrdt>(type: T): Copies<Delta<T>> {
     decode: (bytes, limits = {}) => decode(type, bytes, limits),
   }
 }
+
+/** Changes a quorum datum by its mutators; it also gets what the datum shows before. */
+export type QuorumRecipe = (edit: never, value: never) => unknown

@@ -3,7 +3,8 @@
  *
  * An answer leaves when what it tells of is on disk. Left out: operations (`quorum-data.ts`).
  */
-import { invariant, show } from '../base/error'
+
+import { invariant } from '../base/error'
 import { heapSize } from '../base/heap-size'
 import { DecodeError } from '../codec/decode-error'
 import type { Limits } from '../codec/format'
@@ -12,17 +13,15 @@ import type { AnyCrdt } from '../crdt/contract'
 import type { Quorum } from '../policy/quorum'
 import { quorumReplica } from '../quorum/quorum-replica'
 import { ForkedReplicaError } from '../replica/chain'
+import { checked, opened } from './blobs'
 import type { Judge } from './incoming'
-import { heldLimits } from './limits'
-import { membersKey, votersOf } from './members'
-import type { QuorumMessage } from './node-message'
-import type { NodeOptions } from './node-state'
-import { type Copies, type Copy, copiesOf } from './quorum-copy'
-import { emptyQuorumData } from './quorum-data-state'
-import { answerWhenSaved, isOfOtherEpoch } from './strong-acceptor'
-import { checked, opened } from './strong-codec'
-import { strongWith } from './strong-state'
-import { note, persist, send, type Turn } from './turn'
+import { votersOf } from './members'
+import type { NodeStart } from './node-event'
+import { isOfOtherEpoch } from './operations'
+import type { Copies, Copy } from './quorum-copy'
+import type { QuorumContext } from './quorum-data-state'
+import type { QuorumMessage } from './quorum-wire'
+import { answerWhenSaved, note, persistVote, send } from './turn'
 
 /** A quorum datum of a node. */
 export interface QuorumDatum {
@@ -41,22 +40,6 @@ export interface QuorumParts {
   readonly judge: Judge | undefined
 }
 
-/** @throws InvariantError `argument` when a key is that of the members, or of a strong datum. */
-export function quorumParts(
-  { quorum = {}, strong, sync = {}, limits, judge }: NodeOptions,
-  operationsMax: number,
-): QuorumParts {
-  const twice = Object.keys(quorum).find(key => key === membersKey || strong.includes(key))
-  invariant(twice === undefined, 'argument', () => {
-    return `Node: a quorum datum has a key of its own, got ${show(twice)}, which is the members' or that of a strong datum.`
-  })
-  const data = Object.entries(quorum).map(
-    ([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }] as const,
-  )
-  const { fieldBytesMax } = heldLimits(limits)
-  return { data: new Map(data), operationsMax, limits: sync.limits ?? {}, fieldBytesMax, judge }
-}
-
 const prefix = 'quorum/'
 /** Tells the records of copies from others. */
 const copyMark = 0x53a3
@@ -64,19 +47,19 @@ const copyMark = 0x53a3
 export type CopyAsk = Extract<QuorumMessage, { kind: 'read' | 'write' }>
 
 /** Another member, or this node itself, asks for a copy or brings one. */
-export function askedForCopy(turn: Turn, parts: QuorumParts, from: string, ask: CopyAsk): void {
+export function askedForCopy(turn: QuorumContext, parts: QuorumParts, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
   if (isOfOtherEpoch(turn, from, epoch)) return
-  const { members, quorum, strong, self } = turn
+  const { members, quorum, voting, self } = turn
   const datum = parts.data.get(key)
   const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
   // Not refused: who is refused takes it that no copy of the ask is ever taken. It asks again.
-  if (strong.held.length >= parts.operationsMax) {
+  if (voting.held.length >= parts.operationsMax) {
     note(turn, 'ask dropped')
     return
   }
   if (datum === undefined || !isServed) {
-    send(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
     return
   }
   const { copies } = datum
@@ -90,21 +73,20 @@ export function askedForCopy(turn: Turn, parts: QuorumParts, from: string, ask: 
   const isLarger = answered !== undefined && exceeds(parts.fieldBytesMax, copy, champGet(quorum.replica.copies, key))
   if (isLarger) note(turn, 'copy too large')
   if (answered === undefined || isLarger) {
-    send(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
     return
   }
   if (answered.state !== quorum.replica) {
-    const token = persist(
+    persistVote(
       turn,
       prefix + key,
       checked(copyMark, to => to.blob(copies.encode(copy as Copy))),
     )
-    turn.strong = strongWith(turn.strong, { token })
     turn.quorum = { ...turn.quorum, replica: answered.state }
   }
-  if (ask.kind === 'write') answerWhenSaved(turn, from, { to: 'quorum', kind: 'stored', name })
-  else if (copy === undefined) answerWhenSaved(turn, from, { to: 'quorum', kind: 'nothing', name })
-  else answerWhenSaved(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) })
+  if (ask.kind === 'write') answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'stored', name })
+  else if (copy === undefined) answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'nothing', name })
+  else answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) })
 }
 
 /** Whether a copy takes more memory than it may, and more than the one before it. */
@@ -118,7 +100,7 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
  * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of a newer schema is no fault of the peer's; any
  * other that does not decode, or forks what is held, ends the connection.
  */
-export function understood<Whole>(turn: Turn, from: string, make: () => Whole): Whole | undefined {
+export function understood<Whole>(turn: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
     return make()
   } catch (error) {
@@ -140,8 +122,8 @@ function isNewer(error: unknown): boolean {
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
-export function loadCopies(turn: Turn, { data }: QuorumParts, records: ReadonlyMap<string, Uint8Array>): void {
-  turn.quorum = emptyQuorumData()
+export function loadCopies(turn: QuorumContext, { data }: QuorumParts, { records, damaged }: NodeStart): void {
+  turn.damaged = [...turn.damaged, ...damaged.filter(record => record.startsWith(prefix))]
   for (const [key, { copies }] of data) {
     const bytes = records.get(prefix + key)
     if (bytes === undefined) continue
@@ -159,7 +141,7 @@ export function loadCopies(turn: Turn, { data }: QuorumParts, records: ReadonlyM
   }
 }
 
-function lose(turn: Turn, key: string, as: 'damaged' | 'kept'): void {
+function lose(turn: QuorumContext, key: string, as: 'damaged' | 'kept'): void {
   turn.quorum = { ...turn.quorum, lost: [...turn.quorum.lost, key] }
   turn[as] = [...turn[as], prefix + key]
   note(turn, `quorum record ${as}`)

@@ -1,6 +1,7 @@
 /**
  * What a node remembers of quorum data: its copies, and the operations that it runs for itself.
  */
+
 import { once } from '../base/memo'
 import type { OperationId } from '../base/operation-id'
 import type { Dot } from '../clock/dot'
@@ -9,8 +10,8 @@ import { noHints } from '../quorum/hints'
 import type { QuorumReplicaState } from '../quorum/quorum-replica'
 import type { QuorumOperation } from '../quorum/quorum-state'
 import type { AskName } from './node-message'
-import type { NodeRequest } from './node-request'
-import type { Copy, Made } from './quorum-copy'
+import type { Turn } from './part'
+import type { Copy, Made, QuorumRecipe } from './quorum-copy'
 
 /** The quorum data of a node. */
 export interface QuorumDataState {
@@ -39,7 +40,7 @@ export interface QuorumProxyWork {
 }
 
 /** What is done to a datum: for a client, or as a part of a change of members. */
-export type QuorumWork = Extract<NodeRequest, { kind: 'quorum' }> | { readonly kind: 'transfer' } | QuorumProxyWork
+export type QuorumWork = QuorumRequest | { readonly kind: 'transfer' } | QuorumProxyWork
 
 /** An operation that waits for its turn. */
 export interface QuorumAsked {
@@ -78,3 +79,17 @@ export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() =>
     rounds: 0,
   }
 })
+
+/** Reads a quorum field, or changes it by a recipe. */
+export interface QuorumRequest {
+  readonly kind: 'quorum'
+  readonly key: string
+  readonly recipe?: QuorumRecipe
+}
+
+/** What the part adds to the state of a node. */
+export interface WithQuorum {
+  quorum: QuorumDataState
+}
+
+export type QuorumContext = Turn & WithQuorum

@@ -5,24 +5,32 @@
  * (`quorum-data-events.ts`), the copies that others ask for (`quorum-data-replica.ts`), and agreement: two changes at a time see each other
  * or not.
  */
+
 import { invariant, show } from '../base/error'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import type { ProtocolEvent } from '../base/protocol'
 import { replicaId } from '../clock/replica-id'
+import type { AnyCrdt } from '../crdt/contract'
+import type { Quorum } from '../policy/quorum'
+import { quorumProblem, quorumsAmong } from '../policy/quorum-level'
+import { configuration } from '../quorum/configuration'
+import { joint } from '../quorum/joint'
+import type { QuorumPlan } from '../quorum/quorum-plan'
+import { quorumPlan } from '../quorum/quorum-plan'
 import { quorumRead } from '../quorum/quorum-read'
 import type { QuorumEvent } from '../quorum/quorum-state'
 import { quorumWrite } from '../quorum/quorum-write'
+import { pairOf } from '../quorum/quorums'
 import { messageBytesDefault, tooLarge } from '../sync/item-size'
-import { votersOf } from './members'
-import type { NodeReply, NodeRequest, QuorumRecipe } from './node-request'
-import type { Copy, Made } from './quorum-copy'
+import type { Members } from './members'
+import type { RequestEvent } from './node-event'
+import type { NodeReply } from './node-request'
+import { admissionProblem, carryOutRun, doubted, newAttempt, ofRemoved, removed, withRun } from './operations'
+import type { Copy, Made, QuorumRecipe } from './quorum-copy'
 import type { QuorumDatum, QuorumParts } from './quorum-data-replica'
-import type { QuorumAsked, QuorumRun } from './quorum-data-state'
-import { planAmong, problemAmong } from './quorum-epoch'
+import type { QuorumAsked, QuorumContext, QuorumRequest, QuorumRun, QuorumWork } from './quorum-data-state'
 import { answerFound } from './quorum-proxy'
-import { reply } from './strong'
-import { noMembers, ofRemoved, removed } from './strong-reply'
-import { note, send, type Turn } from './turn'
+import type { QuorumMessage } from './quorum-wire'
+import { lifeIn, note, reply, send, setTimer, votingWith } from './turn'
 
 /** The longest pause between two rounds of an operation that is asked until it is answered. */
 const pauseMsMax = 2000
@@ -34,22 +42,18 @@ type Between = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
 
 /** A client asks. One operation a key runs at a time, in the order in which they came. */
 export function requestQuorum(
-  turn: Turn,
+  turn: QuorumContext,
   { data, operationsMax }: QuorumParts,
-  { operation: id, request, isRetry = false }: Extract<ProtocolEvent<never, NodeRequest, never>, { kind: 'request' }>,
+  { operation: id, request, isRetry = false }: RequestEvent<QuorumRequest>,
 ): void {
-  if (request.kind !== 'quorum') return
   const { running, waiting } = turn.quorum
   if ([...running, ...waiting].some(each => each.id === id)) return
   const { key } = request
-  const refuse = (reason: string) => reply(turn, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(reason)))
-  if (!data.has(key)) refuse(`There is no quorum datum ${key}.`)
-  else if (turn.isRemoved) refuse(removed)
-  else if (votersOf(turn.members).length === 0) refuse(noMembers(turn.self))
-  else if (running.length + waiting.length >= operationsMax) {
-    note(turn, 'operation refused')
-    refuse(`${operationsMax} operations are under way. Try again later.`)
-  } else {
+  const problem = data.has(key)
+    ? admissionProblem(turn, running.length + waiting.length, operationsMax)
+    : `There is no quorum datum ${key}.`
+  if (problem !== undefined) reply(turn, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
+  else {
     turn.quorum = { ...turn.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
     pump(turn, data, key)
   }
@@ -58,7 +62,7 @@ export function requestQuorum(
 type Data = QuorumParts['data']
 
 /** Begins the next operation of a key, if none runs. */
-function pump(turn: Turn, data: Data, key: string): void {
+function pump(turn: QuorumContext, data: Data, key: string): void {
   const { running, waiting } = turn.quorum
   if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
   const next = waiting.find(each => each.key === key)
@@ -67,18 +71,13 @@ function pump(turn: Turn, data: Data, key: string): void {
   begin(turn, data, { ...next, made: undefined, mayHold: next.isRetry || turn.quorum.made.has(next.id), misses: 0 })
 }
 
-/** Carries a datum over to the next members, beside whatever is under way: that may have to wait for them. */
-export function transferQuorum(turn: Turn, { data }: QuorumParts, { id, key }: Pick<QuorumAsked, 'id' | 'key'>): void {
-  beginBeside(turn, data, { id, key, work: { kind: 'transfer' } })
-}
-
 /** Begins something that does not wait for what clients have asked for. */
-export function beginBeside(turn: Turn, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
+export function beginBeside(turn: QuorumContext, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
   begin(turn, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
 /** The next round: what there is, or what was made of it to the members. */
-export function begin(turn: Turn, data: Data, between: Between): void {
+export function begin(turn: QuorumContext, data: Data, between: Between): void {
   const { members, moment, quorum } = turn
   const { id, key, work, made } = between
   const { declared, copies } = data.get(key) as QuorumDatum
@@ -89,38 +88,39 @@ export function begin(turn: Turn, data: Data, between: Between): void {
   }
   const about = { id, key, plan: planAmong(declared, members, work), join: copies.join }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
-  // 52 bits: answers to an earlier life are not taken for those to this one.
-  const attempt = moment.random * 1_048_576 + (quorum.rounds % 1_048_576)
+  const attempt = newAttempt(turn, quorum.rounds)
   const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
   turn.quorum = { ...quorum, rounds: quorum.rounds + 1, running: [...quorum.running, run] }
   step(turn, data, run, { kind: 'begin', ...moment })
 }
 
 /** Lets a round hear something, and does what it asks for. */
-export function step(turn: Turn, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
+export function step(turn: QuorumContext, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
   const { copies } = data.get(run.key) as QuorumDatum
   const { state, effects } = run.round.step(run.state, event)
-  const { attempt, epoch, key, id } = run
+  const { epoch, key } = run
   const next = { ...run, state }
-  const { running } = turn.quorum
-  turn.quorum = { ...turn.quorum, running: running.map(each => (each.attempt === attempt ? next : each)) }
-  for (const effect of effects) {
-    if (effect.kind === 'ask') {
-      const name = { operation: id, attempt, call: effect.call }
-      const { ask, to } = effect
-      if (ask.kind === 'read') send(turn, to, { to: 'quorum', kind: 'read', name, epoch, key })
-      else send(turn, to, { to: 'quorum', kind: 'write', name, epoch, key, copy: copies.encode(ask.versioned) })
-    } else if (effect.kind === 'timer') {
-      turn.effects.push({ kind: 'timer', timer: `quorum ${attempt} ${effect.timer}`, afterMs: effect.afterMs })
-    } else if (effect.kind === 'cancel') {
-      turn.effects.push({ kind: 'cancel', timer: `quorum ${attempt} ${effect.timer}` })
-    } else if (effect.kind === 'note') turn.effects.push(effect)
-    else ended(turn, data, next, effect.outcome)
-  }
+  turn.quorum = { ...turn.quorum, running: withRun(turn.quorum.running, next) }
+  carryOutRun(turn, run, effects, {
+    part: 'quorum',
+    ask(to, name, ask) {
+      if (ask.kind === 'read') send<QuorumMessage>(turn, to, { to: 'quorum', kind: 'read', name, epoch, key })
+      else
+        send<QuorumMessage>(turn, to, {
+          to: 'quorum',
+          kind: 'write',
+          name,
+          epoch,
+          key,
+          copy: copies.encode(ask.versioned),
+        })
+    },
+    done: outcome => ended(turn, data, next, outcome),
+  })
 }
 
 /** A round is over: the operation is done, goes on, or is given up. */
-function ended(turn: Turn, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
+function ended(turn: QuorumContext, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
   const { members, isRemoved } = turn
   if (outcome.kind === 'ok') {
     take(turn, run)
@@ -136,11 +136,8 @@ function ended(turn: Turn, data: Data, run: QuorumRun, outcome: Outcome<Copy | u
     begin(turn, data, next)
   } else if (!isRemoved && isPatient(data, run)) {
     // It keeps its place, so that what was asked later comes later.
-    const { running } = turn.quorum
-    const paused = { ...next, misses: run.misses + 1 }
-    turn.quorum = { ...turn.quorum, running: running.map(each => (each.attempt === run.attempt ? paused : each)) }
-    const afterMs = Math.min(pauseMsMax, 200 * (run.misses + 1))
-    turn.effects.push({ kind: 'timer', timer: `quorum ${run.attempt} pause`, afterMs })
+    turn.quorum = { ...turn.quorum, running: withRun(turn.quorum.running, { ...next, misses: run.misses + 1 }) }
+    setTimer(turn, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
     note(turn, 'no quorum, asked again')
   } else {
     take(turn, run)
@@ -153,13 +150,13 @@ function isPatient(data: Data, { key, work }: QuorumRun): boolean {
 }
 
 /** Takes an operation out of those that run. */
-export function take(turn: Turn, { attempt }: QuorumRun): void {
+export function take(turn: QuorumContext, { attempt }: QuorumRun): void {
   turn.quorum = { ...turn.quorum, running: turn.quorum.running.filter(each => each.attempt !== attempt) }
 }
 
 /** What a quorum holds was read, or what was made is held by one. */
 function found(
-  turn: Turn,
+  turn: QuorumContext,
   data: Data,
   run: QuorumRun,
   outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
@@ -168,7 +165,7 @@ function found(
   const { copies } = data.get(key) as QuorumDatum
   const { kind: _, value: copy, ...answers } = outcome
   if (work.kind === 'transfer') {
-    turn.carried.push(key)
+    turn.voting = votingWith(turn.voting, { transferred: [...turn.voting.transferred, key] })
     return
   }
   if (work.kind === 'proxy') {
@@ -202,7 +199,7 @@ function found(
 
 /** What a change writes: the same as before when it is asked for again, since another change would be one more. */
 function makeOf(
-  turn: Turn,
+  turn: QuorumContext,
   data: Data,
   { id, key, isRetry }: QuorumRun,
   copy: Copy | undefined,
@@ -216,7 +213,7 @@ function makeOf(
   const author = {
     operation: id,
     last: quorum.last.get(key),
-    fresh: replicaId(self, (moment.monotonicMs % 524_288) * 4_294_967_296 + moment.random + 1),
+    fresh: replicaId(self, lifeIn(moment)),
     nowMs: moment.wallMs,
   }
   const made = copies.change(copy, recipe, author)
@@ -231,7 +228,7 @@ function makeOf(
 }
 
 /** Tells the client, and begins what waits. */
-export function finish(turn: Turn, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
+export function finish(turn: QuorumContext, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
   // Without an answer the peer asks again.
   if (between.work.kind === 'proxy') return
   const told = outcomeOf(between, outcome)
@@ -251,13 +248,15 @@ function outcomeOf(
   outcome: Outcome<NodeReply>,
 ): Outcome<NodeReply> {
   const isChange = work.kind === 'quorum' && work.recipe !== undefined
-  if (outcome.kind !== 'failed' || !mayHold || !isChange) return outcome
-  const { kind: _, reason, ...answers } = outcome
-  return unknown(id, reason, answers)
+  return mayHold && isChange ? doubted(id, outcome) : outcome
 }
 
 /** Ends an operation that nobody waits for any more; undefined when it is not under way. */
-export function endQuorum(turn: Turn, { data }: QuorumParts, id: QuorumAsked['id']): Outcome<NodeReply> | undefined {
+export function endQuorum(
+  turn: QuorumContext,
+  { data }: QuorumParts,
+  id: QuorumAsked['id'],
+): Outcome<NodeReply> | undefined {
   const { running, waiting } = turn.quorum
   const asked = waiting.find(each => each.id === id)
   const run = running.find(each => each.id === id)
@@ -274,4 +273,34 @@ export function endQuorum(turn: Turn, { data }: QuorumParts, id: QuorumAsked['id
   reply(turn, id, outcome)
   pump(turn, data, given.key)
   return outcome
+}
+
+/** After what time those that are silent are asked again. */
+const againMs = 200
+/** How long a round looks for a quorum. */
+const roundMs = 2400
+
+/** Why nothing can be read and written among these members; undefined when it can. */
+function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): string | undefined {
+  return quorumProblem(declared, members) ?? (next === undefined ? undefined : quorumProblem(declared, next))
+}
+
+/**
+ * Whom a round asks.
+ *
+ * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old one that is gone
+ * cannot store anything, and is perhaps why the members change.
+ */
+function planAmong(declared: Quorum<AnyCrdt>, { epoch, members, next }: Members, work: QuorumWork): QuorumPlan {
+  const now = quorumsAmong(declared, members)
+  const later = next === undefined ? now : quorumsAmong(declared, next)
+  const isTransfer = work.kind === 'transfer'
+  const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
+  const isRead = work.kind === 'proxy' || (work.kind === 'quorum' && work.recipe === undefined)
+  return quorumPlan({
+    configuration: configuration(system, epoch),
+    deadlineMs: roundMs,
+    againMs,
+    repair: isTransfer ? 'awaited' : isRead ? declared.repair : 'none',
+  })
 }

@@ -4,18 +4,20 @@
  * Who may not write may still read, and a read with awaited repair brings members what they lack. They take nothing from such a peer: a
  * member looks itself whether the others hold it. It finds it, since it has told such a peer only what enough members hold.
  */
+
 import { champGet } from '../collections/champ'
 import { shownBy } from './incoming'
 import { votersOf } from './members'
+import { deny, rejectedBy } from './operations'
 import type { Copies, Copy } from './quorum-copy'
 import { type CopyAsk, type QuorumParts, understood } from './quorum-data-replica'
-import type { QuorumProxyWork } from './quorum-data-state'
-import { deny, rejectedBy } from './strong-reply'
-import { note, send, type Turn } from './turn'
+import type { QuorumContext, QuorumProxyWork } from './quorum-data-state'
+import type { QuorumMessage } from './quorum-wire'
+import { note, send } from './turn'
 
 /** The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it needs none. */
 export function proxyWorkFor(
-  turn: Turn,
+  turn: QuorumContext,
   { data, judge, limits }: QuorumParts,
   from: string,
   ask: CopyAsk,
@@ -33,7 +35,7 @@ export function proxyWorkFor(
   const held = champGet(quorum.replica.copies, key)
   if (copy === undefined || holds(copies, held, copy)) return undefined
   if (copies.isMadeUp(held, copy)) {
-    send(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
     return 'answered'
   }
   const value = shownBy([key], () => copies.shown(held === undefined ? copy : copies.join(held, copy)))
@@ -48,15 +50,15 @@ export function proxyWorkFor(
 
 /** Answers a peer after a read for it: what enough members hold, or whether they hold what it has offered. */
 export function answerFound(
-  turn: Turn,
+  turn: QuorumContext,
   copies: Copies,
   { from, name, offered }: QuorumProxyWork,
   found: Copy | undefined,
 ): void {
   if (offered !== undefined && !holds(copies, found, offered.copy)) deny(turn, from, 'quorum', name, offered.reason)
-  else if (offered !== undefined) send(turn, from, { to: 'quorum', kind: 'stored', name })
-  else if (found === undefined) send(turn, from, { to: 'quorum', kind: 'nothing', name })
-  else send(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(found) })
+  else if (offered !== undefined) send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'stored', name })
+  else if (found === undefined) send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'nothing', name })
+  else send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(found) })
 }
 
 function holds({ join }: Copies, held: Copy | undefined, offered: Copy): boolean {

@@ -3,14 +3,16 @@
  *
  * What a copy says is read by who knows the type of its datum (`quorum-copy.ts`).
  */
+
 import { readName, writeName } from './ask-name'
 import type { BlobReader, BlobWriter } from './blobs'
-import type { QuorumMessage } from './node-message'
-import { readText, writeText } from './strong-codec'
+import { readText, writeText } from './blobs'
+import type { AskName, DeniedMessage } from './node-message'
+import type { MessageCodec } from './part'
 
 const kinds = ['read', 'write', 'found', 'nothing', 'stored', 'refusal'] as const
 
-export function writeQuorum(to: BlobWriter, message: Exclude<QuorumMessage, { kind: 'denied' }>): void {
+function writeQuorum(to: BlobWriter, message: Exclude<QuorumMessage, { kind: 'denied' }>): void {
   const { kind, name } = message
   to.head.uint(kinds.indexOf(kind))
   writeName(to, name)
@@ -21,7 +23,7 @@ export function writeQuorum(to: BlobWriter, message: Exclude<QuorumMessage, { ki
   if (kind === 'write' || kind === 'found') to.blob(message.copy)
 }
 
-export function readQuorum(from: BlobReader): QuorumMessage {
+function readQuorum(from: BlobReader): QuorumMessage {
   const { head } = from
   const number = head.uint()
   const kind = kinds[number] ?? head.refuse('a kind of message of quorum data', number)
@@ -30,4 +32,26 @@ export function readQuorum(from: BlobReader): QuorumMessage {
   if (kind !== 'read' && kind !== 'write') return { to: 'quorum', kind, name }
   const [epoch, key] = [head.uint(), readText(from)]
   return kind === 'read' ? { to: 'quorum', kind, name, epoch, key } : { to: 'quorum', kind, name, epoch, key, copy: from.blob() } // biome-ignore format: one line
+}
+
+/** A message of quorum data. An ask counts in its epoch alone. */
+export type QuorumMessage =
+  | {
+      readonly to: 'quorum'
+      readonly kind: 'read'
+      readonly name: AskName
+      readonly epoch: number
+      readonly key: string
+    }
+  | { readonly to: 'quorum'; readonly kind: 'write'; readonly name: AskName; readonly epoch: number; readonly key: string; readonly copy: Uint8Array } // biome-ignore format: one line
+  | { readonly to: 'quorum'; readonly kind: 'found'; readonly name: AskName; readonly copy: Uint8Array }
+  /** `nothing`: nothing was found. `refusal`: the ask was not looked at and never will be. */
+  | { readonly to: 'quorum'; readonly kind: 'nothing' | 'stored' | 'refusal'; readonly name: AskName }
+  | DeniedMessage<'quorum'>
+
+/** The codec of the part. */
+export const quorumCodec: MessageCodec<QuorumMessage> = {
+  write: writeQuorum,
+  read: readQuorum,
+  forEarlier: message => ('copy' in message && message.copy[0] === 0 ? undefined : message),
 }

@@ -5,6 +5,7 @@
  * change places in one step, also on disk. If the peer goes, or this node does, nothing has happened, and it begins again when the peer
  * says again that it rejects something. Left out: what becomes of the pending changes (`remake.ts`).
  */
+
 import { type CausalContext, contextLeq, emptyContext, sameContexts, subtractContexts } from '../clock/causal-context'
 import { replicaIdParts } from '../clock/replica-id'
 import { countReplicas, mapReplicas } from '../clock/replica-map'
@@ -19,11 +20,13 @@ import type { Dropped, Fewer, GivenUp, RejectedRow, Retake, Retired } from './cl
 import { replaced } from './disk'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
+import type { Turn } from './part'
+import { roleOf } from './partial-state'
 import { withoutFields } from './partial-type'
 import { withPresumed } from './presumed'
 import { type Remade, remake } from './remake'
 import { stampTime } from './steady-clock'
-import { lifeIn, note, type Turn } from './turn'
+import { lifeIn, note } from './turn'
 
 /** Of how many changes it is remembered that they were given up. */
 const givenUpMax = 1000
@@ -134,16 +137,6 @@ function isFor(message: SyncMessage, session: number): boolean {
   return 'to' in message ? message.to === session : message.session === session
 }
 
-/** A timer of the machine that fetches has run out. */
-export function retakeTimer(turn: Turn, parts: ClassParts, timer: string): void {
-  if (turn[parts.of].retake !== undefined) tellFetching(turn, parts, { kind: 'timer', timer })
-}
-
-/** What the peer is to this node. */
-export function roleOf({ peer, sync, edition }: Retake<AnyCrdt>): PeerRole | undefined {
-  return edition === undefined ? sync.peers.get(peer)?.role : edition.role
-}
-
 /** There is no way to the peer any more, or a new one: nothing has happened. */
 export function endRetake(turn: Turn, parts: ClassParts, peer: string): void {
   const { retake: running } = turn[parts.of]
@@ -163,10 +156,8 @@ export function tellFetching(turn: Turn, { of, machine }: ClassParts, told: Told
   const step = machine.step(running.sync, Object.assign(told, turn.moment) as SyncEvent<AnyCrdt>)
   turn[of] = { ...turn[of], retake: { ...running, sync: step.state as SyncView<AnyCrdt> } }
   for (const effect of step.effects)
-    if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(turn, of, `${retakeTimers} ${of}`, effect)
+    if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(turn, of, 'retake', effect)
 }
-
-export const retakeTimers = 'retake'
 
 const cannotRemake = 'Changes from before the last start cannot be made again on the copy of the other store.'
 

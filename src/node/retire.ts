@@ -4,26 +4,25 @@
  * Only a server that is the single member of its store retires writers, while all connected peers are its clients. Left out: the versions
  * themselves (`edition.ts`), what peers with different editions do (`apart.ts`), and how clients follow (`answer-past.ts`, `adopt.ts`).
  */
+
 import { type CausalContext, contextLeq, sameContexts, versionOf } from '../clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../clock/replica-id'
 import { countReplicas, everyReplica } from '../clock/replica-map'
 import type { AnyCrdt } from '../crdt/contract'
-import { decode, encode } from '../replica/encode'
-import { merge } from '../replica/merge'
-import { type Delta, deltaOf, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../replica/replica'
+import { encode } from '../replica/encode'
+import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../replica/replica'
+import { pastSince } from './answer-past'
 import { type ClassParts, pastKey, writerIn } from './class-data'
 import type { Retired } from './class-state'
 import { compactLater } from './compaction'
-import { editionNumber, editionOf, finishedWriters, isSummary, part, restored, summaryWriter, summed } from './edition'
-import { noLimits } from './load'
-import { votersOf } from './members'
+import { editionOf, finishedWriters, isSummary, part, restored, retirePauseMs, summaryWriter, summed } from './edition'
+import { isAlone } from './members'
 import type { NodeParts } from './node-parts'
+import type { Turn } from './part'
 import { peersOf } from './partial-state'
 import { begin, endRetake } from './retake'
-import { lifeIn, note, persist, type Turn } from './turn'
+import { lifeIn, note, persist } from './turn'
 
-/** How long no writer is retired after a peer was connected that cannot follow. */
-const waitMs = 30 * 24 * 3_600_000
 /** Which share of all writers has to be gone: a new edition costs as much as all of them. */
 const leastShare = 1 / 4
 /** Stamps of one millisecond. */
@@ -41,7 +40,7 @@ export function planEdition(
   const { wallMs, monotonicMs } = turn.moment
   const isTime = retired.planned === undefined && retake === undefined && monotonicMs >= retired.waitsMs
   const least = Math.max(retireMin, countReplicas(replica.seen) * leastShare)
-  if (!isTime || countReplicas(replica.seen) < retireMin || !mayRetire(turn, parts)) return
+  if (!isTime || !mayRetire(turn, parts)) return
   const current = currentWriters(replica, peersOf(turn, of))
   const silentSince = (wallMs - retireMs) * stampsPerMs
   // The last visitors may be followed by nothing that starts the timer.
@@ -97,11 +96,6 @@ function mayRetire(turn: Turn, { of, isVolatile, isLasting }: ClassParts): boole
   return true
 }
 
-export function isAlone({ self, members }: Turn): boolean {
-  const voters = votersOf(members)
-  return voters.length === 1 && voters[0] === self
-}
-
 export function beginEdition(
   turn: Turn,
   parts: ClassParts,
@@ -119,41 +113,10 @@ export function beginEdition(
   turn.taken.push({ of, without: undefined })
 }
 
-/**
- * All that was retired since an edition, or since the beginning if that edition is unknown here; undefined if a part is missing. Each edition
- * retires the summary writer of the previous one.
- */
-export function pastSince(
-  turn: Turn,
-  { of, type }: Pick<ClassParts, 'of' | 'type'>,
-  edition: string,
-): Delta<AnyCrdt> | undefined {
-  const { sync, retired } = turn[of]
-  let all = emptyDelta<AnyCrdt>(type)
-  for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
-    const bytes = retired.pasts.get(editionNumber(at))
-    if (bytes === undefined) return undefined
-    const past = decode(type, bytes, noLimits)
-    all = merge(type, all, past)
-    at = editionOf(past.seen)
-  }
-  return all
-}
-
-/** Before a peer connects that is not a client, and so would not follow: it never sees an edition. */
-export function meetEqual(turn: Turn, parts: ClassParts): void {
-  if (!isAlone(turn)) return
-  const { of } = parts
-  const { retired, sync } = turn[of]
-  if (editionOf(sync.replica.seen) !== '') rememberAll(turn, parts)
-  else turn[of] = { ...turn[of], retired: { ...retired, waitsMs: turn.moment.monotonicMs + waitMs } }
-}
-
 /** Restores all retired writers when the single member gets company, and notes what the next members need. */
 export function followMembers(turn: Turn, parts: ClassParts): void {
   const { of } = parts
   const { members } = turn.members
-  if (turn[of].retired.pasts.size === 0) return
   const isShared = members.includes(turn.self) && !isAlone(turn)
   if (isShared && editionOf(turn[of].sync.replica.seen) !== '') rememberAll(turn, parts)
   const owed = isShared && members.length === 1 ? versionOf(turn[of].sync.replica.seen) : undefined
@@ -167,6 +130,6 @@ export function rememberAll(turn: Turn, parts: ClassParts): void {
   const past = pastSince(turn, parts, '')
   if (past === undefined) return
   const version = restored(type, deltaOf(sync.replica), past)
-  beginEdition(turn, parts, version, { ...retired, waitsMs: turn.moment.monotonicMs + waitMs })
+  beginEdition(turn, parts, version, { ...retired, waitsMs: turn.moment.monotonicMs + retirePauseMs })
   note(turn, 'retired writers back')
 }

@@ -5,6 +5,7 @@
  * so of the latest version it is known how much it takes at most: what was counted last, and what was added since, estimated high.
  * Only where that does not fit is it counted again.
  */
+
 import { show } from '../base/error'
 import { heapSize } from '../base/heap-size'
 import { memoByIdentity } from '../base/memo'
@@ -20,7 +21,7 @@ import { bytesOf } from '../sync/item-size'
 import type { Room } from '../sync/room'
 import type { HeldLimits } from './limits'
 import type { DataClass } from './node-message'
-import type { NodeState } from './node-state'
+import type { Turn } from './part'
 
 /** A change of one class of data. */
 export interface Growth {
@@ -120,10 +121,9 @@ function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): b
 }
 
 /** The bytes of memory that a node's data take but for one class; weak data have bounds of their own. */
-export function elsewhere({ eventual, causal, strong, quorum }: DataOf, of: DataClass): number {
-  const other = of === 'eventual' ? causal : eventual
-  let bytes = sizeOfVersion(other.sync.replica) + sizeOfPart(quorum.replica.copies)
-  for (const acceptor of strong.acceptors.values()) bytes += sizeOfPart(acceptor)
+export function elsewhere(data: DataOf, of: DataClass): number {
+  let bytes = sizeOfVersion((of === 'eventual' ? data.causal : data.eventual).sync.replica)
+  for (const part of data.parts) bytes += part.bytes?.(data) ?? 0
   return bytes
 }
 
@@ -155,7 +155,8 @@ export function memoryFor(
   return { elsewhere: others, room: { bytes, option: ofFields < ofStore ? 'limits.fieldBytesMax' : 'limits.storeBytesMax' } } // biome-ignore format: one line
 }
 
-const sizeOfPart = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
+/** The memory of an immutable value, counted once. */
+export const sizeOfPart: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
 
 /** The data of a node, in a step or between two. */
-type DataOf = Pick<NodeState, 'eventual' | 'causal' | 'strong' | 'quorum'>
+type DataOf = Pick<Turn, 'eventual' | 'causal' | 'parts'>

@@ -20,8 +20,6 @@ export interface NodeStatus {
   readonly eventual: ClassStatus
   readonly causal: ClassStatus
   readonly peers: ReadonlyMap<string, PeerStatus>
-  /** Operations on strong data that run or wait. */
-  readonly operations: number
   /** Records that were found damaged at the start. */
   readonly damaged: readonly string[]
   /** Records that only a newer program can read. */
@@ -53,7 +51,7 @@ export interface PeerStatus {
 
 /** The status of a node. O(peers × writers). */
 export function status(state: NodeState): NodeStatus {
-  const { members, isRemoved, strong, damaged, kept } = state
+  const { members, isRemoved, damaged, kept } = state
   const names = new Set([...peersOf(state, 'eventual').keys(), ...peersOf(state, 'causal').keys()])
   return {
     epoch: members.epoch,
@@ -64,7 +62,6 @@ export function status(state: NodeState): NodeStatus {
     eventual: classStatus(state, 'eventual'),
     causal: classStatus(state, 'causal'),
     peers: new Map([...names].map(name => [name, peerStatus(state, name)])),
-    operations: strong.running.length + strong.waiting.length,
     damaged,
     kept,
   }

@@ -6,22 +6,22 @@
  * on, and `accept` when its change is agreed on. The peer's ballots mean nothing here. An acceptor could not judge what such a peer wants: a
  * value that it holds already may be old, and under a new ballot it would replace a newer one. Left out: the queue (`strong-queue.ts`).
  */
+
 import { operationIdParts } from '../base/operation-id'
 import { applyOnce, type CasState } from '../quorum/cas-state'
 import type { Judge } from './incoming'
 import { membersKey, votersOf } from './members'
-import type { StrongMessage } from './node-message'
+import { deny, isOfOtherEpoch } from './operations'
 import type { RegisterValue } from './register-value'
-import { isOfOtherEpoch } from './strong-acceptor'
 import { isReadOnly, judged, standingOf } from './strong-judge'
+import type { StrongMessage } from './strong-message'
 import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './strong-queue'
 import { passesBack, passesOn } from './strong-relay'
-import { deny } from './strong-reply'
-import type { QueuedClient, StrongParts } from './strong-state'
-import { note, send, type Turn } from './turn'
+import type { QueuedClient, StrongContext, StrongParts } from './strong-state'
+import { note, send } from './turn'
 
 /** Does what a peer without a vote asks for. False for any other message. */
-export function servesClient(turn: Turn, parts: StrongParts, from: string, message: StrongMessage): boolean {
+export function servesClient(turn: StrongContext, parts: StrongParts, from: string, message: StrongMessage): boolean {
   const { members, self, strong } = turn
   const voters = votersOf(members)
   if (message.kind === 'refusal' && (dropAsk(turn, from, message.name) || !voters.includes(from))) return true
@@ -32,10 +32,10 @@ export function servesClient(turn: Turn, parts: StrongParts, from: string, messa
   if (isOfOtherEpoch(turn, from, epoch)) return true
   const isKnown = key === membersKey || parts.keys.includes(key)
   if (!isKnown || !voters.includes(self) || strong.running.length + strong.waiting.length >= parts.operationsMax) {
-    send(turn, from, { to: 'strong', kind: 'refusal', name })
+    send<StrongMessage>(turn, from, { to: 'strong', kind: 'refusal', name })
     return true
   }
-  if (message.kind === 'ask') send(turn, from, { to: 'strong', kind: 'proxy offer', name })
+  if (message.kind === 'ask') send<StrongMessage>(turn, from, { to: 'strong', kind: 'proxy offer', name })
   // A program that knows no proxies asks all members, of which only one could give it a turn that it uses.
   const asksAll = message.kind === 'ask'
   const via = voters.includes(from) ? from : undefined
@@ -56,7 +56,7 @@ export function servesClient(turn: Turn, parts: StrongParts, from: string, messa
 
 /** Whether a peer that may only read asks for a turn to write. It gets one if it asks again: there may be nothing that it would change. */
 function getsNoTurn(
-  { strong }: Turn,
+  { strong }: StrongContext,
   judge: Judge | undefined,
   from: string,
   { key, name, ask }: Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>,
@@ -66,7 +66,7 @@ function getsNoTurn(
 }
 
 /** Takes what peers have made without a turn, now that this member has looked. */
-export function takeEarly(turn: Turn, judge: Judge | undefined, key: string): void {
+export function takeEarly(turn: StrongContext, judge: Judge | undefined, key: string): void {
   const { early, newest } = queueOf(turn, key)
   if (early.length === 0 || newest === undefined) return
   setQueue(turn, key, { early: [] })
@@ -84,7 +84,7 @@ interface Made {
 }
 
 /** Takes the state that a peer has made of the newest one, as the next one. */
-function make(turn: Turn, judge: Judge | undefined, { key, client, asked, isAgreed }: Made): void {
+function make(turn: StrongContext, judge: Judge | undefined, { key, client, asked, isAgreed }: Made): void {
   const queue = queueOf(turn, key)
   const { from, name } = client
   const { newest: found, holder } = queue

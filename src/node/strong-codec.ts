@@ -4,69 +4,32 @@
  * Left out: frames, and who sends what (`wire.ts`).
  */
 
-import type { ByteReader } from '../codec/byte-reader'
 import { copyBytes } from '../codec/byte-values'
-import { checksum, putUint32, uint32At } from '../codec/checksum'
-import { DecodeError } from '../codec/decode-error'
+import { holdsBytes } from '../codec/json-bytes'
 import { recordOf } from '../codec/value'
 import { type Ballot, ballotOf } from '../quorum/ballot'
 import { type CasRow, type CasState, emptyCasState } from '../quorum/cas-state'
-import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from './blobs'
-import { type Members, membersOf } from './members'
+import { readName, writeName } from './ask-name'
+import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from './blobs'
+import type { MessageCodec } from './part'
 import type { RegisterValue, StrongDatum } from './register-value'
+import type { StrongAnswer, StrongAsk, StrongMessage } from './strong-message'
 import type { StrongAcceptor } from './strong-state'
 
-/** How many names a list of members, and how many data a register, may have. */
+/** How many fields a register may have. */
 const namesMax = 1024
 
-export function writeText({ head }: BlobWriter, text: string): void {
-  head.value(text)
-}
-
-export function readText({ head }: Pick<BlobReader, 'head'>): string {
-  const text = head.value()
-  if (typeof text === 'string' && text.length <= 1024) return text
-  return head.refuse('a text of at most 1,024 units', text)
-}
-
-export function writeMembers(to: BlobWriter, { epoch, members, next, removed }: Members): void {
-  to.head.uint(epoch)
-  to.head.uint(next === undefined ? 0 : 1)
-  for (const names of [members, next ?? [], removed]) to.head.list(names, name => writeText(to, name))
-}
-
-export function readMembers(from: BlobReader): Members {
-  const { head } = from
-  const epoch = head.uint()
-  const isJoint = flag(head)
-  const names = () => {
-    const list = head.list(() => readText(from))
-    if (list.length > namesMax || new Set(list).size < list.length) head.refuse('names, each once', list.length)
-    return list
-  }
-  const members = names()
-  const next = names()
-  if (!isJoint && next.length > 0) head.refuse('no next members', next.length)
-  return membersOf(epoch, members, isJoint ? next : undefined, names())
-}
-
-function flag(head: ByteReader): boolean {
-  const n = head.uint()
-  if (n > 1) head.refuse('0 or 1', n)
-  return n === 1
-}
-
-export function writeBallot(to: BlobWriter, { counter, proposer }: Ballot): void {
+function writeBallot(to: BlobWriter, { counter, proposer }: Ballot): void {
   to.head.uint(counter)
   writeText(to, proposer)
 }
 
-export function readBallot(from: BlobReader): Ballot {
+function readBallot(from: BlobReader): Ballot {
   return ballotOf(from.head.uint(), readText(from))
 }
 
 /** Undefined, when nothing was written or accepted yet, is a state too. */
-export function writeCasState(to: BlobWriter, state: CasState<RegisterValue> | undefined): void {
+function writeCasState(to: BlobWriter, state: CasState<RegisterValue> | undefined): void {
   const { head } = to
   head.uint(state === undefined ? 0 : state.value === undefined ? 1 : 2)
   if (state === undefined) return
@@ -84,7 +47,7 @@ export function writeCasState(to: BlobWriter, state: CasState<RegisterValue> | u
   })
 }
 
-export function readCasState(from: BlobReader): CasState<RegisterValue> | undefined {
+function readCasState(from: BlobReader): CasState<RegisterValue> | undefined {
   const { head } = from
   const kind = head.uint()
   if (kind > 2) head.refuse('0, 1 or 2', kind)
@@ -122,7 +85,7 @@ function readData(from: BlobReader): RegisterValue {
     if (i > 0 && name <= (names[i - 1] as string)) head.refuse('names in ascending order', name)
     names.push(name)
     // A copy: what is kept must not hold the whole message.
-    return flag(head) ? copyBytes(from.blob()) : (head.value() as StrongDatum)
+    return readFlag(from) ? copyBytes(from.blob()) : (head.value() as StrongDatum)
   })
   if (names.length > namesMax) head.refuse(`at most ${namesMax} data`, names.length)
   return recordOf(names, data) as RegisterValue
@@ -130,7 +93,6 @@ function readData(from: BlobReader): RegisterValue {
 
 /** Tells the records of acceptors and members from each other and from anything else. */
 const acceptorMark = 0x53a1
-const membersMark = 0x53a2
 const registerMark = 0x53a3
 
 /** What an acceptor has on disk. */
@@ -159,31 +121,67 @@ export function decodeRegister(bytes: Uint8Array): CasState<RegisterValue> {
   return opened(bytes, registerMark, readCasState) ?? emptyCasState()
 }
 
-/** The members as a record. */
-export function encodeMembers(members: Members): Uint8Array {
-  return checked(membersMark, to => writeMembers(to, members))
+/** The codec of the part. */
+export const strongCodec: MessageCodec<StrongMessage> = {
+  write: writeStrong,
+  read: (from, _, kind) => readStrong(from, kind as Exclude<StrongMessage['kind'], 'denied'>),
+  forEarlier: message => (holdsBytes(stateIn(message)) ? undefined : message),
 }
 
-/** Throws `DecodeError`. */
-export function decodeMembers(bytes: Uint8Array): Members {
-  return opened(bytes, membersMark, readMembers)
+/** What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all releases read them. */
+function stateIn(message: StrongMessage): unknown {
+  const of = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined
+  const state: CasState<RegisterValue> | undefined = of && 'value' in of ? of.value : undefined
+  return state && [Object.values(state.value ?? {}).filter(field => !(field instanceof Uint8Array)), state.rows]
 }
 
-const sumBytes = 4
-
-/** A record with its checksum; the mark tells it from other kinds. */
-export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Array {
-  const body = withBlobs(write)
-  const bytes = new Uint8Array(sumBytes + body.length)
-  bytes.set(body, sumBytes)
-  putUint32(bytes, 0, checksum(body, 0, body.length, mark))
-  return bytes
+function writeStrong(to: BlobWriter, message: StrongMessage): void {
+  writeName(to, message.name)
+  if (message.kind === 'ask' || message.kind === 'proxy ask') {
+    to.head.uint(message.epoch)
+    writeText(to, message.key)
+    writeAsk(to, message.ask)
+  } else if (message.kind === 'answer') writeAnswer(to, message.answer)
 }
 
-/** What is in such a record. Throws `DecodeError`. */
-export function opened<Whole>(bytes: Uint8Array, mark: number, read: (from: BlobReader) => Whole): Whole {
-  const sum = checksum(bytes, Math.min(sumBytes, bytes.length), bytes.length, mark)
-  if (bytes.length < sumBytes || uint32At(bytes, 0) !== sum)
-    throw new DecodeError('checksum', 0, `the checksum ${sum}`, bytes.length)
-  return readBlobs(bytes.subarray(sumBytes), {}, read)
+function readStrong(from: BlobReader, kind: Exclude<StrongMessage['kind'], 'denied'>): StrongMessage {
+  const name = readName(from)
+  if (kind === 'refusal' || kind === 'proxy offer' || kind === 'queued') return { to: 'strong', kind, name }
+  if (kind === 'answer') return { to: 'strong', kind, name, answer: readAnswer(from) }
+  return { to: 'strong', kind, epoch: from.head.uint(), key: readText(from), name, ask: readAsk(from) }
+}
+
+/** 0: prepare; 1: accept; 2: accept, with the next ballot promised. */
+function writeAsk(to: BlobWriter, ask: StrongAsk): void {
+  to.head.uint(ask.kind === 'prepare' ? 0 : ask.next === undefined ? 1 : 2)
+  writeBallot(to, ask.ballot)
+  if (ask.kind === 'prepare') return
+  writeCasState(to, ask.value)
+  if (ask.next !== undefined) writeBallot(to, ask.next)
+}
+
+function readAsk(from: BlobReader): StrongAsk {
+  const kind = from.head.uint()
+  if (kind > 2) from.head.refuse('0, 1 or 2', kind)
+  const ballot = readBallot(from)
+  if (kind === 0) return { kind: 'prepare', ballot }
+  const value = readCasState(from) ?? from.head.refuse('a state to accept', undefined)
+  return kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) }
+}
+
+const answerKinds = ['promised', 'accepted', 'refused', 'erased'] as const
+
+function writeAnswer(to: BlobWriter, answer: StrongAnswer): void {
+  to.head.uint(answerKinds.indexOf(answer.kind))
+  if (answer.kind === 'promised') {
+    writeBallot(to, answer.accepted)
+    writeCasState(to, answer.value)
+  } else if (answer.kind === 'refused') writeBallot(to, answer.ballot)
+}
+
+function readAnswer(from: BlobReader): StrongAnswer {
+  const number = from.head.uint()
+  const kind = answerKinds[number] ?? from.head.refuse('a kind of answer', number)
+  if (kind === 'refused') return { kind, ballot: readBallot(from) }
+  return kind === 'promised' ? { kind, accepted: readBallot(from), value: readCasState(from) } : { kind }
 }

@@ -3,16 +3,17 @@
  *
  * The member that a peer is connected to does this, since only that one knows its rights. Other members believe it.
  */
+
 import { type OperationId, operationIdParts } from '../base/operation-id'
 import { valuesEqual } from '../codec/value'
 import type { CasState } from '../quorum/cas-state'
 import { type Judge, shownBy } from './incoming'
 import { membersKey } from './members'
 import { isNextEpoch } from './members-change'
+import { rejectedBy } from './operations'
 import type { RegisterValue } from './register-value'
-import { rejectedBy } from './strong-reply'
 import { changedData } from './strong-round'
-import type { Turn } from './turn'
+import type { StrongContext } from './strong-state'
 
 type State = CasState<RegisterValue>
 
@@ -50,7 +51,7 @@ export interface Wanted {
 
 /** The data that a peer wants to change, and why it may not; no reason if it may. */
 export function judged(
-  { self, members }: Turn,
+  { self, members }: StrongContext,
   judge: Judge | undefined,
   { key, from, found: { value: found }, asked: { value: asked } }: Wanted,
 ): { readonly data: readonly string[]; readonly reason: string | undefined } {

@@ -6,29 +6,33 @@
  * one state, and is answered when that is agreed on. If something else came between, all that was built on it is made again: a change is
  * done when its row is in what is agreed on. Left out: what a peer may ask for (`strong-client.ts`).
  */
+
 import { operationIdParts } from '../base/operation-id'
 import { ballotOf } from '../quorum/ballot'
 import type { CasRow, CasState } from '../quorum/cas-state'
 import { isSameAsk } from './ask-name'
 import { type Members, membersKey } from './members'
 import { membersFromJson } from './members-change'
-import type { AskName, StrongAnswer, StrongMessage } from './node-message'
+import type { AskName } from './node-message'
+import { ownId } from './operations'
 import type { RegisterValue } from './register-value'
-import { enqueue, hearStrong, isOwnChange, ownId, pump } from './strong'
+import { enqueue, hearStrong, isOwnChange, pump } from './strong'
+import type { StrongAnswer, StrongMessage } from './strong-message'
 import { dropRelays } from './strong-relay'
 import { isSameState } from './strong-round'
+import type { StrongContext } from './strong-state'
 import {
   type ClientQueue,
+  type Ended,
   type QueuedClient,
   type RoundWork,
   type StrongParts,
   strongWith,
   type WaitingOperation,
 } from './strong-state'
-import { type Ended, note, send, type Turn } from './turn'
+import { note, send, setTimer } from './turn'
 
-/** The timer that looks after a queue, and how often. */
-export const queueTimer = 'queue'
+/** How often a busy queue is checked. */
 const lookMs = 50
 /** How long a turn lasts at most: so many times as long as turns have taken lately, within these bounds. */
 const turnTimes = 8
@@ -66,17 +70,17 @@ const emptyQueue: ClientQueue = {
   isTimed: false,
 }
 
-export function queueOf({ strong }: Turn, key: string): ClientQueue {
+export function queueOf({ strong }: StrongContext, key: string): ClientQueue {
   return strong.queues.get(key) ?? emptyQueue
 }
 
-export function setQueue(turn: Turn, key: string, parts: Partial<ClientQueue>): void {
+export function setQueue(turn: StrongContext, key: string, parts: Partial<ClientQueue>): void {
   const queues = new Map(turn.strong.queues).set(key, { ...queueOf(turn, key), ...parts })
   turn.strong = strongWith(turn.strong, { queues })
 }
 
 /** Whether a round of this register is under way, or another operation of this member. */
-function under(turn: Turn, key: string): { readonly round: RoundWork | undefined; readonly isOwn: boolean } {
+function under(turn: StrongContext, key: string): { readonly round: RoundWork | undefined; readonly isOwn: boolean } {
   const { running, waiting } = turn.strong
   let round: RoundWork | undefined
   let isOwn = false
@@ -89,7 +93,7 @@ function under(turn: Turn, key: string): { readonly round: RoundWork | undefined
 }
 
 /** Takes in what a peer asks for. False when it was asked for already. */
-export function enter(turn: Turn, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
+export function enter(turn: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
   const { from, name } = client
   const before = queueOf(turn, key)
   const { round } = under(turn, key)
@@ -130,7 +134,7 @@ export function enter(turn: Turn, key: string, client: QueuedClient, kind: 'prep
 }
 
 /** A message of strong data that no client sent. Whoever has a state accepted here leads the register. */
-export function hearMember(turn: Turn, parts: StrongParts, from: string, message: StrongMessage): void {
+export function hearMember(turn: StrongContext, parts: StrongParts, from: string, message: StrongMessage): void {
   const key = message.kind === 'ask' && from !== turn.self ? message.key : undefined
   const before = key === undefined ? undefined : turn.strong.acceptors.get(key)
   hearStrong(turn, parts, from, message)
@@ -143,7 +147,7 @@ export function hearMember(turn: Turn, parts: StrongParts, from: string, message
 
 /** Another member has been promised a ballot here, or has had a state accepted. */
 function followLeader(
-  turn: Turn,
+  turn: StrongContext,
   key: string,
   from: string,
   state: CasState<RegisterValue> | undefined,
@@ -161,7 +165,10 @@ function followLeader(
 }
 
 /** How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask comes first. */
-function waitMs({ moment: { monotonicMs: now } }: Turn, { other, waiting, readers, early, made }: ClientQueue): number {
+function waitMs(
+  { moment: { monotonicMs: now } }: StrongContext,
+  { other, waiting, readers, early, made }: ClientQueue,
+): number {
   const [reader] = readers
   if (reader?.asksAll && waiting.length + early.length + made.length === 0 && readers.every(({ asksAll }) => asksAll))
     return Math.max(0, reader.sinceMs + offerMs - now)
@@ -171,7 +178,7 @@ function waitMs({ moment: { monotonicMs: now } }: Turn, { other, waiting, reader
 }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
-function giveWay(turn: Turn, key: string, { made, readers }: RoundWork, leader: string): void {
+function giveWay(turn: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
   const now = turn.moment.monotonicMs
   note(turn, 'another member leads')
   beginWith(turn, key, undefined)
@@ -184,7 +191,7 @@ function giveWay(turn: Turn, key: string, { made, readers }: RoundWork, leader: 
 }
 
 /** Whose turn is next. A peer that was silent in its last one waits until nobody else does. */
-function nextOf({ moment }: Turn, { waiting, slow }: ClientQueue): QueuedClient | undefined {
+function nextOf({ moment }: StrongContext, { waiting, slow }: ClientQueue): QueuedClient | undefined {
   const isSilent = ({ from }: QueuedClient) => {
     const known = slow.get(from)
     return known !== undefined && known.tookMs === undefined && moment.monotonicMs - known.sinceMs < silentMs
@@ -199,7 +206,7 @@ function limitMs({ tookMs, slow }: ClientQueue, { from }: QueuedClient): number 
 }
 
 /** A peer has answered, in its turn or after it. */
-export function turnTaken(turn: Turn, key: string, from: string, isTurn: boolean): void {
+export function turnTaken(turn: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(turn, key)
   const late = slow.get(from)
   const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
@@ -210,7 +217,7 @@ export function turnTaken(turn: Turn, key: string, from: string, isTurn: boolean
 }
 
 /** Ends a turn that has lasted too long. */
-function endTurn(turn: Turn, key: string, { from, sinceMs }: QueuedClient): void {
+function endTurn(turn: StrongContext, key: string, { from, sinceMs }: QueuedClient): void {
   note(turn, 'turn of a client over')
   const slow = new Map(queueOf(turn, key).slow)
   slow.delete(from)
@@ -220,7 +227,7 @@ function endTurn(turn: Turn, key: string, { from, sinceMs }: QueuedClient): void
 }
 
 /** Gives the next one its turn, and begins the next round, as far as that is possible now. */
-export function advance(turn: Turn, key: string): void {
+export function advance(turn: StrongContext, key: string): void {
   const { round, isOwn } = under(turn, key)
   let queue = queueOf(turn, key)
   const first = nextOf(turn, queue)
@@ -237,7 +244,7 @@ export function advance(turn: Turn, key: string): void {
   const mustLook = newest === undefined && waiting.length + early.length > 0
   const isWanted = round === undefined && (mustLook || made.length > 0 || readers.length > 0)
   const laterMs = isWanted ? waitMs(turn, queue) : 0
-  if (laterMs > 0) turn.effects.push({ kind: 'timer', timer: `${queueTimer} ${key}`, afterMs: Math.ceil(laterMs) })
+  if (laterMs > 0) setTimer(turn, ['strong', 'queue', key], Math.ceil(laterMs))
   else if (isWanted) {
     setQueue(turn, key, { base: newest, made: [], readers: [] })
     const work: RoundWork = { kind: 'round', base, next: newest, made, readers }
@@ -247,12 +254,12 @@ export function advance(turn: Turn, key: string): void {
   if (laterMs > 0) setQueue(turn, key, { isTimed: true })
   else if (isBusy && !queue.isTimed) {
     setQueue(turn, key, { isTimed: true })
-    turn.effects.push({ kind: 'timer', timer: `${queueTimer} ${key}`, afterMs: lookMs })
+    setTimer(turn, ['strong', 'queue', key], lookMs)
   }
 }
 
 /** A round has ended: all whose change is in what is agreed on are answered. Returns the members if it changed them. */
-export function roundEnded(turn: Turn, { run, outcome, leader }: Ended): Members | undefined {
+export function roundEnded(turn: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
   const { key } = run
   if (leader !== undefined) {
     giveWay(turn, key, run.work as RoundWork, leader)
@@ -277,14 +284,14 @@ export function roundEnded(turn: Turn, { run, outcome, leader }: Ended): Members
 }
 
 /** Begins with another state than the newest: what was built on that one is made again. */
-function beginWith(turn: Turn, key: string, state: CasState<RegisterValue> | undefined): void {
+function beginWith(turn: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
   const { made, holder } = queueOf(turn, key)
   setQueue(turn, key, { base: state, newest: state, made: [], holder: undefined })
   for (const each of holder === undefined ? made : [...made, holder]) refuse(turn, key, each)
 }
 
 /** This member has changed or read a register itself. */
-export function followOwn(turn: Turn, { run, outcome }: Ended): void {
+export function followOwn(turn: StrongContext, { run, outcome }: Ended): void {
   const { key } = run
   if (!turn.strong.queues.has(key)) return
   const { holder, made } = queueOf(turn, key)
@@ -295,7 +302,7 @@ export function followOwn(turn: Turn, { run, outcome }: Ended): void {
 }
 
 /** Looks whose turn has lasted too long, and tells those who wait that they are not forgotten. */
-export function lookAtQueue(turn: Turn, key: string): void {
+export function lookAtQueue(turn: StrongContext, key: string): void {
   const now = turn.moment.monotonicMs
   const queue = queueOf(turn, key)
   const { holder, seen } = queue
@@ -309,21 +316,22 @@ export function lookAtQueue(turn: Turn, key: string): void {
   const all = [...waiting, ...made, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
   for (const { from, via, name, sinceMs } of hasMajority(turn, key) ? all : []) {
     // Soon for the first time, then once in a while.
-    if ((now - sinceMs) % toldMs < lookMs * 1.5) send(turn, via ?? from, { to: 'strong', kind: 'queued', name })
+    if ((now - sinceMs) % toldMs < lookMs * 1.5)
+      send<StrongMessage>(turn, via ?? from, { to: 'strong', kind: 'queued', name })
   }
   if (all.length > 0 && !isTimed) {
     setQueue(turn, key, { isTimed: true })
-    turn.effects.push({ kind: 'timer', timer: `${queueTimer} ${key}`, afterMs: lookMs })
+    setTimer(turn, ['strong', 'queue', key], lookMs)
   }
 }
 
 /** Whether the other members seem to answer. Else clients are not kept from asking another member. */
-function hasMajority({ strong }: Turn, key: string): boolean {
+function hasMajority({ strong }: StrongContext, key: string): boolean {
   return !strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
 }
 
 /** A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False for anything else. */
-export function dropAsk(turn: Turn, from: string, name: AskName): boolean {
+export function dropAsk(turn: StrongContext, from: string, name: AskName): boolean {
   const isIt = (each: QueuedClient | undefined) =>
     each !== undefined && (each.via ?? each.from) === from && isSameAsk(each.name, name)
   for (const [key, { readers, waiting, holder }] of turn.strong.queues) {
@@ -341,7 +349,7 @@ export function dropAsk(turn: Turn, from: string, name: AskName): boolean {
 }
 
 /** A peer has gone, or may not read any more what it has asked for: nobody waits for it. */
-export function leaveQueues(turn: Turn, peer: string): void {
+export function leaveQueues(turn: StrongContext, peer: string): void {
   dropRelays(turn, peer)
   const isOther = ({ from }: QueuedClient) => from !== peer
   const without = <O extends WaitingOperation>(each: O): O => {
@@ -367,14 +375,14 @@ export function leaveQueues(turn: Turn, peer: string): void {
 }
 
 /** Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again. */
-export function refuse(turn: Turn, key: string, client: QueuedClient): void {
+export function refuse(turn: StrongContext, key: string, client: QueuedClient): void {
   const { again } = queueOf(turn, key)
   if (!again.includes(client.from)) setQueue(turn, key, { again: [...again.slice(-clientsMax), client.from] })
   answer(turn, client, { kind: 'refused', ballot: ballotOf(0, '') })
 }
 
-function answer(turn: Turn, { from, via, name }: QueuedClient, told: StrongAnswer): void {
-  send(turn, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
+function answer(turn: StrongContext, { from, via, name }: QueuedClient, told: StrongAnswer): void {
+  send<StrongMessage>(turn, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
 }
 
 /** A state as a peer needs it: of the rows its own, and the newest, by which it is known what it has built on. */

@@ -5,22 +5,23 @@
  * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where changes are judged,
  * this member does that before it passes them on: only it knows the rights of its peers, and the others believe it.
  */
+
 import { ballotOf, noBallot } from '../quorum/ballot'
 import { emptyCasState } from '../quorum/cas-state'
 import type { Judge } from './incoming'
 import { votersOf } from './members'
-import type { StrongMessage } from './node-message'
+import { deny } from './operations'
 import { isReadOnly, judged, standingOf } from './strong-judge'
-import { deny } from './strong-reply'
+import type { StrongMessage } from './strong-message'
+import type { StrongContext } from './strong-state'
 import { type Relay, type StrongParts, strongWith } from './strong-state'
-import { note, send, type Turn } from './turn'
+import { note, send, setTimer } from './turn'
 
 /** After so long without an answer a member counts as silent, and for how long. */
 const silentMs = 400
 const avoidMs = 2000
 const relaysMax = 10_000
-/** The timer that looks for silent members, and how often. */
-export const relayTimer = 'relays'
+/** How often silent members are looked for. */
 const lookMs = 200
 const looksMax = 1
 
@@ -29,7 +30,12 @@ type Asked = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 const relayOf = ({ operation, attempt }: Asked['name']) => `${operation} ${attempt}`
 
 /** Whether what a peer asks was passed on to another member, or rejected before. */
-export function passesOn(turn: Turn, { judge, keys }: StrongParts, from: string, message: StrongMessage): boolean {
+export function passesOn(
+  turn: StrongContext,
+  { judge, keys }: StrongParts,
+  from: string,
+  message: StrongMessage,
+): boolean {
   const { members, self, strong, moment } = turn
   const voters = votersOf(members)
   if (message.kind !== 'proxy ask' || voters.includes(from) || !voters.includes(self)) return false
@@ -57,21 +63,21 @@ export function passesOn(turn: Turn, { judge, keys }: StrongParts, from: string,
     relays.set(id, { from, to, name, isRead, isAnswered: false, sinceMs: now, looks: 0, given: before?.given })
     const [oldest] = relays.keys()
     if (relays.size > relaysMax && oldest !== undefined) relays.delete(oldest)
-    send(turn, to, passed)
+    send<StrongMessage>(turn, to, passed)
   } else if (before !== undefined) giveUp(turn, before)
   turn.strong = strongWith(turn.strong, { relays, avoided })
   if (passed !== undefined) lookLater(turn)
   return true
 }
 
-function lookLater(turn: Turn): void {
+function lookLater(turn: StrongContext): void {
   if (turn.strong.isRelayTimed) return
   turn.strong = strongWith(turn.strong, { isRelayTimed: true })
-  turn.effects.push({ kind: 'timer', timer: `strong ${relayTimer}`, afterMs: lookMs })
+  setTimer(turn, ['strong', 'relays'], lookMs)
 }
 
 /** Tells peers to ask again when the member that their request was passed on to is silent. */
-export function lookAtRelays(turn: Turn): void {
+export function lookAtRelays(turn: StrongContext): void {
   const { strong, moment } = turn
   const relays = new Map(strong.relays)
   const avoided = new Map(strong.avoided)
@@ -92,13 +98,18 @@ export function lookAtRelays(turn: Turn): void {
 }
 
 /** Tells a peer that what it builds on may be old. */
-function mustLook(turn: Turn, from: string, name: Asked['name']): void {
-  send(turn, from, { to: 'strong', kind: 'answer', name, answer: { kind: 'refused', ballot: ballotOf(0, '') } })
+function mustLook(turn: StrongContext, from: string, name: Asked['name']): void {
+  send<StrongMessage>(turn, from, {
+    to: 'strong',
+    kind: 'answer',
+    name,
+    answer: { kind: 'refused', ballot: ballotOf(0, '') },
+  })
 }
 
 /** What is passed on of what a peer asks; undefined if it was answered here, since it may not write that, or must look again. */
 function permitted(
-  turn: Turn,
+  turn: StrongContext,
   judge: Judge,
   from: string,
   message: Asked,
@@ -128,12 +139,12 @@ function permitted(
 }
 
 /** Tells a member that nothing more comes of what was passed on to it. */
-function giveUp(turn: Turn, { to, name }: Relay): void {
-  send(turn, to, { to: 'strong', kind: 'refusal', name })
+function giveUp(turn: StrongContext, { to, name }: Relay): void {
+  send<StrongMessage>(turn, to, { to: 'strong', kind: 'refusal', name })
 }
 
 /** Whether a message was the answer to what was passed on; the peer has it now. */
-export function passesBack(turn: Turn, from: string, message: StrongMessage): boolean {
+export function passesBack(turn: StrongContext, from: string, message: StrongMessage): boolean {
   if (message.kind === 'ask' || message.kind === 'proxy ask') return false
   const id = relayOf(message.name)
   const relay = turn.strong.relays.get(id)
@@ -145,12 +156,12 @@ export function passesBack(turn: Turn, from: string, message: StrongMessage): bo
   if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
   turn.strong = strongWith(turn.strong, { relays })
-  send(turn, relay.from, message)
+  send<StrongMessage>(turn, relay.from, message)
   return true
 }
 
 /** Forgets what was passed on for a peer, or to it. */
-export function dropRelays(turn: Turn, peer: string): void {
+export function dropRelays(turn: StrongContext, peer: string): void {
   const { relays } = turn.strong
   const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
   if (left.length === relays.size) return

@@ -1,14 +1,17 @@
 /**
  * What a node remembers of strong data: its acceptors, and the operations that it runs for others and itself.
  */
+
 import type { OperationId } from '../base/operation-id'
+import type { Outcome } from '../base/outcome'
 import type { AcceptorState } from '../quorum/acceptor'
-import type { CasHint, CasOperation } from '../quorum/cas-operation'
+import type { CasAnswer, CasHint, CasOperation } from '../quorum/cas-operation'
 import type { CasState } from '../quorum/cas-state'
 import type { Judge } from './incoming'
-import type { AskName, NodeMessage } from './node-message'
-import type { NodeRequest } from './node-request'
+import type { AskName } from './node-message'
+import type { Turn } from './part'
 import type { RegisterValue } from './register-value'
+import type { StrongRequest } from './strong-message'
 
 /** What strong data are made of. */
 export interface StrongParts {
@@ -27,19 +30,13 @@ export interface StrongState {
   readonly acceptors: ReadonlyMap<string, StrongAcceptor>
   /** Keys whose record is damaged: what was promised there is forgotten, so this node has no vote on them. */
   readonly lost: readonly string[]
-  /** The token of the last write of an acceptor or of the members: what answers tell must be on disk. */
-  readonly token: number
-  /** Answers that wait for the disk, ascending by token. */
-  readonly held: readonly HeldAnswer[]
+  /** Operations that have ended in this step. */
+  readonly ended: readonly Ended[]
   /** At most one operation a key, so that a writer's operations are begun one after another. */
   readonly running: readonly RunningOperation[]
   readonly waiting: readonly WaitingOperation[]
   /** What the last operation of a key left for the next. */
   readonly hints: ReadonlyMap<string, CasHint<RegisterValue>>
-  /** Counts the runs of this life. */
-  readonly runs: number
-  /** The members that this store was opened with. What is on disk counts; but these are believed who the members are now. */
-  readonly given: readonly string[]
   /** A member that carries out what this node does to strong data, which has no vote; undefined until one has offered it. */
   readonly proxy: string | undefined
   /** A change of members that this node carries out. */
@@ -70,20 +67,13 @@ export interface Relay {
 
 /** Strong data with some parts changed. Written out, since a spread takes ten times as long. */
 export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
-  const { acceptors, lost, token, held, running, waiting, hints, runs, given, proxy, move, queues, relays, isRelayTimed, avoided } = strong // biome-ignore format: one line
-  return Object.assign({ acceptors, lost, token, held, running, waiting, hints, runs, given, proxy, move, queues, relays, isRelayTimed, avoided }, parts) // biome-ignore format: one line
-}
-
-/** An answer that leaves when the write of this token, and so all before it, is on disk. */
-export interface HeldAnswer {
-  readonly token: number
-  readonly to: string
-  readonly message: NodeMessage
+  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided } = strong // biome-ignore format: one line
+  return Object.assign({ acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided }, parts) // biome-ignore format: one line
 }
 
 /** What is done to a register: for a client, or as a part of a change of members. */
 export type StrongWork =
-  | Extract<NodeRequest, { kind: 'read' | 'update' | 'members' }>
+  | StrongRequest
   | RoundWork
   /** Carries a register over to the next members, by a read in the joint epoch. */
   | { readonly kind: 'transfer' }
@@ -187,3 +177,18 @@ export interface Move {
   /** Whoever asked for it; nobody when it is taken up from another node. */
   readonly clients: readonly WaitingOperation[]
 }
+
+/** An operation that is over. */
+export interface Ended {
+  readonly run: RunningOperation
+  readonly outcome: Outcome<CasAnswer<RegisterValue, unknown>>
+  /** The member that has taken the lead, if a round ends for that. */
+  readonly leader?: string
+}
+
+/** What the part adds to the state of a node. */
+export interface WithStrong {
+  strong: StrongState
+}
+
+export type StrongContext = Turn & WithStrong

@@ -3,10 +3,9 @@
  *
  * Left out: votes (`strong-acceptor.ts`), what members do for peers without a vote (`strong-client.ts`), and how they change (`membership.ts`).
  */
+
 import { once } from '../base/memo'
-import { operationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import type { ProtocolEvent } from '../base/protocol'
 import { ballotOf, isSameBallot, noBallot } from '../quorum/ballot'
 import type { CasAnswer, CasEvent, CasHint, CasOptions } from '../quorum/cas-operation'
 import { casChange, casPrepared, casRead } from '../quorum/cas-paxos'
@@ -15,13 +14,26 @@ import { counts } from '../quorum/counts'
 import { checkData } from './datum'
 import { configurationOf, membersKey, votersOf } from './members'
 import { changeOfMembers } from './members-change'
-import type { AskName, StrongAnswer, StrongAsk, StrongMessage } from './node-message'
-import type { NodeReply, NodeRequest } from './node-request'
+import type { RequestEvent } from './node-event'
+import type { AskName } from './node-message'
+import type { NodeReply } from './node-request'
+import type { RunTimer } from './operations'
+import {
+  abortOutdated,
+  admissionProblem,
+  answeredRun,
+  carryOutRun,
+  doubted,
+  newAttempt,
+  ofRemoved,
+  removed,
+  withRun,
+} from './operations'
 import type { RegisterValue } from './register-value'
 import { askedForVote } from './strong-acceptor'
-import { lookAtRelays, relayTimer } from './strong-relay'
-import { noMembers, ofRemoved, refusalOf, removed, replyTo } from './strong-reply'
+import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './strong-message'
 import { mayGiveWay, roundOn } from './strong-round'
+import type { Ended, StrongContext } from './strong-state'
 import {
   type RunningOperation,
   type StrongParts,
@@ -30,20 +42,17 @@ import {
   strongWith,
   type WaitingOperation,
 } from './strong-state'
-import { note, send, type Turn } from './turn'
+import { cancelTimer, note, reply, send, setTimer, votingWith } from './turn'
 
 /** Strong data of which nobody has asked yet. */
 export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
   return {
     acceptors: new Map(),
     lost: [],
-    token: 0,
-    held: [],
+    ended: [],
     running: [],
     waiting: [],
     hints: new Map(),
-    runs: 0,
-    given: [],
     proxy: undefined,
     move: undefined,
     queues: new Map(),
@@ -55,11 +64,10 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
 
 /** A client asks. One operation a key runs at a time; its client is answered when it is done, however often it asks meanwhile. */
 export function requestStrong(
-  turn: Turn,
+  turn: StrongContext,
   { keys, operationsMax }: StrongParts,
-  { operation: id, request, isRetry = false }: Extract<ProtocolEvent<never, NodeRequest, never>, { kind: 'request' }>,
+  { operation: id, request, isRetry = false }: RequestEvent<StrongRequest>,
 ): void {
-  if (request.kind !== 'read' && request.kind !== 'update' && request.kind !== 'members') return
   const { running, waiting } = turn.strong
   if ([...running, ...waiting].some(each => each.id === id)) {
     // Between the two its client may have asked another node.
@@ -69,36 +77,16 @@ export function requestStrong(
   }
   const key = request.kind === 'members' ? membersKey : request.key
   const asked: WaitingOperation = { id, key, work: request, isRetry }
-  const refuse = (reason: string) => reply(turn, id, refusalOf(asked, reason))
-  if (request.kind !== 'members' && !keys.includes(key)) {
-    refuse(`There is no strong datum or group ${key}.`)
-    return
-  }
-  if (turn.isRemoved) {
-    refuse(removed)
-    return
-  }
-  if (votersOf(turn.members).length === 0) {
-    refuse(noMembers(turn.self))
-    return
-  }
-  if (running.length + waiting.length >= operationsMax) {
-    note(turn, 'operation refused')
-    refuse(`${operationsMax} operations are under way. Try again later.`)
-    return
-  }
-  enqueue(turn, asked)
-}
-
-/** An id for an operation of the node's own, which has a writer of its own. */
-export function ownId(turn: Turn): WaitingOperation['id'] {
-  const runs = turn.strong.runs + 1
-  turn.strong = strongWith(turn.strong, { runs })
-  return operationId(`${turn.self} ${turn.life}`, runs)
+  const isKnown = request.kind === 'members' || keys.includes(key)
+  const problem = isKnown
+    ? admissionProblem(turn, running.length + waiting.length, operationsMax)
+    : `There is no strong datum or group ${key}.`
+  if (problem === undefined) enqueue(turn, asked)
+  else reply(turn, id, refusalOf(asked, problem))
 }
 
 /** Puts an operation behind those of its key; a round before them, since it ends what was begun before. */
-export function enqueue(turn: Turn, operation: WaitingOperation): void {
+export function enqueue(turn: StrongContext, operation: WaitingOperation): void {
   const { waiting } = turn.strong
   const isRound = operation.work.kind === 'round'
   turn.strong = strongWith(turn.strong, { waiting: isRound ? [operation, ...waiting] : [...waiting, operation] })
@@ -111,7 +99,7 @@ export function isOwnChange({ kind }: StrongWork): boolean {
 }
 
 /** Begins the next operation of a key, if none runs. */
-export function pump(turn: Turn, key: string): void {
+export function pump(turn: StrongContext, key: string): void {
   const { running, waiting, queues } = turn.strong
   if (running.some(each => each.key === key)) return
   const next = waiting.find(each => each.key === key)
@@ -123,9 +111,10 @@ export function pump(turn: Turn, key: string): void {
   begin(turn, next)
 }
 
-function begin(turn: Turn, { id, key, work, isRetry }: WaitingOperation): void {
+function begin(turn: StrongContext, { id, key, work, isRetry }: WaitingOperation): void {
   const { members, life, self, moment } = turn
-  const { hints, runs } = turn.strong
+  const { hints } = turn.strong
+  const { runs } = turn.voting
   const hint = hints.get(key)
   const proxies = proxiesOf(turn)
   const system = proxies === undefined ? configurationOf(members).system : counts(proxies, { read: 1, write: 1 })
@@ -144,15 +133,15 @@ function begin(turn: Turn, { id, key, work, isRetry }: WaitingOperation): void {
     ...attempts,
   }
   const operation = operationOf(turn, { id, work }, options)
-  // 52 bits: answers to an earlier life are not taken for those to this one.
-  const attempt = moment.random * 1_048_576 + (runs % 1_048_576)
+  const attempt = newAttempt(turn, runs)
+  turn.voting = votingWith(turn.voting, { runs: runs + 1 })
   const run = { id, key, work, isRetry, attempt, operation, state: operation.initial, epoch: members.epoch, proxies }
-  turn.strong = strongWith(turn.strong, { hints: kept, runs: runs + 1, running: [...turn.strong.running, run] })
+  turn.strong = strongWith(turn.strong, { hints: kept, running: [...turn.strong.running, run] })
   step(turn, run, { kind: 'begin', ...moment })
 }
 
 /** The members that carry out the operations of this node, the one that did it last first; undefined for a node that proposes itself. */
-function proxiesOf(turn: Turn): readonly string[] | undefined {
+function proxiesOf(turn: StrongContext): readonly string[] | undefined {
   const { self, members } = turn
   const { proxy } = turn.strong
   const voters = votersOf(members)
@@ -168,7 +157,7 @@ function isPatient(work: StrongWork): boolean {
 }
 
 function operationOf(
-  turn: Turn,
+  turn: StrongContext,
   { id, work }: Pick<WaitingOperation, 'id' | 'work'>,
   options: CasOptions<RegisterValue>,
 ): RunningOperation['operation'] {
@@ -177,7 +166,7 @@ function operationOf(
   return change === undefined ? casRead(id, options) : casChange(id, change, options)
 }
 
-function changeOf(turn: Turn, work: StrongWork): CasChange<RegisterValue, unknown> | undefined {
+function changeOf(turn: StrongContext, work: StrongWork): CasChange<RegisterValue, unknown> | undefined {
   if (work.kind === 'update') {
     return (value = {}, version) => {
       const { data, result } = work.change(value, version)
@@ -188,35 +177,35 @@ function changeOf(turn: Turn, work: StrongWork): CasChange<RegisterValue, unknow
 }
 
 /** Lets an operation hear something, and does what it asks for. */
-function step(turn: Turn, run: RunningOperation, event: CasEvent<RegisterValue>): void {
+function step(turn: StrongContext, run: RunningOperation, event: CasEvent<RegisterValue>): void {
   const { state, effects } = run.operation.step(run.state, event)
   const { id, work, isRetry, operation, proxies } = run
   const next = { id, key: run.key, work, isRetry, attempt: run.attempt, operation, state, epoch: run.epoch, proxies }
-  const { running } = turn.strong
-  turn.strong = strongWith(turn.strong, { running: running.map(each => (each.attempt === run.attempt ? next : each)) })
-  const { attempt, epoch, key } = run
-  for (const effect of effects) {
-    if (effect.kind === 'ask') {
-      // Conflicts are no reason to ask another one: two that carry out one operation only hinder each other.
-      const asked = proxies?.[Math.max(0, state.attempts - state.conflicts - 1) % proxies.length] ?? effect.to
-      if (asked !== effect.to) continue
-      const name = { operation: run.id, attempt, call: effect.call }
-      const kind = proxies === undefined ? 'ask' : 'proxy ask'
-      const isServedRead = proxies !== undefined && work.kind === 'read'
-      const ask: StrongAsk = isServedRead ? { kind: 'prepare', ballot: noBallot } : effect.ask
-      send(turn, effect.to, { to: 'strong', kind, epoch, key, name, ask })
-    } else if (effect.kind === 'timer') {
-      // Who has long found nobody asks ten times less often. What was promised before is no attempt yet.
-      const afterMs = effect.afterMs * Math.min(10, 1 + Math.floor(Math.max(0, state.attempts - 1) / 12))
-      turn.effects.push({ kind: 'timer', timer: `strong ${attempt} ${effect.timer}`, afterMs })
-    } else if (effect.kind === 'cancel') {
-      turn.effects.push({ kind: 'cancel', timer: `strong ${attempt} ${effect.timer}` })
-    } else if (effect.kind === 'note') turn.effects.push(effect)
-    else ended(turn, next, effect.outcome)
-  }
+  turn.strong = strongWith(turn.strong, { running: withRun(turn.strong.running, next) })
+  const { epoch, key } = run
+  // Conflicts are no reason to ask another one: two that carry out one operation only hinder each other.
+  const proxy = proxies?.[Math.max(0, state.attempts - state.conflicts - 1) % proxies.length]
+  carryOutRun(turn, run, effects, {
+    part: 'strong',
+    // A node that has long reached nobody asks ten times less often. What was promised before is no attempt yet.
+    slowdown: Math.min(10, 1 + Math.floor(Math.max(0, state.attempts - 1) / 12)),
+    ask(to, name, asked) {
+      if ((proxy ?? to) !== to) return
+      const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
+      send<StrongMessage>(turn, to, {
+        to: 'strong',
+        kind: proxy === undefined ? 'ask' : 'proxy ask',
+        epoch,
+        key,
+        name,
+        ask,
+      })
+    },
+    done: outcome => ended(turn, next, outcome),
+  })
 }
 
-function ended(turn: Turn, run: RunningOperation, outcome: Outcome<CasAnswer<RegisterValue, unknown>>): void {
+function ended(turn: StrongContext, run: RunningOperation, outcome: Outcome<CasAnswer<RegisterValue, unknown>>): void {
   const { members } = turn
   take(turn, run)
   if (run.epoch < members.epoch && outcome.kind !== 'ok' && !turn.isRemoved) {
@@ -235,7 +224,7 @@ function ended(turn: Turn, run: RunningOperation, outcome: Outcome<CasAnswer<Reg
   conclude(turn, run, outcome)
 }
 
-function setHint(turn: Turn, key: string, hint: CasHint<RegisterValue>): void {
+function setHint(turn: StrongContext, key: string, hint: CasHint<RegisterValue>): void {
   turn.strong = strongWith(turn.strong, { hints: new Map(turn.strong.hints).set(key, hint) })
 }
 
@@ -244,7 +233,7 @@ function setHint(turn: Turn, key: string, hint: CasHint<RegisterValue>): void {
  * so only its place is kept; a proxy needs no counter, so it stands there.
  */
 function setServedHint(
-  turn: Turn,
+  turn: StrongContext,
   run: RunningOperation,
   place: number,
   state: CasState<RegisterValue> | undefined,
@@ -255,7 +244,7 @@ function setServedHint(
 }
 
 /** A member has told what is agreed on, which is all that a read asks for. */
-function found(turn: Turn, run: RunningOperation, from: string, state = emptyCasState<RegisterValue>()): void {
+function found(turn: StrongContext, run: RunningOperation, from: string, state = emptyCasState<RegisterValue>()): void {
   const { value: result, version, places: place } = state
   take(turn, run)
   setProxy(turn, from)
@@ -264,25 +253,34 @@ function found(turn: Turn, run: RunningOperation, from: string, state = emptyCas
 }
 
 /** Takes an operation out of those that run. */
-function take(turn: Turn, { attempt }: RunningOperation): void {
+function take(turn: StrongContext, { attempt }: RunningOperation): void {
   const { strong } = turn
   turn.strong = strongWith(strong, { running: strong.running.filter(each => each.attempt !== attempt) })
 }
 
-function conclude(turn: Turn, run: RunningOperation, outcome: Outcome<CasAnswer<RegisterValue, unknown>>): void {
-  turn.ended.push({ run, outcome: ofRemoved(turn, outcome) })
-  pump(turn, run.key)
+function conclude(
+  turn: StrongContext,
+  run: RunningOperation,
+  outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
+): void {
+  report(turn, { run, outcome: ofRemoved(turn, outcome) })
+}
+
+/** Leaves the outcome to `settleEnded`, and begins the next operation of its key. */
+function report(turn: StrongContext, over: Ended): void {
+  turn.strong = strongWith(turn.strong, { ended: [...turn.strong.ended, over] })
+  pump(turn, over.run.key)
 }
 
 /** Remembers which member carries out operations for this node. What acceptors have promised is nothing to a proxy, and the other way round. */
-function setProxy(turn: Turn, proxy: string | undefined): void {
+function setProxy(turn: StrongContext, proxy: string | undefined): void {
   const { strong } = turn
   const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
   turn.strong = strongWith(strong, { proxy, hints: isSameWay ? strong.hints : new Map() })
 }
 
 /** Ends an operation that nobody waits for any more; undefined when it is not under way. */
-export function endStrong(turn: Turn, id: WaitingOperation['id']): Outcome<NodeReply> | undefined {
+export function endStrong(turn: StrongContext, id: WaitingOperation['id']): Outcome<NodeReply> | undefined {
   const { running, waiting } = turn.strong
   const asked = waiting.find(each => each.id === id)
   if (asked !== undefined) {
@@ -292,48 +290,38 @@ export function endStrong(turn: Turn, id: WaitingOperation['id']): Outcome<NodeR
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined
   step(turn, run, { kind: 'abort', ...turn.moment })
-  const over = turn.ended.find(each => each.run.id === id)
+  const over = turn.strong.ended.find(each => each.run.id === id)
   return over && replyTo(over.run, over.outcome)
 }
 
-/** Answers a client. */
-export function reply(turn: Turn, operation: WaitingOperation['id'], outcome: Outcome<NodeReply>): void {
-  turn.effects.push({ kind: 'reply', operation, outcome })
-}
-
 /** A message of strong data came, perhaps from this node itself. */
-export function hearStrong(turn: Turn, parts: StrongParts, from: string, message: StrongMessage): void {
+export function hearStrong(turn: StrongContext, parts: StrongParts, from: string, message: StrongMessage): void {
   if (message.kind === 'ask') {
     askedForVote(turn, parts, from, message)
     return
   }
   // Only who has a vote answers.
   if (message.kind === 'proxy ask' || !votersOf(turn.members).includes(from)) return
-  const { operation, attempt, call } = message.name
+  const { attempt, call } = message.name
   if (message.kind === 'proxy offer') {
     offered(turn, from, message.name)
     return
   }
-  const run = turn.strong.running.find(each => each.attempt === attempt && each.id === operation)
-  if (run === undefined) {
-    note(turn, 'late answer dropped')
-    return
-  }
+  const run = answeredRun(turn, turn.strong.running, message.name)
+  if (run === undefined) return
   if (message.kind === 'denied') denied(turn, run, message.reason)
   else if (message.kind === 'queued') {
-    if (call === run.state.round.call)
-      turn.effects.push({ kind: 'timer', timer: `strong ${attempt} attempt`, afterMs: queuedMs })
+    if (call === run.state.round.call) setTimer(turn, ['strong', 'run', attempt, 'attempt'], queuedMs)
   } else if (message.kind === 'answer') {
     const { answer } = message
     const isRead = run.proxies !== undefined && run.work.kind === 'read' && answer.kind === 'promised'
     if (isRead) found(turn, run, from, answer.value)
     else if (run.work.kind === 'round' && mayGiveWay(run.work) && isOutbid(run, call, answer)) {
       take(turn, run)
-      turn.effects.push({ kind: 'cancel', timer: `strong ${attempt} attempt` })
+      cancelTimer(turn, ['strong', 'run', attempt, 'attempt'])
       setHint(turn, run.key, { counter: answer.ballot.counter })
       const leader = answer.ballot.proposer.split(' ').slice(0, -2).join(' ')
-      turn.ended.push({ run, outcome: failed('Another member leads.'), leader })
-      pump(turn, run.key)
+      report(turn, { run, outcome: failed('Another member leads.'), leader })
     } else step(turn, run, { kind: 'answer', from, call, answer, ...turn.moment })
   }
   // Who waits for a majority asks again: a member that has too much to do may take it later.
@@ -355,7 +343,7 @@ function isOutbid(
 const queuedMs = 2000
 
 /** A peer cannot be reached any more: what it was to do another member is asked for. */
-export function proxyLost(turn: Turn, peer: string): void {
+export function proxyLost(turn: StrongContext, peer: string): void {
   if (turn.strong.proxy !== peer) return
   for (const run of turn.strong.running) {
     if (run.proxies !== undefined && run.proxies.length > 1)
@@ -364,13 +352,13 @@ export function proxyLost(turn: Turn, peer: string): void {
 }
 
 /** A member carries out what this node does, instead of giving it votes. */
-function offered(turn: Turn, from: string, name: AskName): void {
+function offered(turn: StrongContext, from: string, name: AskName): void {
   const voters = votersOf(turn.members)
   if (voters.includes(turn.self)) return
   // All that reach several members begin with the same one: those that compete there are in one queue.
   const { peers } = turn.eventual.sync
   if (proxiesOf(turn) === undefined) setProxy(turn, voters.find(name => peers.has(name)) ?? from)
-  if (from !== turn.strong.proxy) send(turn, from, { to: 'strong', kind: 'refusal', name })
+  if (from !== turn.strong.proxy) send<StrongMessage>(turn, from, { to: 'strong', kind: 'refusal', name })
   const run = turn.strong.running.find(each => each.attempt === name.attempt && each.id === name.operation)
   if (run === undefined || run.proxies !== undefined || run.state.phase !== 'prepare') return
   take(turn, run)
@@ -378,31 +366,42 @@ function offered(turn: Turn, from: string, name: AskName): void {
 }
 
 /** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has made it already. */
-function denied(turn: Turn, run: RunningOperation, reason: string): void {
+function denied(turn: StrongContext, run: RunningOperation, reason: string): void {
   const { isSent, round } = run.state
   take(turn, run)
   conclude(turn, run, isSent && round.yes.length > 0 ? unknown(run.id, reason) : failed(reason))
 }
 
 /** A timer of an operation, perhaps one that is over. */
-export function strongTimer(turn: Turn, timer: string): void {
-  if (timer === relayTimer) {
-    lookAtRelays(turn)
-    return
-  }
-  const space = timer.indexOf(' ')
-  const run = turn.strong.running.find(each => `${each.attempt}` === timer.slice(0, space))
-  if (run !== undefined) step(turn, run, { kind: 'timer', timer: timer.slice(space + 1), ...turn.moment })
+export function strongTimer(turn: StrongContext, [, , attempt, timer]: RunTimer): void {
+  const run = turn.strong.running.find(each => each.attempt === attempt)
+  if (run !== undefined) step(turn, run, { kind: 'timer', timer, ...turn.moment })
 }
 
 /** The members are others now: promises of the old ones are void, and what runs is ended and goes on among the new ones. */
-export function strongInNewEpoch(turn: Turn): void {
+export function strongInNewEpoch(turn: StrongContext): void {
   const { waiting } = turn.strong
   // Nobody answers one that was removed, so what waits there would wait for ever.
   turn.strong = strongWith(turn.strong, { hints: new Map(), waiting: turn.isRemoved ? [] : waiting })
   const told = turn.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round') : []
   for (const each of told) reply(turn, each.id, refusalOf(each, removed))
-  for (const run of turn.strong.running) {
-    if (run.epoch < turn.members.epoch) step(turn, run, { kind: 'abort', ...turn.moment })
-  }
+  abortOutdated(turn, turn.strong.running, (run, event) => step(turn, run, event))
+}
+
+/** What a client is told whose operation is not begun, or begun no more. */
+export function refusalOf({ id, work, isRetry }: WaitingOperation, reason: string): Outcome<never> {
+  return isRetry && work.kind !== 'read' ? unknown(id, reason) : failed(reason)
+}
+
+/** What a client is told of an operation of its own. */
+export function replyTo(
+  { id, work, isRetry }: WaitingOperation,
+  outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
+): Outcome<NodeReply> {
+  if (outcome.kind !== 'ok') return isRetry && work.kind !== 'read' ? doubted<never>(id, outcome) : outcome
+  const { result, version } = outcome.value
+  const { kind: _, value: __, ...answers } = outcome
+  if (work.kind === 'read')
+    return ok({ kind: 'data', data: (result as RegisterValue | undefined) ?? {}, version }, answers)
+  return ok({ kind: 'updated', result, version }, answers)
 }

@@ -1,14 +1,17 @@
 /**
  * Weak data as bytes: the slots by themselves, so that they can be kept somewhere, and messages of them.
  */
+
 import { memoByIdentity } from '../base/memo'
 import { stampMax } from '../clock/hlc'
 import { type ByteReader, byteReader } from '../codec/byte-reader'
 import { byteWriter } from '../codec/byte-writer'
 import type { Limits } from '../codec/format'
+import { holdsBytes } from '../codec/json-bytes'
 import type { Json } from '../codec/value'
 import type { BlobReader, BlobWriter } from './blobs'
-import { readText, writeText } from './strong-codec'
+import { readText, writeText } from './blobs'
+import type { MessageCodec } from './part'
 import type { SaidSlot, WeakMessage, WeakNews } from './weak-message'
 
 /** How many bytes what one writer says under a datum may take: it is sent again and again, to everybody. */
@@ -55,13 +58,13 @@ function readSlot(head: ByteReader): SaidSlot {
   return { writer, stamp, beat, ageMs, content }
 }
 
-export function writeWeak(to: BlobWriter, { session, by, number, spare, need, news }: WeakMessage): void {
+function writeWeak(to: BlobWriter, { session, by, number, spare, need, news }: WeakMessage): void {
   for (const part of [session, by, number]) to.head.uint(part)
   for (const names of [spare, need]) to.head.list(names, name => writeText(to, name))
   to.blob(encodeNews(news))
 }
 
-export function readWeak(from: BlobReader, limits: Limits): WeakMessage {
+function readWeak(from: BlobReader, limits: Limits): WeakMessage {
   const { head } = from
   const names = () => head.list(() => readText(from))
   return {
@@ -73,4 +76,18 @@ export function readWeak(from: BlobReader, limits: Limits): WeakMessage {
     need: names(),
     news: decodeNews(from.blob(), limits),
   }
+}
+
+/** The codec of the part. */
+export const weakCodec: MessageCodec<WeakMessage> = {
+  write: writeWeak,
+  read: readWeak,
+  forEarlier(message) {
+    if (!holdsBytes(message.news)) return message
+    const news = message.news.map(({ datum, slots }) => ({
+      datum,
+      slots: slots.filter(({ content }) => !holdsBytes(content)),
+    }))
+    return { ...message, news }
+  },
 }

@@ -5,15 +5,17 @@
  * say more. And who passes on what is heard here from the writer itself is told that it need not: what a connected writer says is
  * taken from that writer alone.
  */
+
 import { valuesEqual } from '../codec/value'
 import { champDelete, champEach, champEntries, champGet } from '../collections/champ'
 import type { Judge } from './incoming'
 import { hiddenFor, syncWith } from './partial-state'
-import { note, type Turn } from './turn'
+import { note } from './turn'
 import { hearItself, urgentBeats } from './weak-lost'
 import type { SaidSlot, WeakMessage, WeakNews } from './weak-message'
 import { isTooFar, say, timeOf } from './weak-say'
 import { liveNews, newsFor, saidOf, sendBy, wake, write } from './weak-send'
+import type { WeakContext } from './weak-state'
 import { datumWith, isLater, peerWith, slotWith, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes } from './weak-state' // biome-ignore format: one line
 
 /** Of how many writers a peer may say that it hears them itself. */
@@ -35,7 +37,7 @@ interface Back {
 }
 
 /** A message of a peer. */
-export function hearWeak(turn: Turn, parts: WeakParts, from: string, message: WeakMessage): void {
+export function hearWeak(turn: WeakContext, parts: WeakParts, from: string, message: WeakMessage): void {
   const { session, by, number, spare, need } = message
   const peer = champGet(turn.weak.peers, from)
   if (
@@ -68,7 +70,7 @@ function sparedOf({ spared }: WeakPeer, spare: readonly string[], need: readonly
 }
 
 /** News of a peer, or of nobody: from the life before, or from where it was kept. */
-export function hearNews(turn: Turn, parts: WeakParts, from: string, news: readonly WeakNews[]): Back {
+export function hearNews(turn: WeakContext, parts: WeakParts, from: string, news: readonly WeakNews[]): Back {
   const back: Back = { spare: new Set(), news: [] }
   for (const { datum, slots } of news) {
     // Data of another schema are nobody's here.
@@ -78,7 +80,7 @@ export function hearNews(turn: Turn, parts: WeakParts, from: string, news: reado
   return back
 }
 
-function hear(turn: Turn, parts: WeakParts, at: number, from: string, said: SaidSlot, back: Back): void {
+function hear(turn: WeakContext, parts: WeakParts, at: number, from: string, said: SaidSlot, back: Back): void {
   const { writer } = said
   const { monotonicMs: nowMs } = turn.moment
   if (isTooFar(said.stamp, timeOf(turn))) {
@@ -101,7 +103,7 @@ function hear(turn: Turn, parts: WeakParts, at: number, from: string, said: Said
   } else if (writer === from) hearItself(turn, at, writer, known)
 }
 
-function takeIn(turn: Turn, parts: WeakParts, at: number, from: string, said: SaidSlot, known?: WeakSlot): void {
+function takeIn(turn: WeakContext, parts: WeakParts, at: number, from: string, said: SaidSlot, known?: WeakSlot): void {
   const { name, expireMs, gatherMs, writersMax } = parts.data[at] as WeakTimes
   const { monotonicMs: nowMs } = turn.moment
   const { writer, stamp, beat, ageMs } = said
@@ -126,7 +128,7 @@ function takeIn(turn: Turn, parts: WeakParts, at: number, from: string, said: Sa
 }
 
 /** Whether there is room for one writer more. Who is not shown any more makes it. */
-function hasRoom(turn: Turn, at: number, writersMax: number): boolean {
+function hasRoom(turn: WeakContext, at: number, writersMax: number): boolean {
   const { slots } = turn.weak.data[at] as WeakDatum
   if (slots.size < writersMax) return true
   for (const [writer, { content }] of champEntries(slots)) {
@@ -138,7 +140,7 @@ function hasRoom(turn: Turn, at: number, writersMax: number): boolean {
 }
 
 /** Tells a peer what it lacks and, once it has told something in vain, of everybody who is heard here. */
-function answer(turn: Turn, to: string, { spare, news }: Back): void {
+function answer(turn: WeakContext, to: string, { spare, news }: Back): void {
   const peer = champGet(turn.weak.peers, to)
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return
   const names = new Set(spare)

@@ -4,9 +4,10 @@
  * They have a few seconds to say again what they said, in which nothing changes for others. After that it is taken back in their
  * name. Left out: writers that were never connected here. What they said expires, or the peer that lost them takes it back.
  */
+
 import { champEach, champGet, champSet } from '../collections/champ'
-import type { Turn } from './turn'
 import { sendBy } from './weak-send'
+import type { WeakContext } from './weak-state'
 import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, type WeakTimes, weakWith } from './weak-state'
 
 /** How long a writer may take to reconnect: a client tries again after a quarter of a second, then after half a second, one, two. */
@@ -17,7 +18,7 @@ const overtakeBeats = 0x100000
 export const urgentBeats = 0x400
 
 /** The connection to a writer has ended, or begins anew. One that said goodbye has nothing left to take back. */
-export function loseWriter(turn: Turn, data: readonly WeakTimes[], writer: string): void {
+export function loseWriter(turn: WeakContext, data: readonly WeakTimes[], writer: string): void {
   const lostMs = turn.moment.monotonicMs + reconnectMs
   data.forEach(({ isRepeated }, at) => {
     const slot = slotOf(turn, at, writer)
@@ -29,12 +30,17 @@ export function loseWriter(turn: Turn, data: readonly WeakTimes[], writer: strin
 }
 
 /** A writer says itself what is known here: it is there, and is missed here when its connection ends, whoever passed it on before. */
-export function hearItself(turn: Turn, at: number, writer: string, { stamp, beat, content, untilMs }: WeakSlot): void {
+export function hearItself(
+  turn: WeakContext,
+  at: number,
+  writer: string,
+  { stamp, beat, content, untilMs }: WeakSlot,
+): void {
   keep(turn, at, writer, { stamp, beat, content, untilMs, from: writer })
 }
 
 /** The connection to a peer has ended, which misses this node now. */
-export function missedBy(turn: Turn, peer: string): void {
+export function missedBy(turn: WeakContext, peer: string): void {
   const { data, missing, missingMs } = turn.weak
   if (data.every(({ repeatMs }) => repeatMs === never)) return
   const dueMs = Math.min(missingMs, turn.moment.monotonicMs + reconnectMs / 2)
@@ -42,7 +48,7 @@ export function missedBy(turn: Turn, peer: string): void {
 }
 
 /** A peer is connected again, and is told what this node says. */
-export function foundBy(turn: Turn, peer: string): void {
+export function foundBy(turn: WeakContext, peer: string): void {
   const { missing } = turn.weak
   if (!missing.has(peer)) return
   const left = new Set([...missing].filter(name => name !== peer))
@@ -53,7 +59,7 @@ export function foundBy(turn: Turn, peer: string): void {
  * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others still show it would
  * prove nothing: two peers that have both lost a writer may tell each other of it.
  */
-export function showItself(turn: Turn, data: readonly WeakTimes[]): void {
+export function showItself(turn: WeakContext, data: readonly WeakTimes[]): void {
   const { monotonicMs: nowMs } = turn.moment
   if (nowMs < turn.weak.missingMs) return
   turn.weak = weakWith(turn.weak, { missing: new Set(), missingMs: never })
@@ -66,7 +72,7 @@ export function showItself(turn: Turn, data: readonly WeakTimes[]): void {
 }
 
 /** Takes back what lost writers have not said again in time. */
-export function giveUpLost(turn: Turn, data: readonly WeakTimes[]): void {
+export function giveUpLost(turn: WeakContext, data: readonly WeakTimes[]): void {
   const { monotonicMs: nowMs } = turn.moment
   if (nowMs < turn.weak.lostMs) return
   let firstMs = never
@@ -87,10 +93,10 @@ export function giveUpLost(turn: Turn, data: readonly WeakTimes[]): void {
 }
 
 /** Changes what is known of a slot, of which nobody is to be told. */
-function keep(turn: Turn, at: number, writer: string, slot: WeakSlot): void {
+function keep(turn: WeakContext, at: number, writer: string, slot: WeakSlot): void {
   const { slots } = turn.weak.data[at] as WeakDatum
   turn.weak = datumWith(turn.weak, at, { slots: champSet(slots, writer, slot) })
 }
 
-const slotOf = ({ weak }: Turn, at: number, writer: string): WeakSlot | undefined =>
+const slotOf = ({ weak }: WeakContext, at: number, writer: string): WeakSlot | undefined =>
   champGet((weak.data[at] as WeakDatum).slots, writer)

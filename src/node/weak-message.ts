@@ -41,3 +41,12 @@ export interface WeakMessage {
   readonly need: readonly string[]
   readonly news: readonly WeakNews[]
 }
+
+/** What is asked for of weak data. Answered in the same step. */
+export type WeakRequest =
+  /** Says something in the node's name; undefined takes it back. */
+  | { readonly kind: 'say'; readonly datum: string; readonly content: Json | undefined }
+  /** Takes in what was kept elsewhere, as if a peer had told it. */
+  | { readonly kind: 'hear'; readonly news: readonly WeakNews[] }
+  /** Takes back all that lasts as long as the node, and says so at once. */
+  | { readonly kind: 'quit' }

@@ -1,12 +1,13 @@
 /**
  * What a node says itself under weak data: said, said again while it lives, and taken back.
  */
+
 import { hlcAhead, hlcTick, type Stamp } from '../clock/hlc'
 import { type Json, valuesEqual } from '../codec/value'
 import { champEach, champGet } from '../collections/champ'
 import { stampTime } from './steady-clock'
-import type { Turn } from './turn'
 import { sendBy } from './weak-send'
+import type { WeakContext } from './weak-state'
 import { datumWith, never, slotWith, type WeakDatum, type WeakTimes } from './weak-state'
 
 /** A clock that shows a time before 2025 was never set. */
@@ -21,7 +22,13 @@ const aheadMsMax = 315_360_000_000
  *
  * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that only goes up.
  */
-export function say(turn: Turn, data: readonly WeakTimes[], at: number, content: Json | undefined, heard = 0): void {
+export function say(
+  turn: WeakContext,
+  data: readonly WeakTimes[],
+  at: number,
+  content: Json | undefined,
+  heard = 0,
+): void {
   const { monotonicMs: nowMs, random } = turn.moment
   const { expireMs, gatherMs, isRepeated } = data[at] as WeakTimes
   const isHeld = isRepeated && content !== undefined
@@ -40,7 +47,7 @@ export function say(turn: Turn, data: readonly WeakTimes[], at: number, content:
 }
 
 /** Says again what is due, or nearly so: it goes with the same message. */
-export function repeat(turn: Turn, data: readonly WeakTimes[]): void {
+export function repeat(turn: WeakContext, data: readonly WeakTimes[]): void {
   const { monotonicMs: nowMs, random } = turn.moment
   if (turn.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
   data.forEach(({ expireMs }, at) => {
@@ -65,7 +72,7 @@ function pauseMs(expireMs: number, random: number): number {
 }
 
 /** The time, as far as others have corrected it. */
-export function timeOf({ clock, moment }: Turn): number {
+export function timeOf({ clock, moment }: WeakContext): number {
   return stampTime(clock, moment, moment.wallMs)
 }
 

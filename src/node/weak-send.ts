@@ -4,11 +4,13 @@
  * What a writer says goes to all of its peers at once, and each of them passes it on to those that do not hear the writer
  * themselves. Who does says so when it is told in vain, so where everybody hears everybody nothing is passed on.
  */
+
 import { champEach, champGet, emptyChamp } from '../collections/champ'
 import type { NodeState } from './node-state'
 import { hiddenFor, syncWith } from './partial-state'
-import { send, type Turn } from './turn'
-import type { SaidSlot, WeakNews } from './weak-message'
+import { send, setTimer } from './turn'
+import type { SaidSlot, WeakMessage, WeakNews } from './weak-message'
+import type { WeakContext, WithWeak } from './weak-state'
 import { never, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes, weakWith } from './weak-state' // biome-ignore format: one line
 
 /** How many slots are in a message at most. */
@@ -30,7 +32,7 @@ export function saidOf(writer: string, slot: WeakSlot, expireMs: number, nowMs: 
 }
 
 /** A node, or one in the middle of a step. */
-type OfNode = Pick<NodeState, 'self' | 'weak'>
+type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 /**
  * All that is live now, or the part that is wanted: what a new peer is told, and what may be kept elsewhere for those who come
@@ -58,16 +60,16 @@ function mayTell(self: string, writer: string, { from }: WeakSlot): boolean {
 }
 
 /** Tells a peer something, in as many messages as it takes. */
-export function write(turn: Turn, to: string, { life: by }: WeakPeer, letter: Letter): void {
+export function write(turn: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
   const { session } = syncWith(turn, 'eventual', to)
   const { spare = [], need = [] } = letter
   const news = newsFor(hiddenFor(turn, to), letter.news ?? [])
   if (news.length + spare.length + need.length === 0) return
   const [first = [], ...others] = portionsOf(news)
   let { number } = turn.weak
-  send(turn, to, { to: 'weak', session, by, number: ++number, spare, need, news: first })
+  send<WeakMessage>(turn, to, { to: 'weak', session, by, number: ++number, spare, need, news: first })
   for (const part of others)
-    send(turn, to, { to: 'weak', session, by, number: ++number, spare: [], need: [], news: part })
+    send<WeakMessage>(turn, to, { to: 'weak', session, by, number: ++number, spare: [], need: [], news: part })
   turn.weak = weakWith(turn.weak, { number })
 }
 
@@ -93,7 +95,7 @@ interface Fresh {
 }
 
 /** Tells all peers what is new, but for what they have told themselves or hear from the writer. */
-export function sendNews(turn: Turn, data: readonly WeakTimes[]): void {
+export function sendNews(turn: WeakContext, data: readonly WeakTimes[]): void {
   const { monotonicMs: nowMs } = turn.moment
   const fresh = freshOf(turn, data, nowMs)
   turn.weak = weakWith(turn.weak, {
@@ -135,16 +137,16 @@ function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
 }
 
 /** Sees to it that news leaves by then. */
-export function sendBy(turn: Turn, dueMs: number): void {
+export function sendBy(turn: WeakContext, dueMs: number): void {
   if (dueMs < turn.weak.sendMs) turn.weak = weakWith(turn.weak, { sendMs: dueMs })
 }
 
 /** Sets the timer for what comes first. One that runs out too early sets it again. */
-export function wake(turn: Turn): void {
+export function wake(turn: WeakContext): void {
   const { data, lostMs, missingMs, sendMs, wakeMs } = turn.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)
   const dueMs = data.reduce((first, { changeMs, repeatMs }) => Math.min(first, changeMs, repeatMs), firstMs)
   if (dueMs >= wakeMs) return
   turn.weak = weakWith(turn.weak, { wakeMs: dueMs })
-  turn.effects.push({ kind: 'timer', timer: 'weak', afterMs: Math.max(0, dueMs - turn.moment.monotonicMs) })
+  setTimer(turn, ['weak'], Math.max(0, dueMs - turn.moment.monotonicMs))
 }

@@ -3,10 +3,12 @@
  *
  * Nothing of it is written to disk, and nothing of it stays: a slot is forgotten after twice the time for which it is shown.
  */
+
 import { memoByIdentity } from '../base/memo'
 import type { Json } from '../codec/value'
 import { type Champ, champDelete, champEach, champSet, emptyChamp } from '../collections/champ'
 import type { SyncSession } from '../sync/sync-message'
+import type { Turn } from './part'
 
 /** A weak datum as it was declared. */
 export interface WeakTimes {
@@ -164,3 +166,10 @@ export function withoutOld(state: WeakState, at: number, expireMs: number, nowMs
   })
   return datumWith(state, at, { slots, changeMs })
 }
+
+/** What the part adds to the state of a node. */
+export interface WithWeak {
+  weak: WeakState
+}
+
+export type WeakContext = Turn & WithWeak

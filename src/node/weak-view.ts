@@ -3,9 +3,11 @@
  *
  * Who reads brings the time: a timer that is late, as in a tab that sleeps, shows nothing for too long.
  */
+
 import type { Json } from '../codec/value'
 import { champGet, sortedEntries } from '../collections/champ'
 import type { NodeState } from './node-state'
+import type { WithWeak } from './weak-state'
 import { never, type WeakDatum } from './weak-state'
 
 /** What one writer says. */
@@ -41,7 +43,7 @@ export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown
 }
 
 /** What a node has said itself in this life, and not taken back. */
-export function saidBy({ self, weak }: Pick<NodeState, 'self' | 'weak'>, at: number): Json | undefined {
+export function saidBy({ self, weak }: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
   const own = champGet((weak.data[at] as WeakDatum).slots, self)
   return own?.from === self ? own.content : undefined
 }

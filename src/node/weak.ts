@@ -3,25 +3,56 @@
  *
  * Best effort: no dots, no disk, no acknowledgement. Left out: what is shown of the slots (`weak-view.ts`).
  */
+
 import type { OperationId } from '../base/operation-id'
 import { failed, ok } from '../base/outcome'
 import { champDelete, champEach, champGet } from '../collections/champ'
-import type { WeakRequest } from './node-request'
+import type { Judge } from './incoming'
 import type { NodeState } from './node-state'
+import type { Part } from './part'
 import { syncWith } from './partial-state'
-import { reply } from './strong'
-import type { Turn } from './turn'
-import { hearNews, nobody, type WeakParts } from './weak-hear'
+import { reply } from './turn'
+import { weakCodec } from './weak-codec'
+import { hearNews, hearWeak, nobody, type WeakParts } from './weak-hear'
 import { foundBy, giveUpLost, loseWriter, missedBy, showItself } from './weak-lost'
+import type { WeakMessage, WeakRequest } from './weak-message'
 import { repeat, say } from './weak-say'
 import { liveNews, sendNews, wake, write } from './weak-send'
-import { never, olderBy, peerWith, type WeakDatum, weakWith, withoutOld } from './weak-state'
+import type { WeakContext, WeakTimes, WithWeak } from './weak-state'
+import { emptyWeak, never, olderBy, peerWith, type WeakDatum, weakWith, withoutOld } from './weak-state'
+import { saidBy } from './weak-view'
 
 /** By how much the wall clock must get ahead of the monotonic one, from one step to the next, to tell of sleep. */
 const sleepMsMin = 1000
 
+/** Makes the part for these fields. */
+export function weakPart(
+  data: readonly WeakTimes[],
+  judge: Judge = () => undefined,
+): Part<WithWeak, WeakMessage, WeakRequest> {
+  const parts: WeakParts = { data, judge }
+  return {
+    name: 'weak',
+    requests: ['say', 'hear', 'quit'],
+    initial: { weak: emptyWeak(data) },
+    codec: weakCodec,
+    beforeEvent: (turn, before) => countSleep(turn, parts, before),
+    request: (turn, { operation, request }) => requestWeak(turn, parts, operation, request),
+    message: (turn, from, message) => hearWeak(turn, parts, from, message),
+    timer: turn => tickWeak(turn, parts),
+    peerHeard: (turn, peer) => meet(turn, parts, peer),
+    disconnected: (turn, peer) => lose(turn, parts, peer),
+    handOver: (state, nowMs) => [{ kind: 'hear', news: liveNews(state, data, nowMs) }],
+    resume: state =>
+      data.flatMap(({ name, isRepeated }, at) => {
+        const content = isRepeated ? saidBy(state, at) : undefined
+        return content === undefined ? [] : [{ kind: 'say', datum: name, content }]
+      }),
+  }
+}
+
 /** The application says something, takes it back, or brings what was kept elsewhere. */
-export function requestWeak(turn: Turn, parts: WeakParts, operation: OperationId, request: WeakRequest): void {
+function requestWeak(turn: WeakContext, parts: WeakParts, operation: OperationId, request: WeakRequest): void {
   const { data } = parts
   if (turn.life === 0) {
     reply(turn, operation, failed('The node has not started.'))
@@ -42,12 +73,12 @@ export function requestWeak(turn: Turn, parts: WeakParts, operation: OperationId
   reply(turn, operation, ok({ kind: 'said' }))
 }
 
-function isShown({ weak, self }: Turn, at: number): boolean {
+function isShown({ weak, self }: WeakContext, at: number): boolean {
   return champGet((weak.data[at] as WeakDatum).slots, self)?.content !== undefined
 }
 
 /** A peer was heard: one that is new, or has begun a new life, is told all that is live. */
-export function meet(turn: Turn, { data }: WeakParts, name: string): void {
+function meet(turn: WeakContext, { data }: WeakParts, name: string): void {
   if (data.length === 0) return
   const life = syncWith(turn, 'eventual', name).peers.get(name)?.out?.life
   if (life === undefined || champGet(turn.weak.peers, name)?.life === life) return
@@ -62,7 +93,7 @@ export function meet(turn: Turn, { data }: WeakParts, name: string): void {
 }
 
 /** The connection to a peer has ended: others are to pass on what it says, if they still hear it. */
-export function lose(turn: Turn, { data }: WeakParts, name: string): void {
+function lose(turn: WeakContext, { data }: WeakParts, name: string): void {
   loseWriter(turn, data, name)
   missedBy(turn, name)
   wake(turn)
@@ -78,7 +109,7 @@ export function lose(turn: Turn, { data }: WeakParts, name: string): void {
 }
 
 /** The monotonic clock of some machines stands still while they sleep: what was said before is older than it tells. */
-export function countSleep(turn: Turn, { data }: WeakParts, before: NodeState): void {
+function countSleep(turn: WeakContext, { data }: WeakParts, before: NodeState): void {
   const { wallMs, monotonicMs } = turn.moment
   const sleptMs = wallMs - monotonicMs - before.aheadMs
   if (before.life === 0 || data.length === 0 || sleptMs < sleepMsMin) return
@@ -87,7 +118,7 @@ export function countSleep(turn: Turn, { data }: WeakParts, before: NodeState): 
 }
 
 /** Time has passed: what is due is said again, what is old goes, what is new is told. */
-export function tickWeak(turn: Turn, { data }: WeakParts): void {
+function tickWeak(turn: WeakContext, { data }: WeakParts): void {
   const { monotonicMs: nowMs } = turn.moment
   turn.weak = weakWith(turn.weak, { wakeMs: never })
   repeat(turn, data)

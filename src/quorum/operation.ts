@@ -57,3 +57,26 @@ export interface ReplicaFunction<State, Ask, Answer> {
   readonly initial: State
   readonly answer: (state: State, ask: Ask) => Replied<State, Answer>
 }
+
+/** Carries out the effects of one operation: over promises, in `serve`, or in the node of a store. */
+export interface OperationHost<Ask, Value> {
+  ask(to: string, call: number, ask: Ask): void
+  setTimer(timer: string, afterMs: number): void
+  cancelTimer(timer: string): void
+  note(note: string): void
+  done(outcome: Outcome<Value>): void
+}
+
+/** Passes the effects of a step to a host, in order. */
+export function runEffects<Ask, Value>(
+  effects: readonly OperationEffect<Ask, Value>[],
+  host: OperationHost<Ask, Value>,
+): void {
+  for (const effect of effects) {
+    if (effect.kind === 'ask') host.ask(effect.to, effect.call, effect.ask)
+    else if (effect.kind === 'timer') host.setTimer(effect.timer, effect.afterMs)
+    else if (effect.kind === 'cancel') host.cancelTimer(effect.timer)
+    else if (effect.kind === 'note') host.note(effect.note)
+    else host.done(effect.outcome)
+  }
+}

@@ -7,7 +7,8 @@
 
 import type { Outcome } from '../base/outcome'
 import type { Moment } from '../base/protocol'
-import type { Operation, OperationEffect, OperationEvent } from './operation'
+import type { Operation, OperationEvent, OperationHost } from './operation'
+import { runEffects } from './operation'
 
 /** What `AbortSignal` has of it that is needed here. */
 export interface AbortSignalLike {
@@ -95,32 +96,30 @@ export async function runOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   options: RunOptions<State, Ask, Answer>,
 ): Promise<Outcome<Value>> {
-  const { now, random, signal, keep, note } = options
+  const { now, random, signal, keep } = options
   const events = mailbox<OperationEvent<Answer>>()
   const over = mailbox<void>()
-  const whenOver = over.take()
   const hear: Hear<Answer> = event => {
     const wallMs = Math.floor(now())
     events.put({ ...event, wallMs, monotonicMs: wallMs, random: Math.floor(random() * 4294967296) })
   }
   const abort = () => hear({ kind: 'abort' })
-  const timer = timersOf(hear, options, whenOver)
+  let outcome: Outcome<Value> | undefined
+  const host = hostOf(hear, options, over.take(), (last: Outcome<Value>) => {
+    outcome ??= last
+  })
   signal?.addEventListener('abort', abort)
   try {
     if (signal?.aborted) abort()
     hear({ kind: 'begin' })
     let state = operation.initial
-    for (;;) {
+    while (outcome === undefined) {
       const step = operation.step(state, await events.take())
       if (keep !== undefined && step.state !== state) await keep(step.state)
       state = step.state
-      for (const effect of step.effects) {
-        if (effect.kind === 'done') return effect.outcome
-        if (effect.kind === 'ask') askOne(hear, options, effect, whenOver)
-        else if (effect.kind === 'note') note?.(effect.note)
-        else timer(effect)
-      }
+      runEffects(step.effects, host)
     }
+    return outcome
   } finally {
     signal?.removeEventListener('abort', abort)
     over.put()
@@ -130,39 +129,34 @@ export async function runOperation<State, Ask, Answer, Value>(
 /** An event without its moment. */
 type Bare<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
 type Hear<Answer> = (event: Bare<OperationEvent<Answer>>) => void
-type EffectOf<Kind, Ask> = Extract<OperationEffect<Ask, never>, { readonly kind: Kind }>
 
-/** Asks one replica and hears what becomes of it. Whatever it does, nothing is thrown here. */
-async function askOne<State, Ask, Answer>(
+/** Turns asks and timers into promises, and their results into events. Of two timers under one name the later counts. */
+function hostOf<State, Ask, Answer, Value>(
   hear: Hear<Answer>,
-  { ask }: RunOptions<State, Ask, Answer>,
-  { to: from, call, ask: what }: EffectOf<'ask', Ask>,
+  { ask, sleep, note }: RunOptions<State, Ask, Answer>,
   over: Promise<void>,
-): Promise<void> {
-  try {
-    hear({ kind: 'answer', from, call, answer: await ask(from, what, over) })
-  } catch (error) {
-    const isCertain = (error as { readonly isCertain?: unknown } | null | undefined)?.isCertain === true
-    hear({ kind: 'failure', from, call, isCertain })
-  }
-}
-
-/** Sets timers and takes them back; of two under one name the later counts. */
-function timersOf<State, Ask, Answer>(
-  hear: Hear<Answer>,
-  { sleep }: RunOptions<State, Ask, Answer>,
-  over: Promise<void>,
-): (effect: EffectOf<'timer' | 'cancel', Ask>) => void {
-  const set = new Map<string, object>()
-  return effect => {
-    const { timer } = effect
-    const mark = {}
-    set.set(timer, mark)
-    if (effect.kind === 'cancel') return
-    const ring = () => {
-      if (set.get(timer) === mark) hear({ kind: 'timer', timer })
-    }
-    sleep(effect.afterMs, over).then(ring, ring)
+  done: (outcome: Outcome<Value>) => void,
+): OperationHost<Ask, Value> {
+  const timers = new Map<string, () => void>()
+  return {
+    async ask(from, call, what) {
+      try {
+        hear({ kind: 'answer', from, call, answer: await ask(from, what, over) })
+      } catch (error) {
+        const isCertain = (error as { readonly isCertain?: unknown } | null | undefined)?.isCertain === true
+        hear({ kind: 'failure', from, call, isCertain })
+      }
+    },
+    setTimer(timer, afterMs) {
+      const ring = () => {
+        if (timers.get(timer) === ring) hear({ kind: 'timer', timer })
+      }
+      timers.set(timer, ring)
+      sleep(afterMs, over).then(ring, ring)
+    },
+    cancelTimer: timer => timers.delete(timer),
+    note: text => note?.(text),
+    done,
   }
 }
 

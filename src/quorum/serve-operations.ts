@@ -1,10 +1,12 @@
 /**
  * The coordinator's half of a node: operations under way, and which of them an answer or a timer is for.
  */
+
 import type { OperationId } from '../base/operation-id'
 import { unknown } from '../base/outcome'
 import type { Moment, ProtocolEffect } from '../base/protocol'
 import type { Operation, OperationEvent } from './operation'
+import { runEffects } from './operation'
 
 /** An operation of which only its asks, answers and value are known. */
 // biome-ignore lint/suspicious/noExplicitAny: operations of all kinds run beside each other; each sees its own state only.
@@ -96,27 +98,19 @@ function told<Stored, Ask, Answer, Value>(
 ): RunningStep<Stored, Ask, Answer, Value> {
   const step = operation.step(state, { ...heard, wallMs, monotonicMs, random })
   let isDone = false
-  const effects = step.effects.map((effect): ServeEffect<Stored, Ask, Answer, Value> => {
-    switch (effect.kind) {
-      case 'ask': {
-        const { to, call, ask } = effect
-        return { kind: 'send', to, message: { kind: 'ask', operation: operation.id, attempt, call, ask } }
-      }
-      case 'done': {
-        isDone = true
-        const { outcome } = effect
-        const isOpen = isRetry && outcome.kind === 'failed'
-        return {
-          kind: 'reply',
-          operation: operation.id,
-          outcome: isOpen ? unknown(operation.id, outcome.reason, outcome) : outcome,
-        }
-      }
-      case 'note':
-        return effect
-      default:
-        return { ...effect, timer: `${attempt} ${effect.timer}` }
-    }
+  const effects: ServeEffect<Stored, Ask, Answer, Value>[] = []
+  const { id } = operation
+  runEffects(step.effects, {
+    ask: (to, call, ask) =>
+      effects.push({ kind: 'send', to, message: { kind: 'ask', operation: id, attempt, call, ask } }),
+    setTimer: (timer, afterMs) => effects.push({ kind: 'timer', timer: `${attempt} ${timer}`, afterMs }),
+    cancelTimer: timer => effects.push({ kind: 'cancel', timer: `${attempt} ${timer}` }),
+    note: note => effects.push({ kind: 'note', note }),
+    done(outcome) {
+      isDone = true
+      const isOpen = isRetry && outcome.kind === 'failed'
+      effects.push({ kind: 'reply', operation: id, outcome: isOpen ? unknown(id, outcome.reason, outcome) : outcome })
+    },
   })
   const rest = running.filter(each => each.attempt !== attempt)
   return { running: isDone ? rest : [...rest, { operation, attempt, isRetry, state: step.state }], effects }

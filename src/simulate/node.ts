@@ -125,7 +125,7 @@ function carryOut(world: World, node: NodeCell, effect: Effect): void {
       send(world, node, effect.to, effect.message)
       return
     case 'timer':
-      setTimer(world, node, effect.timer, effect.afterMs)
+      setTimer(world, node, effect)
       return
     case 'cancel':
       cancelTimer(node, effect.timer)
@@ -142,10 +142,14 @@ function carryOut(world: World, node: NodeCell, effect: Effect): void {
   }
 }
 
-function setTimer(world: World, node: NodeCell, timer: string, afterMs: number): void {
+/** The body of a timer's entry in the queue. */
+export type TimerEffect = Extract<ProtocolEffect<never, never, never>, { readonly kind: 'timer' }>
+
+function setTimer(world: World, node: NodeCell, effect: TimerEffect): void {
+  const { timer, afterMs } = effect
   cancelTimer(node, timer)
   const at = world.now + virtualUs(node, Math.max(0, Math.floor(afterMs * 1000)))
-  node.timers.set(timer, enqueue(world.queue, at, entryKind.timer, node.index, -1, node.life, timer))
+  node.timers.set(timer, enqueue(world.queue, at, entryKind.timer, node.index, -1, node.life, effect))
 }
 
 function cancelTimer(node: NodeCell, timer: string): void {

@@ -1,11 +1,13 @@
 /**
  * Runs a schedule: takes what is to happen, in order, until everything is over or something is wrong.
  */
+import type { Moment } from '../base/protocol'
 import type { Verdict } from '../check/verdict'
 import { act, begin, strike } from './action'
 import { closeOpen, losePatience, takeReply } from './client'
 import { finishWrite } from './disk'
 import { beginPathFault, drop, passes, refusesDamage } from './network'
+import type { TimerEffect } from './node'
 import { isReady, momentOf, startNode, take } from './node'
 import { dequeue, type Entry, entryKind } from './queue'
 import { beginRecovery, endFault, isSettled } from './recovery'
@@ -166,8 +168,7 @@ function tell(world: World, node: NodeCell, entry: Entry): void {
       return
     }
     case entryKind.timer:
-      node.timers.delete(entry.body as string)
-      take(world, node, { kind: 'timer', timer: entry.body as string, wallMs, monotonicMs, random })
+      fire(world, node, entry.body as TimerEffect, { wallMs, monotonicMs, random })
       return
     case entryKind.persisted: {
       const done = finishWrite(world, node)
@@ -194,7 +195,8 @@ function traceEvent(world: World, node: NodeCell, entry: Entry): void {
   if (entry.kind === entryKind.deliver) {
     const from = (world.nodes[entry.other] as NodeCell).id
     world.trace?.push({ ...base, kind: 'deliver', from, message: entry.number, text: traceText(entry.body) })
-  } else if (entry.kind === entryKind.timer) world.trace?.push({ ...base, kind: 'timer', timer: entry.body as string })
+  } else if (entry.kind === entryKind.timer)
+    world.trace?.push({ ...base, kind: 'timer', timer: (entry.body as TimerEffect).timer })
   else if (entry.kind === entryKind.persisted) {
     const { token, key } = node.writes[0] ?? { token: 0, key: '' }
     world.trace?.push({ ...base, kind: 'persisted', token, text: key })
@@ -233,4 +235,15 @@ function runOf(world: World): Run {
     trace,
     hash: trace.length === 0 ? 0 : traceHash(trace),
   }
+}
+
+function fire(
+  world: World,
+  node: NodeCell,
+  { timer, detail }: TimerEffect,
+  { wallMs, monotonicMs, random }: Moment,
+): void {
+  node.timers.delete(timer)
+  if (detail === undefined) take(world, node, { kind: 'timer', timer, wallMs, monotonicMs, random })
+  else take(world, node, { kind: 'timer', timer, detail, wallMs, monotonicMs, random })
 }

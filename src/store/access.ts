@@ -1,22 +1,15 @@
 /**
- * Who may do what at this store: asks `authorize`, keeps what each peer may do, and judges what peers want to change.
+ * The role and permissions of each peer of this store.
  *
- * Left out: what this store may do at others, see `rights.ts`.
+ * Left out: enforcing them (`rules.ts`), and what this store may do at others (`rights.ts`).
  */
-import { invariant, show } from '../base/error'
-import { valueOfDatum } from '../node/datum'
-import type { IncomingChange, Judge } from '../node/incoming'
-import { shownBy } from '../node/incoming'
-import type { StrongDatum } from '../node/register-value'
-import type { Connection } from './adapter'
-import { checkedGrant } from './check-permissions'
-import { FewMap, FewSet } from './few'
-import { everything, type Grant, includes } from './grant'
-import type { Hello } from './hello'
-import { judgeOf } from './judge'
-import type { Admission, LinkedPeer, Links, LinksOptions } from './links'
+import { invariant } from '../base/error'
+import type { Judge } from '../node/incoming'
+import { FewMap } from './few'
+import type { Permissions } from './grant'
+import { type Grant, includes } from './grant'
+import type { LinkedPeer, Links, LinksOptions } from './links'
 import type { StoreOptions } from './options'
-import type { Permissions } from './permissions'
 import type { Plan } from './plan'
 
 /** What this needs of the store. */
@@ -32,7 +25,7 @@ export interface AccessParts {
 }
 
 /** What is known of a peer. */
-interface Known extends Pick<LinkedPeer, 'given' | 'role'> {
+export interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
   /** What it could do in connections whose changes may still wait. */
   readonly before: readonly (Grant | undefined)[]
 }
@@ -54,26 +47,14 @@ export interface Access {
 /** Of how many peers that are gone it is remembered what they could do: changes that came before a connection closed may still wait. */
 const goneMax = 1000
 
-/** Makes the rules that the options of a store say. */
-export function accessOf(parts: AccessParts): Access {
-  return new StoreAccess(parts)
-}
-
-class StoreAccess implements Access {
+/** A store without `authorize` and `canApply`. It allows everything, and remembers the roles of its peers. */
+export class OpenAccess implements Access {
   readonly authorize: Access['authorize'] = undefined
   readonly judge: Access['judge'] = undefined
-  private readonly peers = new FewMap<string, Known>()
+  protected readonly peers = new FewMap<string, KnownPeer>()
   private count = 0
-  /** The classes of data in which `canApply` has forbidden changes of a server. */
-  private apart: FewSet<string> | undefined = undefined
 
-  constructor(private readonly parts: AccessParts) {
-    const { authorize, canApply } = parts.options
-    const allows = canApply && judgeOf(canApply, parts.onError)
-    if (authorize !== undefined) this.authorize = (connection, hello) => this.admitted(authorize, connection, hello)
-    if (authorize !== undefined || allows !== undefined)
-      this.judge = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
-  }
+  constructor(protected readonly parts: AccessParts) {}
 
   isClient(peer: string): boolean {
     return this.peers.get(peer)?.role === 'client'
@@ -87,78 +68,10 @@ class StoreAccess implements Access {
     if (++this.count % goneMax === 0) this.forget()
   }
 
-  permit(wires: Links, peer: string, permissions: Permissions | boolean): void {
-    const { options, plan } = this.parts
-    invariant(options.authorize !== undefined, 'argument', () => {
+  permit(_wires: Links, _peer: string, _permissions: Permissions | boolean): void {
+    invariant(this.authorize !== undefined, 'argument', () => {
       return 'permit: this store has no authorize, so a peer that reconnects may do everything. Open the store with authorize.'
     })
-    const given =
-      permissions === true
-        ? everything
-        : permissions === false
-          ? undefined
-          : checkedGrant(permissions, 'permit got', plan)
-    const known = this.peers.get(peer)
-    if (given === undefined && known !== undefined) this.peers.set(peer, { ...known, given })
-    invariant(wires.permit(peer, given), 'argument', () => {
-      return `permit: no peer ${show(peer)} is connected. status().peers has the names of those that are.`
-    })
-  }
-
-  private admitted(
-    authorize: NonNullable<StoreOptions['authorize']>,
-    connection: Connection,
-    hello: Hello,
-  ): Promise<Admission> {
-    // Of the hello only this: its credentials must not stay in memory until there is an answer.
-    const { name } = hello
-    return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
-      .then(answer => this.admission(answer, name))
-      .catch(error => {
-        this.parts.onError(error)
-        return false
-      })
-  }
-
-  private admission(answer: unknown, name: string): Admission {
-    if (typeof answer === 'boolean' || typeof answer === 'string') return answer
-    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
-    return grant.members || !this.parts.members().includes(name)
-      ? grant
-      : `the name ${name} is that of a member, and needs the permission members`
-  }
-
-  /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
-  private isBelieved(name: string, { given = everything, role }: Known): boolean {
-    return given.forward || (given === everything && (role === 'server' || this.parts.members().includes(name)))
-  }
-
-  /** @param allows `canApply`; undefined to check only permissions. */
-  private problemOf(came: IncomingChange, allows: Judge | undefined): string | undefined {
-    const { options, plan } = this.parts
-    const change = came.of === 'strong' ? inFields(came, plan) : came
-    const peer = this.peers.get(change.from)
-    const grants = [peer?.given, ...(peer !== undefined && this.parts.isUnmet(change.from) ? peer.before : none)]
-    const isAllowed =
-      options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
-    if (!isAllowed) return `There is no permission to change ${change.data.join(', ') || 'this'}.`
-    if (allows === undefined) return undefined
-    const writers = [...new Set([...change.writers, change.from])]
-    const reason = allows(peer !== undefined && this.isBelieved(change.from, peer) ? change : { ...change, writers })
-    if (reason !== undefined && peer?.role === 'server') this.tellApart(change)
-    return reason
-  }
-
-  /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
-  private tellApart({ of, from, data }: IncomingChange): void {
-    this.apart ??= new FewSet()
-    if (this.apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
-    this.apart.add(of)
-    this.parts.onError(
-      new Error(
-        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} that the server ${show(from)} has, so no further ${of} data is received from there. Return true for the changes of servers, and set canApply there.`,
-      ),
-    )
   }
 
   /** Nobody who is connected is forgotten, however many names others use. */
@@ -170,35 +83,14 @@ class StoreAccess implements Access {
 
 const none: readonly (Grant | undefined)[] = []
 
-/** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
-function inFields(change: IncomingChange, { strong }: Plan): IncomingChange {
-  const data = change.data.flatMap(key => {
-    const names = strong.filter(place => place.key === key).map(({ name }) => name)
-    return names.length === 0 ? [key] : names
-  })
-  const look = (field: string): unknown => {
-    const place = strong.find(({ name }) => name === field)
-    return place && valueOfDatum(place.type, change.value[field] as StrongDatum | undefined)
-  }
-  return { ...change, data, value: shownBy(data, look) }
-}
-
-function canChange({ write, strong, members }: Grant, { of, data }: IncomingChange): boolean {
-  if (of === 'members') return members
-  // Who may change nothing does not add to the history either.
-  if (of !== 'strong' && of !== 'quorum')
-    return (write === true || write.length > 0) && data.every(name => includes(write, name))
-  return strong === true || (data.length > 0 && data.every(name => strong.includes(name)))
-}
-
 /** The fields that one of the two does not receive from the other. */
 export function hiddenOf(
   { given, received }: Pick<LinkedPeer, 'given' | 'received'>,
-  { local, weak, strong, quorum }: Plan,
+  { fields }: Plan,
 ): readonly string[] {
   const isHidden = (name: string): boolean =>
     [given, received].some(grant => grant !== undefined && !includes(grant.read, name))
-  return [...local, ...weak, ...strong, ...quorum].flatMap(({ name }) => (isHidden(name) ? [name] : []))
+  return fields.flatMap(({ name }) => (isHidden(name) ? [name] : []))
 }
 
 /** The fields that a peer does not let this store read; undefined if it does not decide about that, as a client. */

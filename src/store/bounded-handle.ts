@@ -4,25 +4,60 @@
  * What a read gives is the same object as long as its kind and its value are the same: then there is nothing to tell a listener. How old
  * it may be is measured whenever somebody looks. Left out: how that is proven (`node/age.ts`).
  */
+
+import type { Outcome } from '../base/outcome'
 import { failed, ok } from '../base/outcome'
-import type { AnyCrdt, Value } from '../crdt/contract'
+import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { weakerReads } from '../development/weaker-reads'
 import { ageIn, missingWrites, type Now, othersIn, passedMs, provenBy } from '../node/age'
+import type { WithAges } from '../node/age-state'
+import { agePart } from '../node/age-steps'
 import type { DataClass } from '../node/node-message'
-import type { Bounds } from '../node/node-state'
 import type { Bounded } from '../policy/bounded'
-import { type Core, checkDeadline } from './core'
-import type { Age, BoundedHandle, BoundedRead } from './handles'
+import type { Core } from './core'
 import { localChange, localReader } from './local-handle'
 import type { LocalPlace } from './plan'
-import { timeKeeper } from './time-keeper'
+import type { Clock } from './platform'
+import type { ReachedOptions, Receipt } from './receipt'
+import type { Runtime } from './runtime'
+import { checkDeadline } from './waiters'
+import type { Subscribe } from './watchers'
 
-/** The smallest bound of each class. */
-export function boundsOf(local: readonly LocalPlace[]): Bounds {
-  const bounds: { [Of in DataClass]?: number } = {}
-  for (const { of, datum } of local)
-    if (datum.guarantee === 'bounded') bounds[of] = Math.min(bounds[of] ?? datum.stalenessMs, datum.stalenessMs)
-  return bounds
+/** What a bounded read gives: a value that is young enough, or the news that it is not. */
+export type BoundedRead<V, Otherwise extends 'fail' | 'serve'> =
+  | Fresh<V>
+  | (Otherwise extends 'serve' ? TooStale & { readonly value: V | undefined } : TooStale)
+
+/** How old what is shown may be, as far as it is proven. */
+export interface Age {
+  /** All that any member had so many milliseconds ago is in it; undefined when that was never proven. */
+  readonly stalenessMs: number | undefined
+  /** How many writes members are known to have that are not here, of all data of the class. */
+  readonly missing: number
+}
+
+/** A value within its bound. */
+export interface Fresh<V> extends Age {
+  readonly kind: 'fresh'
+  readonly value: V
+  readonly stalenessMs: number
+}
+
+/** A value that may be older than its bound. With `otherwise: 'serve'` it is told all the same, up to its second bound. */
+export interface TooStale extends Age {
+  readonly kind: 'tooStale'
+}
+
+/** A datum that is always here and says how old it may be. */
+export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'serve'> {
+  /** What it shows now, if it is young enough now. */
+  readonly value: BoundedRead<Value<T>, Otherwise>
+  /** Waits until what it shows is young enough; `failed` when it is not by the deadline. */
+  readonly fresh: (options?: ReachedOptions) => Promise<Outcome<Value<T>>>
+  /** Changes it here, at once. */
+  readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
+  /** Calls `listener` when the value becomes another, and when it becomes too old or young enough again. */
+  readonly subscribe: Subscribe<BoundedRead<Value<T>, Otherwise>>
 }
 
 /** What a read showed, and how old that was when it was looked at last. */
@@ -38,11 +73,21 @@ interface Measured extends Now {
   readonly missing: number
 }
 
-/** The handle of a bounded datum. */
-export function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace): BoundedHandle<T, 'serve'> {
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Bounded<AnyCrdt>> = {
+  part(fields) {
+    // The smallest bound of each class counts.
+    const bounds: { [Of in DataClass]?: number } = {}
+    for (const { datum } of fields)
+      bounds[datum.over] = Math.min(bounds[datum.over] ?? datum.stalenessMs, datum.stalenessMs)
+    return agePart(bounds)
+  },
+  handle: boundedHandle,
+}
+
+function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace<Bounded<T>>): BoundedHandle<T, 'serve'> {
   type Read = BoundedRead<Value<T>, 'serve'>
-  const { of } = place
-  const datum = place.datum as Bounded<T>
+  const { of, datum } = place
   const { stalenessMs, versions, otherwise, serveMs } = datum
   const change = localChange<T>(core, place)
   const readPlain = localReader<T>(core, place)
@@ -101,7 +146,7 @@ export function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace):
 
 /** How old the data are by what members have said, and by what has come back over the stream of an engine. */
 function ageOf(core: Core, of: DataClass, at: Now): number | undefined {
-  const byMembers = ageIn(core.state(), of, at)
+  const byMembers = ageIn(core.state<WithAges>(), of, at)
   if (core.relay === undefined) return byMembers
   const proven = core.relay.provenAt()
   const hasMembers = core.state().members.members.length > 0
@@ -130,9 +175,9 @@ function missingCounter(core: Core, of: DataClass): () => number {
   let last: readonly unknown[] = []
   let missing = 0
   return () => {
-    const { members, ages, [of]: data } = core.state()
+    const { members, ages, [of]: data } = core.state<WithAges>()
     const now = [members, ages[of], data.sync.replica.seen, data.sync.peers]
-    if (now.some((part, i) => part !== last[i])) missing = missingWrites(core.state(), of)
+    if (now.some((part, i) => part !== last[i])) missing = missingWrites(core.state<WithAges>(), of)
     last = now
     return missing
   }
@@ -140,7 +185,7 @@ function missingCounter(core: Core, of: DataClass): () => number {
 
 function tooStale(core: Core, of: DataClass, now: Now, boundMs: number, reason: string) {
   const others = othersIn(core.state())
-  const by = provenBy(core.state(), of, now, boundMs)
+  const by = provenBy(core.state<WithAges>(), of, now, boundMs)
   const silent = others.filter(name => !by.includes(name))
   const why =
     core.state().members.members.length === 0
@@ -151,4 +196,49 @@ function tooStale(core: Core, of: DataClass, now: Now, boundMs: number, reason: 
         ? `Not all is here that ${silent.join(', ')} had, or there is no answer.`
         : 'Too many writes are missing.'
   return failed(`${why} ${reason}`, { needed: others.length, got: by.length, by })
+}
+
+/** A timer for as long as it is kept. */
+export interface TimeKeeper {
+  /** Something may be another in so many milliseconds. A timer that runs out earlier will do: who is woken looks again. */
+  readonly wakeIn: (ms: number) => void
+  /** Keeps time until the function given back is called. */
+  readonly keep: () => () => void
+}
+
+interface Timer {
+  readonly dueMs: number
+  readonly stop: () => void
+}
+
+/** Keeps time by a clock, and calls `wake`. */
+export function timeKeeper(clock: Clock, wake: () => void): TimeKeeper {
+  let keeping = 0
+  let timer: Timer | undefined
+
+  function stop(): void {
+    timer?.stop()
+    timer = undefined
+  }
+
+  return {
+    wakeIn(ms) {
+      const dueMs = clock.monotonicMs() + ms
+      if (keeping === 0 || (timer !== undefined && timer.dueMs <= dueMs)) return
+      stop()
+      const wakeUp = (): void => {
+        timer = undefined
+        wake()
+      }
+      timer = { dueMs, stop: clock.after(ms, wakeUp, false) }
+    },
+    keep() {
+      let isKept = true
+      keeping++
+      return () => {
+        if (isKept && --keeping === 0) stop()
+        isKept = false
+      }
+    },
+  }
 }

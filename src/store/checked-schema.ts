@@ -1,7 +1,7 @@
 /**
  * What `open` takes as a schema, so that the compiler says in one line how to correct a mistake in it.
  *
- * A field that is wrong must have a text as its type, which is what the error names. Left out: programs without types, which `plan.ts` tells.
+ * A field that is wrong must have a text as its type, which is what the error names. Left out: programs without types, which `make-plan.ts` tells.
  */
 import type { AddWinsSet } from '../crdt/add-wins-set'
 import type { AnyCrdt } from '../crdt/contract'

@@ -4,23 +4,22 @@
  * A store has one life after another when it takes a storage over from another holder; what handles hold stays. Left out: how
  * a life begins (`life.ts`).
  */
-import { type Duration, duration } from '../base/duration'
+
 import { InvariantError } from '../base/error'
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
 import type { DataClass } from '../node/node-message'
-import type { NodeReply, NodeRequest } from '../node/node-request'
+import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-request'
 import type { NodeState } from '../node/node-state'
-import type { Unreachable } from '../policy/guarantee'
 import type { EngineRelay } from './engine-relay'
 import type { EngineStrong } from './engine-strong'
-import type { AskOptions } from './handles'
+import type { FewSet } from './few'
 import type { Plan } from './plan'
 import type { Clock } from './platform'
 import { unheard } from './promises'
-import { type Living, type Questions, questions, type StrongRequest } from './questions'
 import { sentence } from './refusals'
 import type { Rights } from './rights'
+import type { Shell } from './shell'
 import type { Waiters } from './waiters'
 import type { Watchers } from './watchers'
 
@@ -30,15 +29,17 @@ export interface Core {
   readonly clock: Clock
   readonly watchers: Watchers
   readonly waiters: Waiters
-  readonly state: () => NodeState
+  /** The state of the node. `Added` is what the caller's part adds to it. */
+  readonly state: <Added = unknown>() => NodeState & Added
+  readonly living: () => Living
   /** The name under which others know this store now. */
   readonly self: () => string
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
   readonly assertOpen: () => void
   /** Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. */
   readonly change: (of: DataClass, recipe: (edit: never) => unknown) => OperationId | undefined
-  /** Takes in what was encoded elsewhere or is said under weak data, or makes a change that edits nothing. */
-  readonly take: (request: Extract<NodeRequest, { kind: 'join' | 'offer' | 'attest' | 'say' | 'hear' }>) => void
+  /** Makes a request that a part answers in the same step. Throws if it fails. */
+  readonly take: <Request extends NodeRequest = ReplicatedRequest>(request: NoInfer<Request>) => void
   /** What the servers let this store change. */
   readonly rights: Rights
   /** Keeps strong data in place of the members. */
@@ -47,25 +48,29 @@ export interface Core {
   readonly relay: EngineRelay | undefined
   /** Says for a message why the last connection was refused, if one was: mostly nobody listens to `onRefused`. */
   readonly refusal: () => string
-  /** Asks for what others must agree on. */
-  readonly ask: (request: StrongRequest, options: AskOptions, otherwise?: Unreachable) => Promise<Outcome<NodeReply>>
+  /** True if there are peers that may say who the members are. */
+  readonly isWaitedFor: boolean
+  /** Set by the first request that is answered later (`questions.ts`). */
+  questions: ReplyListener | undefined
 }
 
-/** A core, and what the lives of the node tell it. */
-export interface LiveCore extends Core {
+/** Receives the answers of the node. */
+export interface ReplyListener {
   readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
-  /** A life is over: what was asked of it is not answered any more. */
+  /** The node was replaced: it answers nothing more. */
   readonly ended: (reason: string) => void
+}
+
+/** The same as `open` holds it. */
+export interface LiveCore extends Core, ReplyListener {
   /** Nothing is asked for from now on. */
   readonly close: () => void
 }
 
 /** What a core is made from. */
 export interface CoreParts
-  extends Pick<Core, 'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay'> {
+  extends Pick<Core, 'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor'> {
   readonly lives: { readonly current: () => Living }
-  /** Whether there are peers that may say who the members are. */
-  readonly isWaitedFor: boolean
 }
 
 /** Makes the core of a store over whatever life goes on. */
@@ -82,9 +87,8 @@ class StoreCore implements LiveCore {
   readonly strong: EngineStrong | undefined
   readonly relay: EngineRelay | undefined
   private readonly lives: CoreParts['lives']
-  private readonly isWaitedFor: boolean
-  /** Most stores have no data about which others must agree. */
-  private asked: Questions | undefined = undefined
+  readonly isWaitedFor: boolean
+  questions: ReplyListener | undefined = undefined
   private isClosed = false
 
   constructor(parts: CoreParts) {
@@ -99,8 +103,12 @@ class StoreCore implements LiveCore {
     this.isWaitedFor = parts.isWaitedFor
   }
 
-  state(): NodeState {
-    return this.lives.current().shell.state()
+  living(): Living {
+    return this.lives.current()
+  }
+
+  state<Added>(): NodeState & Added {
+    return this.lives.current().shell.state() as NodeState & Added
   }
 
   self(): string {
@@ -119,30 +127,23 @@ class StoreCore implements LiveCore {
   change(of: DataClass, recipe: (edit: never) => unknown): OperationId | undefined {
     this.assertOpen()
     const guarded = guard(this.rights.guarded(recipe))
-    const request: NodeRequest = { kind: 'change', of, recipe: guarded.recipe as never, now: this.clock.wallMs() }
+    const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now: this.clock.wallMs() }
     const operation = operationOf(this.lives.current().shell.request(request), guarded.thrown())
     this.watchers.tellSync()
     return operation
   }
 
-  take(request: Parameters<Core['take']>[0]): void {
+  take(request: NodeRequest): void {
     this.assertOpen()
     operationOf(this.lives.current().shell.request(request), undefined)
   }
 
-  async ask(request: StrongRequest, options: AskOptions, otherwise: Unreachable = 'fail'): Promise<Outcome<NodeReply>> {
-    this.assertOpen()
-    checkDeadline(options.deadline)
-    this.asked ??= questions(this, () => this.lives.current(), this.isWaitedFor)
-    return this.asked.ask(request, options, otherwise)
-  }
-
   replied(operation: OperationId, outcome: Outcome<NodeReply>): void {
-    this.asked?.replied(operation, outcome)
+    this.questions?.replied(operation, outcome)
   }
 
   ended(reason: string): void {
-    this.asked?.ended(reason)
+    this.questions?.ended(reason)
     this.waiters.settle()
   }
 
@@ -178,7 +179,11 @@ function operationOf(
   return outcome.value.kind === 'changed' ? outcome.value.operation : undefined
 }
 
-/** A deadline that makes no sense is refused before anything is asked for. */
-export function checkDeadline(deadline: Duration | undefined): void {
-  if (deadline !== undefined) duration(deadline)
+/** The life that goes on now. */
+export interface Living {
+  readonly name: string
+  readonly shell: Shell
+  /** The peers to which there is a way. */
+  readonly connected: FewSet<string>
+  readonly refusal: () => string | undefined
 }

@@ -3,12 +3,13 @@
  *
  * All copies take over all changes in one order, so a position says what was seen, whichever copy was read.
  */
+
 import { duration } from '../base/duration'
 import { failed, type Outcome, ok } from '../base/outcome'
 import type { RegisterValue } from '../node/register-value'
 import type { EngineCopies, EnginePosition } from './engine-adapter'
 import { dataOf, registerOf } from './engine-registers'
-import type { CopyOptions, CopyRead } from './handles'
+import type { ReachedOptions } from './receipt'
 import type { Waiters } from './waiters'
 
 /** Reads the register of a key. */
@@ -69,4 +70,16 @@ export function copyReader({ copies, waiters, nameOf }: CopyParts): {
       return waiters.wait({ check: () => outcome, over: failed, deadline, signal })
     },
   }
+}
+
+/** What the reader of a copy has seen before. */
+export interface CopyOptions extends ReachedOptions {
+  /** From an earlier read of a copy, here or elsewhere. What this store itself has written and read is always in it. */
+  readonly token?: string
+}
+
+/** A value as a copy has it, and the token of all that its reader has seen now. */
+export interface CopyRead<V> {
+  readonly value: V
+  readonly token: string
 }

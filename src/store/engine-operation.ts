@@ -7,7 +7,8 @@
  */
 import type { OperationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import type { NodeReply, RegisterChange } from '../node/node-request'
+import type { NodeReply } from '../node/node-request'
+import type { RegisterChange } from '../node/strong-message'
 import { backOffMs } from '../quorum/round'
 import type { EngineOutcome, EngineSwap, EngineWrite } from './engine-adapter'
 import { bytesOfRegister, changed, dataOf, type Register } from './engine-registers'

@@ -6,8 +6,7 @@
  */
 import { DecodeError } from '../codec/decode-error'
 import { sizeMaxDefault } from '../codec/format'
-import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../node/blobs'
-import { readText, writeText } from '../node/strong-codec'
+import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../node/blobs'
 
 /** A message, or a part of one. */
 export interface Part {

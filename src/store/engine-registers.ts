@@ -6,9 +6,9 @@
  */
 import type { OperationId } from '../base/operation-id'
 import { checkData } from '../node/datum'
-import type { RegisterChange } from '../node/node-request'
 import type { RegisterValue } from '../node/register-value'
 import { decodeRegister, encodeRegister } from '../node/strong-codec'
+import type { RegisterChange } from '../node/strong-message'
 import { type Applied, applyOnce, type CasState, emptyCasState } from '../quorum/cas-state'
 import type { EngineEntry } from './engine-adapter'
 

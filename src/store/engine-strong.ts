@@ -3,19 +3,22 @@
  *
  * Left out: how one operation goes (`engine-operation.ts`).
  */
+
 import { duration } from '../base/duration'
 import { type OperationId, operationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
-import type { NodeReply, RegisterChange } from '../node/node-request'
+import type { NodeReply } from '../node/node-request'
+import type { RegisterChange } from '../node/strong-message'
 import type { EngineDeadline, EngineEntry, EngineOutcome, StrongEngine } from './engine-adapter'
 import { type CopyReader, copyReader } from './engine-copies'
 import { engineName } from './engine-name'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
 import { engineQueue } from './engine-queue'
 import { type Register, registerOf } from './engine-registers'
-import type { AskOptions } from './handles'
 import type { Plan } from './plan'
+import { fieldsWith, keysOf } from './plan'
 import type { Clock } from './platform'
+import type { AskOptions } from './receipt'
 import type { Waiters } from './waiters'
 
 /** How long an operation without a deadline is tried, and how long one answer of the engine is awaited. */
@@ -57,7 +60,7 @@ export interface EngineStrongParts {
 /** Keeps strong data in an engine. Throws `InvariantError` when a name is too long for it. */
 export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const { engine, store, plan, clock, random, waiters, writer } = parts
-  const names = new Map(plan.keys.map(key => [key, engineName(store, 'strong', key)]))
+  const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
   const nameOf = (key: string) => names.get(key) as string
   const queue = engineQueue()
   /** The registers as this store has left them: an update that nobody else came before needs no read. */
@@ -72,7 +75,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     const deadline = () => ({ deadlineMs: Math.max(1, Math.min(answerMs, endMs - clock.monotonicMs())) })
     return {
       random,
-      placeOf: name => keys.indexOf(plan.strong.find(place => place.name === name)?.key ?? ''),
+      placeOf: name => keys.indexOf(plan.agreed.find(place => place.name === name)?.key ?? ''),
       pause: ms => new Promise<void>(resolve => void clock.after(ms, resolve, false)),
       remembered() {
         const all = keys.flatMap(key => known.get(key) ?? [])

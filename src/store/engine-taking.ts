@@ -1,13 +1,14 @@
 /**
  * Taking in what a stream says: judged like changes of peers, then joined.
  */
+
 import { InvariantError } from '../base/error'
 import { highestOf, subtractContexts } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
 import { incomingOf, type Judge } from '../node/incoming'
 import type { DataClass } from '../node/node-message'
-import type { NodeRequest } from '../node/node-request'
+import type { ReplicatedRequest } from '../node/node-request'
 import type { NodeState } from '../node/node-state'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf } from '../replica/replica'
@@ -19,7 +20,7 @@ const andLater = ', and so are all later ones until this store restarts'
 /** Who takes it in. */
 export interface Taker {
   readonly state: () => NodeState
-  readonly take: (request: Extract<NodeRequest, { kind: 'join' }>) => void
+  readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' }>) => void
 }
 
 /** What taking in needs. */

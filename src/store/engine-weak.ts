@@ -4,16 +4,19 @@
  * Best effort, as weak data are: an update may be lost, and the next one says it again. Left out: what a value holds
  * (`engine-slots.ts`).
  */
+
 import { InvariantError } from '../base/error'
 import { champGet } from '../collections/champ'
 import type { Judge } from '../node/incoming'
+import type { SaidSlot, WeakRequest } from '../node/weak-message'
 import { liveNews } from '../node/weak-send'
-import type { WeakDatum, WeakSlot } from '../node/weak-state'
+import type { WeakDatum, WeakSlot, WeakTimes, WithWeak } from '../node/weak-state'
 import type { Core } from './core'
 import type { CacheEngine } from './engine-adapter'
 import { engineName } from './engine-name'
 import { type EngineSlots, engineSlots } from './engine-slots'
-import type { Plan, WeakPlace } from './plan'
+import type { Plan } from './plan'
+import { fieldsWith } from './plan'
 import type { Clock } from './platform'
 
 /** Weak data in a cache. */
@@ -40,7 +43,8 @@ const deadline = { deadlineMs: 1_000 }
 /** How often it is looked at where it does not tell by itself: ten times before something expires, within these bounds. */
 const lookMs = { least: 50, most: 1_000 }
 
-interface Datum extends WeakPlace {
+interface Datum extends WeakTimes {
+  readonly at: number
   readonly key: string
   readonly slots: EngineSlots
   /** What this store has said when it was looked last. */
@@ -52,7 +56,8 @@ interface Datum extends WeakPlace {
 
 /** Keeps weak data in a cache, too. */
 export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWeakParts): EngineWeak {
-  const data = plan.weak.map((place): Datum => {
+  const data = fieldsWith(plan, 'weak').map(({ name, at, datum }): Datum => {
+    const place = { ...datum, name, at }
     const slots = engineSlots(place.name, place.expireMs, engine.valueBytesMax)
     const writtenMs = Number.NEGATIVE_INFINITY
     return { ...place, key: engineName(store, 'weak', place.name), slots, said: undefined, isWriting: false, writtenMs }
@@ -62,14 +67,14 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
 
   function hear({ name, slots }: Datum, value: Uint8Array | undefined): void {
     if (isOver) return
-    const { self } = core.state()
+    const { self } = core.state<WithWeak>()
     const news = slots.read(value, clock.monotonicMs()).filter(({ writer, content }) => {
       const change = { of: 'weak', from: engine.label, writers: [writer], data: [name] } as const
       return writer === self || !judge?.({ ...change, value: { [name]: content } })
     })
     if (news.length === 0) return
     try {
-      core.take({ kind: 'hear', news: [{ datum: name, slots: news }] })
+      core.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots: news }] })
     } catch (error) {
       // A store that is being closed may still have something to send, and hears no more.
       if (!(error instanceof InvariantError) || error.code !== 'closed') throw error
@@ -84,14 +89,14 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
   }
 
   function ownSlot({ at }: Datum): WeakSlot | undefined {
-    const { weak, self } = core.state()
+    const { weak, self } = core.state<WithWeak>()
     return champGet((weak.data[at] as WeakDatum).slots, self)
   }
 
-  function ownOf({ name }: Datum) {
-    const state = core.state()
+  function ownOf({ name }: Datum): readonly SaidSlot[] {
+    const state = core.state<WithWeak>()
     const isOwn = (datum: string, writer: string) => datum === name && writer === state.self
-    return liveNews(state, plan.weak, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
+    return liveNews(state, data, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
   }
 
   /** Says what is new, at most once in the time for which changes gather. */

@@ -1,15 +1,16 @@
 /**
  * The engines of a store: each in charge of the data that it can keep, ended together.
  */
-import { boundsOf } from './bounded-handle'
+
 import type { Core } from './core'
 import { type EngineRelay, engineRelay } from './engine-relay'
 import { type EngineStrong, engineStrong } from './engine-strong'
 import { engineWeak } from './engine-weak'
-import { judgeOf } from './judge'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
+import { fieldsWith } from './plan'
 import type { Clock } from './platform'
+import { judgeOf } from './rules'
 import type { EnginesStatus } from './status'
 import type { Waiters } from './waiters'
 
@@ -42,27 +43,15 @@ export interface EnginesParts {
   readonly settled: () => void
 }
 
-/** The engines of all stores without any. */
-export const noEngines: StoreEngines = {
-  strong: undefined,
-  relay: undefined,
-  begin() {},
-  look() {},
-  status: () => ({}),
-  caughtUpWith: () => undefined,
-  async close() {},
-}
-
 /** Puts the engines of a store in charge. */
 export function enginesOf({ options, waiters, onError, refused, settled, ...parts }: EnginesParts): StoreEngines {
-  if (options.engine === undefined) return noEngines
-  const { engine, store = 'meldkit', limits = {}, stream = {} } = options
+  const { engine = {}, store = 'meldkit', limits = {}, stream = {} } = options
   const { core, plan } = parts
   const writer = () => `${core.self()}:${core.state().life}`
   const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
   const judge = options.canApply && judgeOf(options.canApply, onError)
   // As members are asked three times while a bound lasts.
-  const provenMs = Math.floor(Math.min(...Object.values(boundsOf(plan.local))) / 3)
+  const provenMs = Math.floor(Math.min(...fieldsWith(plan, 'bounded').map(({ datum }) => datum.stalenessMs)) / 3)
   const relay =
     engine.relay &&
     engineRelay({

@@ -65,7 +65,13 @@ export function imported(core: Core, bytes: Uint8Array, limits: StoreLimits, how
   const { chains, seen } = core.state().causal.sync.replica
   if (how === 'join') {
     joinChains(chains, causal.chains, joinContexts(seen, causal.seen))
-    const problem = joinProblem(heldLimits(limits), core.state(), plan, causal, eventual)
+    const problem = joinProblem(
+      heldLimits(limits),
+      { ...core.state(), parts: core.living().shell.parts() },
+      plan,
+      causal,
+      eventual,
+    )
     invariant(problem === undefined, 'argument', () => problem as string)
   }
   const parts = [['eventual', eventual] as const, ['causal', causal] as const]

@@ -1,11 +1,10 @@
 /**
- * What one side of a connection may do at the other, as it is sent and kept. Left out: who decides it, see `permissions.ts`.
+ * What one side of a connection may do at the other, as it is sent and kept. Left out: who decides it, see `rules.ts`.
  */
 import { byteReader } from '../codec/byte-reader'
 import { byteWriter } from '../codec/byte-writer'
 import { DecodeError } from '../codec/decode-error'
 import type { Json } from '../codec/value'
-import type { Permissions } from './permissions'
 
 /** Permissions with nothing left out. */
 export interface Grant {
@@ -73,3 +72,17 @@ const isFields = (given: unknown): boolean =>
 /** Whether a list of fields, or all, includes one. */
 export const includes = (fields: true | readonly string[], name: string): boolean =>
   fields === true || fields.includes(name)
+
+/** What `authorize` allows a peer. `{}` lets it read everything and change nothing. */
+export interface Permissions {
+  /** The fields that it can read. All if left out. */
+  readonly read?: true | readonly string[]
+  /** The eventual, causal, session, bounded and weak fields that it can change: all, none, or these. None if left out. */
+  readonly write?: boolean | readonly string[]
+  /** The strong and quorum fields that it can change. None if left out. */
+  readonly strong?: boolean | readonly string[]
+  /** Whether it can add and remove members, and connect under the name of a member. False if left out. */
+  readonly members?: boolean
+  /** Whether it is believed who made a change. If not, changes that it forwards count as its own, too. False if left out. */
+  readonly forward?: boolean
+}

@@ -23,6 +23,7 @@ export {
   type TransportHost,
   type WaitingForLock,
 } from './adapter'
+export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from './bounded-handle'
 // What engines offer
 export {
   type CacheEngine,
@@ -41,39 +42,12 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
+export type { CopyOptions, CopyRead } from './engine-copies'
 export type { RelayOptions } from './engine-snapshot'
 export type { FirstSync } from './first-sync'
 export type { FrameLimits } from './frame'
 // What is said between nodes before they sync
-export type { Grant } from './grant'
-// What an application holds
-export type {
-  Age,
-  Applied,
-  AskOptions,
-  BoundedHandle,
-  BoundedRead,
-  CopyOptions,
-  CopyRead,
-  Fresh,
-  HandleOf,
-  Handles,
-  LocalHandle,
-  QuorumHandle,
-  QuorumRegisterHandle,
-  RecipeResult,
-  Said,
-  SessionHandle,
-  SessionOptions,
-  SessionRead,
-  SessionReceipt,
-  StrongHandle,
-  StrongRegisterHandle,
-  TooStale,
-  WeakEdit,
-  WeakHandle,
-  WeakValue,
-} from './handles'
+export type { Grant, Permissions } from './grant'
 export type { Hello } from './hello'
 export type { LinkEnd } from './link'
 export type { LinkLimits, LinksLimits } from './link-limits'
@@ -86,25 +60,31 @@ export {
   type LinkTimers,
   links,
 } from './links'
+export type { LocalHandle } from './local-handle'
+export type { StoreMembers, StoreMembersValue } from './members-handle'
 // What a store tells of its work
 export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 export { open } from './open'
 export type { Rejection, StoreLimits, StoreOptions } from './options'
 export type { PageEvent, PageEvents } from './page-events'
-export type { Permissions } from './permissions'
 export type { Clock } from './platform'
-export type { ReachedOptions, Receipt } from './receipt'
+export type { QuorumHandle, QuorumRegisterHandle } from './quorum-handle'
+export type { AskOptions, ReachedOptions, Receipt } from './receipt'
+export type { SessionHandle, SessionOptions, SessionRead, SessionReceipt } from './session-handle'
 export type { DatumStatus, EnginesStatus, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from './status'
+// What an application holds
 export type {
   ChangedValues,
   ClassEdit,
+  HandleOf,
+  Handles,
   LocalNames,
   RegisterValues,
   Store,
-  StoreMembers,
-  StoreMembersValue,
   StoreValue,
   StoreVerbs,
 } from './store'
+export type { RecipeResult, StrongHandle, StrongRegisterHandle } from './strong-handle'
 export { checkToken, issueToken, type TokenClaims, type TokenOptions } from './token'
 export type { Subscribe, SubscribeOptions } from './watchers'
+export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from './weak-handle'

@@ -3,42 +3,38 @@
  *
  * Left out: when a life ends (`lives.ts`), and what its state means to an application.
  */
+
 import { invariant } from '../base/error'
 import { memoByIdentity } from '../base/memo'
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
-import type { AnyCrdt } from '../crdt/contract'
 import { connectionCodec, lastShort } from '../node/connection-codec'
-import { node } from '../node/node'
+import type { NodeMachine } from '../node/node'
 import type { NodeEffect } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeReply, NodeRequest } from '../node/node-request'
-import type { NodeState } from '../node/node-state'
-import { saidBy } from '../node/weak-view'
-import { messageBytesDefault } from '../sync/item-size'
-import { type Access, type AccessParts, accessOf } from './access'
+import type { Codecs } from '../node/wire'
+import { type Access, type AccessParts, OpenAccess } from './access'
 import type { StorageSession } from './adapter'
-import { boundsOf } from './bounded-handle'
 import { type Disk, type DiskHost, memoryDisk, openDisk, recordsOf } from './disk'
+import { features } from './features'
 import { FewMap, FewSet } from './few'
+import type { Permissions } from './grant'
 import { linkLimits } from './link-limits'
 import { type LinkEvents, type Links, type LinksOptions, type LinkTimers, nodeLinks } from './links'
+import { nodeMaker } from './make-node'
 import { type Network, network } from './network'
-import { roundsOf } from './observed'
 import type { StoreOptions } from './options'
 import { membersFor } from './own-name'
 import type { PageEvents } from './page-events'
 import { type Ended, type MeetingLife, peerEvents } from './peer-events'
-import type { Permissions } from './permissions'
-import { groupsOf, type Plan, type WeakPlace } from './plan'
+import type { Plan } from './plan'
 import { afterTurn, type Clock } from './platform'
 import type { Refusals } from './refusals'
 import { repeating } from './repeating'
 import { repeats } from './repeats'
 import type { Rights } from './rights'
-import { hasSame } from './shared-plans'
 import { type Shell, type ShellOptions, shell } from './shell'
-import { type Unmet, unmetPeers } from './unmet'
 import { type Ways, waysBy } from './ways'
 
 /** A running life. */
@@ -110,14 +106,16 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   readonly clock: Clock
   readonly random: () => number
   readonly access: Access
-  readonly node: Unmet
+  readonly node: NodeMachine
   readonly shell: Shell
   readonly disk: Disk
   readonly network: Network
   private readonly links: Links
   private readonly reached: Ways<Way>
   private readonly repeated = repeats()
-  private readonly rounds: ReturnType<typeof roundsOf>
+  private readonly rounds: ((message: NodeMessage) => void) | undefined
+  /** Counts the connections of each peer that the node has not processed yet. Until then it would use older permissions. */
+  private unmet: FewMap<string, number> | undefined = undefined
   private lastRefusal: string | undefined = undefined
   private hasToldLong = false
   private over: FewMap<string, Ended> | undefined = undefined
@@ -130,12 +128,14 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   ) {
     this.clock = parts.clock
     this.random = parts.random
-    this.rounds = roundsOf(parts.options.observer?.round)
+    const { observer, authorize, canApply } = parts.options
+    this.rounds = observer && features.observer.get().roundsOf(observer.round)
     this.reached = waysBy<Way>(this)
-    this.access = accessOf(this)
-    this.node = unmetPeers(nodeOf(parts, name, session === undefined, this.access), this)
+    this.access = authorize || canApply ? features.rules.get().accessOf(this) : new OpenAccess(this)
+    const { node, codecs } = nodeMaker(parts.plan, parts.options, session === undefined, this.access.judge)
+    this.node = node({ id: name })
     this.shell = shell(this)
-    this.links = nodeLinks(linksOptions(parts, name, this.shell, this.access, peerEvents(parts, this)))
+    this.links = nodeLinks(linksOptions(parts, name, this, codecs, peerEvents(parts, this)))
     this.disk = session === undefined ? memoryDisk(this) : openDisk(session, this)
     this.network = network(this.links, parts)
   }
@@ -161,15 +161,24 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   }
 
   isUnmet(peer: string): boolean {
-    return this.node.has(peer)
+    return this.unmet?.has(peer) ?? false
   }
 
   wayTo(peer: string): Way {
-    return this.connected.has(peer) && !this.node.has(peer) ? this.links.to(peer) : undefined
+    return this.connected.has(peer) && !this.isUnmet(peer) ? this.links.to(peer) : undefined
   }
 
-  /** Who can be reached is another than before. */
-  met(): void {
+  expect(peer: string): void {
+    this.unmet ??= new FewMap()
+    this.unmet.set(peer, (this.unmet.get(peer) ?? 0) + 1)
+    this.reached.forget()
+  }
+
+  met(peer: string): void {
+    const left = (this.unmet?.get(peer) ?? 1) - 1
+    if (left > 0) this.unmet?.set(peer, left)
+    else this.unmet?.delete(peer)
+    if (this.unmet?.size === 0) this.unmet = undefined
     this.reached.forget()
   }
 
@@ -278,63 +287,11 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
 const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
   `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores do not get it. Split this text, list or entry into several.`
 
-/** What a node is made with besides the plan and the judge. */
-type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
-  readonly isVolatile: boolean
-  readonly fitting: number
-  /** Whether an engine brings changes as well. */
-  readonly isStreamed: boolean
-}
-
-/** Nodes without a judge differ in their names alone: what they are made of is there once for each plan. */
-const makers = /* @__PURE__ */ new WeakMap<
-  Plan,
-  { readonly how: NodeLimits; readonly make: ReturnType<typeof makerOf> }
->()
-
-function nodeOf({ plan, options }: LifeParts, id: string, isVolatile: boolean, { judge }: Access) {
-  const { sync, limits, connections } = options
-  // The rest is for what stands around the data.
-  const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
-  const isStreamed = options.engine?.relay !== undefined
-  const how: NodeLimits = { isVolatile, fitting, isStreamed, ...(sync && { sync }), ...(limits && { limits }) }
-  if (judge !== undefined) return makerOf(plan, how, judge)({ id })
-  const last = makers.get(plan)
-  const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how, undefined) }
-  makers.set(plan, known)
-  return known.make({ id })
-}
-
-function makerOf(plan: Plan, { isVolatile, fitting, isStreamed, sync, limits }: NodeLimits, judge: Access['judge']) {
-  return node<AnyCrdt, AnyCrdt>({
-    eventual: plan.eventual,
-    causal: plan.causal,
-    strong: plan.keys,
-    groups: groupsOf(plan),
-    weak: plan.weak,
-    bounds: boundsOf(plan.local),
-    quorum: Object.fromEntries(plan.quorum.map(({ name, datum }) => [name, datum])),
-    isVolatile,
-    lasting: isStreamed ? ['eventual', 'causal'] : plan.local.some(isSession) ? ['causal'] : [],
-    ...(limits && { limits }),
-    sync: {
-      isReliable: true,
-      clockAheadMs: 300_000,
-      messageBytes: Math.min(messageBytesDefault, fitting),
-      ...sync,
-      ...(limits && { limits }),
-    },
-    ...(judge && { judge }),
-  })
-}
-
-const isSession = ({ datum }: Plan['local'][number]): boolean => datum.guarantee === 'session'
-
 function linksOptions(
   { options, clock, random, onError }: LifeParts,
   name: string,
-  shell: Shell,
-  { authorize }: Access,
+  { shell, access: { authorize } }: MeetingLife,
+  codecs: Codecs,
   events: LinkEvents,
 ): LinksOptions {
   const { store = 'meldkit', credentials = '', connections } = options
@@ -343,7 +300,7 @@ function linksOptions(
   const { after, every } = timersOf(clock)
   return {
     events,
-    codec: isShort => connectionCodec(isShort, last),
+    codec: isShort => connectionCodec(isShort, last, codecs),
     // Two stores that by mistake have one name must not have one life, too, when they begin in the same millisecond.
     self:
       typeof credentials === 'string'
@@ -381,18 +338,15 @@ function given(credentials: () => string, onError: (error: unknown) => void): st
   }
 }
 
-/** What a store says under weak data as long as it is there: its next life says it, perhaps under another name. */
-export function saidOf(state: NodeState, data: readonly WeakPlace[]): readonly NodeRequest[] {
-  return data.flatMap(({ name, at, isRepeated }): readonly NodeRequest[] => {
-    const content = isRepeated ? saidBy(state, at) : undefined
-    return content === undefined ? [] : [{ kind: 'say', datum: name, content }]
-  })
-}
-
 /** Writes what has gathered, until nothing is left or the disk does not take it. */
 export async function saved({ shell, disk }: Life): Promise<void> {
   do {
     shell.write()
     await disk.written()
   } while (!disk.isIdle())
+}
+
+/** The requests that repeat what `quit` withdraws, such as presence. */
+export function resumeRequests({ shell }: Life): readonly NodeRequest[] {
+  return shell.parts().flatMap(part => part.resume?.(shell.state()) ?? [])
 }

@@ -8,13 +8,13 @@
 import { type ConnectionCodec, connectionCodec, lastShort } from '../node/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from './adapter'
 import { FewMap, FewSet } from './few'
+import type { Permissions } from './grant'
 import { everything, type Grant, grantOf } from './grant'
 import type { Hello } from './hello'
 import { type InputTurns, inputTurns } from './input-turns'
 import { type Admitted, type Link, type LinkClock, type LinkContext, type LinkEnd, link } from './link'
 import { type LinksLimits, linkLimits } from './link-limits'
 import type { Later } from './outbound-queue'
-import type { Permissions } from './permissions'
 import { systemClock } from './platform'
 import { repeating } from './repeating'
 import { type Strangers, strangers } from './strangers'
@@ -138,7 +138,7 @@ class NodeLinks implements Links, LinkContext {
     this.self = self
     this.limits = limits === undefined ? linkLimits : { ...linkLimits, ...limits }
     this.timers = { after, nowMs, every }
-    this.codec = codec ?? (isShort => connectionCodec(isShort, lastShort()))
+    this.codec = codec ?? (isShort => connectionCodec(isShort, lastShort(), () => undefined))
     this.authorize = authorize
     this.events = events
     this.inputs = inputTurns(this.limits.turnBytesMax, timers.soon)

@@ -5,10 +5,10 @@
  * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
  * many. What a life has is joined into the next, beside what the storage holds.
  */
-import { joinsOf } from '../node/aside'
-import { liveNews } from '../node/weak-send'
+import { invariant } from '../base/error'
 import type { StorageSession, WaitingForLock } from './adapter'
-import { type Life, type LifeParts, saidOf, saved, startLife } from './life'
+import { withCode } from './lazy'
+import { type Life, type LifeParts, resumeRequests, saved, startLife } from './life'
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
 import { type PageLife, pageLife } from './page-life'
 import { afterTurn, type Clock, soon } from './platform'
@@ -61,7 +61,6 @@ class StoreLives implements Lives {
     this.own = parts.options.replica
     this.page = pageLife({
       page: parts.page,
-      weak: parts.plan.weak,
       life: () => this.life,
       inTurn: run => this.inTurn(run),
       stopWaiting: () => this.stopWaiting(),
@@ -100,6 +99,8 @@ class StoreLives implements Lives {
     if (this.life === undefined) return
     const { network, shell } = this.life
     shell.quit()
+    const loading = shell.loading()
+    if (loading !== undefined) await atMost(clock, loading)
     // Not every transport sends what waits before it closes.
     await new Promise<void>(afterTurn)
     await network.stop('closed')
@@ -165,31 +166,33 @@ class StoreLives implements Lives {
   /** A life with a storage, or without one, in place of the life before. */
   private start(session: StorageSession | undefined): void {
     const { parts, life } = this
-    const { weak } = parts.plan
     const name = this.nameOf(session)
-    const known = life?.shell.state()
     const next = startLife(parts, name, session, this)
     // Not before: of a storage that this schema does not fit nothing is changed.
     if (session !== undefined && this.own !== undefined) keepName(session, this.own)
-    const said = known === undefined ? [] : saidOf(known, weak)
+    const said = life === undefined ? [] : resumeRequests(life)
     // Under another name it would seem to be there twice. The next life tells others in one message that the one has gone and the other come.
     if (life !== undefined && life.name !== name) {
       life.hush()
       life.shell.quit()
     }
-    const heard = life === undefined ? [] : liveNews(life.shell.state(), weak, parts.clock.monotonicMs())
+    const nowMs = parts.clock.monotonicMs()
+    const known = life?.shell.parts().flatMap(part => part.handOver?.(life.shell.state(), nowMs) ?? [])
     life?.shell.stop()
     this.life = next
     if (known === undefined) return
-    for (const request of [...joinsOf(known), { kind: 'hear', news: heard } as const, ...said])
-      next.shell.request(request)
+    for (const request of [...known, ...said]) next.shell.request(request)
     parts.ended('The store began anew with its storage. Ask again under the same operation.')
   }
 
   /** What does not start gives the storage back. */
   private async startOrClose(session: StorageSession | undefined): Promise<void> {
     try {
-      this.start(session)
+      await withCode(() => {
+        // The store may have been closed while code was loaded for these records.
+        invariant(!this.isOver, 'closed', () => 'The store was closed before it could use its storage.')
+        this.start(session)
+      })
     } catch (error) {
       await session?.close().catch(nothing)
       throw error

@@ -1,21 +1,43 @@
 /**
  * The handle of a datum that is always here.
  */
+
 import { named } from '../base/error'
+import { memoByIdentity } from '../base/memo'
 import type { Scalar } from '../collections/key'
 import type { AnyCrdt, Edit, Explanation, Value } from '../crdt/contract'
 import type { StructState } from '../crdt/struct'
 import { weakerReads } from '../development/weaker-reads'
+import type { Guarantee } from '../policy/guarantees'
 import { why } from '../replica/why'
 import { checkFunction } from './check-function'
 import type { Core } from './core'
-import type { LocalHandle } from './handles'
 import { madeWhenRead } from './made-when-read'
 import type { LocalPlace } from './plan'
+import type { Receipt } from './receipt'
 import { receiptFor } from './receipts'
+import type { Runtime } from './runtime'
+import type { Subscribe } from './watchers'
+
+/** A datum that is always here: eventual or causal. `_G` only names its guarantee, where an editor shows the type. */
+export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual' | 'causal'> {
+  /** What it shows now; the same reference until it changes. */
+  readonly value: Value<T>
+  /** Changes it here, at once; others get the change as soon as they can be reached. A recipe that throws changes nothing. */
+  readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
+  /** Calls `listener` after each batch of changes, by whomever, that made the value another. Gives back what ends that. */
+  readonly subscribe: Subscribe<Value<T>>
+  /** Why it shows what it shows, as a whole or at a path. */
+  readonly why: (path?: readonly Scalar[]) => Explanation
+}
+
+/** Eventual and causal fields need only a handle: every node has their part. */
+export const localRuntime: Runtime = { handle: (core, field: LocalPlace) => handlesOf(field)(core) }
+
+const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns what makes the handle of an eventual or causal datum in each store that has it. */
-export function localHandles<T extends AnyCrdt>(place: LocalPlace): (core: Core) => LocalHandle<T> {
+function localHandles<T extends AnyCrdt>(place: LocalPlace): (core: Core) => LocalHandle<T> {
   const { name, of, datum } = place
   return madeWhenRead<Core, LocalHandle<T>>(
     core => {

@@ -1,13 +1,17 @@
 /**
  * Handles, verbs and engines that tell an observer what is done with them.
  */
+
 import type { NodeMessage } from '../node/node-message'
+import type { QuorumMessage } from '../node/quorum-wire'
+import type { StrongMessage } from '../node/strong-message'
 import type { Guarantee } from '../policy/guarantees'
 import type { Schema } from '../policy/schema'
 import type { Engines } from './engine-adapter'
 import { propertiesOf } from './made-when-read'
-import { harmless, type ObservedCall, type ObservedData, type ObservedOperation, type StoreObserver } from './observer'
+import type { ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 import type { StoreOptions } from './options'
+import type { StoreStatus } from './status'
 import type { StoreVerbs } from './store'
 
 type Call = (...args: readonly unknown[]) => unknown
@@ -144,7 +148,8 @@ const operationsMax = 1000
 export function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => void) | undefined {
   if (round === undefined) return undefined
   const last = new Map<string, string>()
-  return message => {
+  return sent => {
+    const message = sent as StrongMessage | QuorumMessage
     if (message.to !== 'strong' && message.to !== 'quorum') return
     if (message.kind !== 'ask' && message.kind !== 'read' && message.kind !== 'write') return
     const { operation, attempt, call } = message.name
@@ -155,5 +160,35 @@ export function roundsOf(round: StoreObserver['round']): ((message: NodeMessage)
     last.set(operation, name)
     if (last.size > operationsMax) last.delete(last.keys().next().value as string)
     round(message.to)
+  }
+}
+
+/** The same observer, whose mistakes are reported and disturb nothing; what an operation throws is still thrown. */
+function harmless(observer: StoreObserver, onError: (error: unknown) => void): StoreObserver {
+  const { read, changed, round, transferred, opened } = observer
+  const quiet =
+    <Args extends readonly unknown[]>(tell: (...args: Args) => void) =>
+    (...args: Args): void => {
+      try {
+        tell(...args)
+      } catch (error) {
+        onError(error)
+      }
+    }
+  return {
+    ...observer,
+    ...(read && { read: quiet(read) }),
+    ...(changed && { changed: quiet(changed) }),
+    ...(round && { round: quiet(round) }),
+    ...(transferred && { transferred: quiet(transferred) }),
+    ...(opened && {
+      opened(status: () => StoreStatus) {
+        let closed = () => {}
+        quiet(() => {
+          closed = opened(status)
+        })()
+        return quiet(closed)
+      },
+    }),
   }
 }

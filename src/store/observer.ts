@@ -51,33 +51,3 @@ export interface StoreObserver {
   /** The store is open. What is given back is called when it is closed. */
   readonly opened?: (status: () => StoreStatus) => () => void
 }
-
-/** The same observer, whose mistakes are reported and disturb nothing; what an operation throws is still thrown. */
-export function harmless(observer: StoreObserver, onError: (error: unknown) => void): StoreObserver {
-  const { read, changed, round, transferred, opened } = observer
-  const quiet =
-    <Args extends readonly unknown[]>(tell: (...args: Args) => void) =>
-    (...args: Args): void => {
-      try {
-        tell(...args)
-      } catch (error) {
-        onError(error)
-      }
-    }
-  return {
-    ...observer,
-    ...(read && { read: quiet(read) }),
-    ...(changed && { changed: quiet(changed) }),
-    ...(round && { round: quiet(round) }),
-    ...(transferred && { transferred: quiet(transferred) }),
-    ...(opened && {
-      opened(status: () => StoreStatus) {
-        let closed = () => {}
-        quiet(() => {
-          closed = opened(status)
-        })()
-        return quiet(closed)
-      },
-    }),
-  }
-}

@@ -3,25 +3,30 @@
  *
  * Left out: how its node lives (`lives.ts`), and what an open store can do (`verbs.ts`).
  */
+
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
-import type { NodeReply } from '../node/node-request'
+import type { NodeReply, NodeRequest } from '../node/node-request'
 import type { Schema } from '../policy/schema'
 import type { CheckedSchema } from './checked-schema'
 import { coreOf, type LiveCore } from './core'
-import { enginesOf, noEngines, type StoreEngines } from './engines'
+import type { StoreEngines } from './engines'
+import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
+import type { Permissions } from './grant'
+import type { Lazy } from './lazy'
 import { type Lives, type LivesParts, lives } from './lives'
-import { observedOptions, observedStore } from './observed'
+import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
-import type { Permissions } from './permissions'
-import { checkMembers, type Plan, planOf } from './plan'
+import type { Plan } from './plan'
+import { fieldsWith } from './plan'
 import { type Clock, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
 import { type Refusals, type RefusalsHost, refusals } from './refusals'
 import { rejections } from './rejections'
 import { type Report, report } from './report'
 import { type Rights, rightsOf } from './rights'
+import { runtimes } from './runtimes'
 import type { StoreStatus } from './status'
 import type { ChangedValues, Store } from './store'
 import { storeOf, type VerbParts } from './verbs'
@@ -44,6 +49,7 @@ import { watchers } from './watchers'
  *   member that an earlier release wrote.
  * @throws InvariantError `schema` when the storage holds data of other types than the schema says; nothing is written then.
  * @throws StorageError `locked` when another holds the storage and it cannot be waited for, `failed` when it cannot be opened.
+ * @throws Error when the code of a guarantee or an option cannot be loaded.
  * @throws whatever a transport throws that cannot begin.
  *
  * @example
@@ -72,12 +78,31 @@ export async function open<const S>(
   checkOptions(given as StoreOptions)
   const onError = given.onError ? quietly(given.onError) : reportQuietly
   // Nothing is added to the copy: V8 would give each a hidden class of its own.
-  const options = observedOptions({ ...(given as StoreOptions) }, onError)
-  checkMembers(plan, options.members ?? [])
+  const copy = { ...(given as StoreOptions) }
+  const missing = codeFor(plan, copy).filter(code => !code.isLoaded())
+  if (missing.length > 0) await Promise.all(missing.map(code => code.load()))
+  const observed = copy.observer && features.observer.get()
+  const options = observed?.observedOptions(copy, onError) ?? copy
+  for (const name of plan.guarantees)
+    runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const parts = new OpenStore(plan, options, onError)
   await parts.lives.begin()
   parts.engines.begin()
-  return observedStore(storeOf(parts), schema as Schema, options) as Store<S>
+  const store = storeOf(parts)
+  return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
+}
+
+/** The code that a store needs from its start. */
+function codeFor(
+  { guarantees }: Plan,
+  { engine, observer, authorize, canApply }: StoreOptions,
+): readonly Lazy<unknown>[] {
+  return [
+    ...guarantees.map(name => runtimes[name].code),
+    ...(engine === undefined ? [] : [features.engines]),
+    ...(observer === undefined ? [] : [features.observer]),
+    ...(authorize || canApply ? [features.rules] : []),
+  ]
 }
 
 const reportQuietly = /* @__PURE__ */ quietly(reportError)
@@ -188,11 +213,15 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
   }
 
   private enginesWith(waiters: Waiters): StoreEngines {
-    return enginesOf({
+    return features.engines.get().enginesOf({
       ...{ plan: this.plan, options: this.options, clock: this.clock, random: this.random, onError: this.onError },
       waiters,
       refused: (from, reason) => this.refusals.refuse(from, reason),
-      core: { state: () => this.core.state(), self: () => this.core.self(), take: request => this.core.take(request) },
+      core: {
+        state: <Added>() => this.core.state<Added>(),
+        self: () => this.core.self(),
+        take: request => this.core.take<NodeRequest>(request),
+      },
       settled: () => this.settled(),
     })
   }
@@ -216,4 +245,15 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
       isInStream: () => engines.relay?.isEqual() ?? false,
     })
   }
+}
+
+/** The engines of all stores without any. */
+const noEngines: StoreEngines = {
+  strong: undefined,
+  relay: undefined,
+  begin() {},
+  look() {},
+  status: () => ({}),
+  caughtUpWith: () => undefined,
+  async close() {},
 }

@@ -5,7 +5,7 @@
  */
 import { InvariantError, show } from '../base/error'
 import { votersOf } from '../node/members'
-import { decodeMembers } from '../node/strong-codec'
+import { decodeMembers } from '../node/members-codec'
 import type { StorageSession } from './adapter'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
@@ -69,10 +69,10 @@ function membersIn(records: StorageSession['records']): readonly string[] | unde
 }
 
 /** The members of a store that has been given none: itself, if nothing outlasts it and nobody can ever join it. */
-export function membersFor({ strong, quorum }: Plan, options: StoreOptions, name: string): readonly string[] {
+export function membersFor({ agreed }: Plan, options: StoreOptions, name: string): readonly string[] {
   const { members, storage, peers = [], engine } = options
   const isAlone = storage === undefined && peers.length === 0 && engine === undefined
-  return members ?? (isAlone && strong.length + quorum.length > 0 ? [name] : [])
+  return members ?? (isAlone && agreed.length > 0 ? [name] : [])
 }
 
 /**
@@ -80,12 +80,12 @@ export function membersFor({ strong, quorum }: Plan, options: StoreOptions, name
  *
  * @throws InvariantError `argument` when strong data could never be agreed on.
  */
-export function checkMembership({ strong, quorum }: Plan, options: StoreOptions, name: string): void {
+export function checkMembership({ agreed }: Plan, options: StoreOptions, name: string): void {
   const { replica, members = [], peers = [], engine } = options
-  const isNeeded = strong.length + quorum.length > 0 && engine?.strong === undefined
+  const isNeeded = agreed.length > 0 && engine?.strong === undefined
   if (replica !== undefined || !isNeeded || members.length === 0 || peers.length > 0 || members.includes(name)) return
   throw new InvariantError(
     'argument',
-    `Store: ${show((strong[0] ?? quorum[0])?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this store has no peers and is none of them. Add replica: ${show(members[0])} if it is this one, or peers that reach them.`,
+    `Store: ${show(agreed[0]?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this store has no peers and is none of them. Add replica: ${show(members[0])} if it is this one, or peers that reach them.`,
   )
 }

@@ -5,15 +5,14 @@
  * keep no page for its return that holds a WebSocket, a channel, a lock or a database, and another tab can take the storage. When the
  * page is restored, the store opens all that again. Left out: workers, which are not told that their page goes.
  */
+
 import type { NodeRequest } from '../node/node-request'
-import { type Life, saidOf, saved } from './life'
+import { type Life, resumeRequests, saved } from './life'
 import { noPage, type PageEvents } from './page-events'
-import type { WeakPlace } from './plan'
 
 /** What this needs of the store's lives. */
 export interface PageLifeParts {
   readonly page: PageEvents
-  readonly weak: readonly WeakPlace[]
   /** The life that goes on; undefined before the first. */
   readonly life: () => Life | undefined
   /** Runs it once the change of lives is over that is under way. */
@@ -34,7 +33,7 @@ export interface PageLife {
 /** Nothing happens to a store without a page. */
 const staying: PageLife = { isAway: () => false, stop() {} }
 
-export function pageLife({ page, weak, life, inTurn, stopWaiting, goOn }: PageLifeParts): PageLife {
+export function pageLife({ page, life, inTurn, stopWaiting, goOn }: PageLifeParts): PageLife {
   if (page === noPage) return staying
   let isAway = false
   let said: readonly NodeRequest[] = []
@@ -44,7 +43,7 @@ export function pageLife({ page, weak, life, inTurn, stopWaiting, goOn }: PageLi
     isAway = true
     const leaving = life()
     // At once: there may be no later.
-    said = leaving === undefined ? [] : saidOf(leaving.shell.state(), weak)
+    said = leaving === undefined ? [] : resumeRequests(leaving)
     leaving?.shell.quit()
     void leaving?.network.pause()
     // The last write counts as done when it is asked for, which others must not be told.

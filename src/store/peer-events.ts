@@ -3,6 +3,7 @@
  *
  * The node takes each in at its turn (`shell.ts`). Left out: the connections themselves (`links.ts`).
  */
+
 import { DecodeError } from '../codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../codec/format'
 import type { ConnectionCodec } from '../node/connection-codec'
@@ -10,14 +11,14 @@ import type { NodeMessage } from '../node/node-message'
 import { type Access, deniedBy, hiddenOf } from './access'
 import type { Connection } from './adapter'
 import { FewMap } from './few'
+import { NotLoadedError } from './lazy'
 import type { LinkEnd } from './link'
 import type { LinkEvents, LinkedPeer } from './links'
 import type { StoreLimits, StoreOptions } from './options'
 import type { Plan } from './plan'
 import type { Refusals } from './refusals'
 import type { Rights } from './rights'
-import type { Shell } from './shell'
-import type { Unmet } from './unmet'
+import type { OutsideEvent, Shell } from './shell'
 
 /** The end of the last way to a peer. */
 export interface Ended {
@@ -29,7 +30,9 @@ export interface Ended {
 /** A life whose peers come and go. */
 export interface MeetingLife {
   readonly access: Access
-  readonly node: Unmet
+  /** The node will be told of a connection to a peer. */
+  readonly expect: (peer: string) => void
+  readonly disconnect: (peer: string, reason: string) => void
   readonly shell: Shell
   /** There is a way to a peer. */
   readonly came: (peer: string) => void
@@ -118,8 +121,31 @@ class PeerEvents implements LinkEvents {
 
   message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
     this.parts.options.observer?.transferred?.('received', bytes.length)
+    try {
+      const event = this.eventOf(from, bytes, codec)
+      if (event !== undefined) this.life.shell.push(event)
+    } catch (error) {
+      if (!(error instanceof NotLoadedError)) throw error
+      // The message keeps its place in the queue. The transport may reuse its buffer.
+      const kept = new Uint8Array(bytes)
+      this.life.shell.push(() => this.lateEventOf(from, kept, codec))
+    }
+  }
+
+  private eventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
     const message = known(bytes, this.limits, codec)
-    if (message !== undefined) this.life.shell.push({ kind: 'message', from, message })
+    return message && { kind: 'message', from, message }
+  }
+
+  /** Decodes a message of a part that had to be loaded first. */
+  private lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+    try {
+      return this.eventOf(from, bytes, codec)
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      this.life.disconnect(from, `input was refused: ${error.message}`)
+      return undefined
+    }
   }
 
   private meet(peer: LinkedPeer): void {
@@ -131,7 +157,7 @@ class PeerEvents implements LinkEvents {
       this.hiddenFrom ??= new FewMap()
       this.hiddenFrom.set(name, hidden.join('\n'))
     }
-    this.life.node.add(name)
+    this.life.expect(name)
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
     this.life.shell.push({ kind: 'connected', peer: name, ...about })
   }

@@ -3,78 +3,67 @@
  *
  * Left out: which requests are answered at once (`core.ts`).
  */
+
 import { type Duration, duration } from '../base/duration'
 import { type OperationId, operationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
 import type { NodeReply, NodeRequest } from '../node/node-request'
 import type { Unreachable } from '../policy/guarantee'
-import type { EngineAsk, EngineStrong } from './engine-strong'
-import { FewMap, type FewSet } from './few'
-import type { AskOptions } from './handles'
-import { type Clock, soon } from './platform'
-import type { Rights } from './rights'
-import type { Shell } from './shell'
-import type { Waiters } from './waiters'
+import type { Core, Living, ReplyListener } from './core'
+import { FewMap } from './few'
+import { soon } from './platform'
+import type { AskOptions } from './receipt'
+import { checkDeadline } from './waiters'
 
 /** How long it is awaited who the members are, and that new ones are there, without a deadline. */
 const membersMs = 5000
 
-/** What is answered later. */
-export type StrongRequest =
-  | Extract<NodeRequest, { kind: 'read' | 'members' | 'quorum' }>
-  /** `also`: further registers that are changed at once, where an engine can. */
-  | (Extract<NodeRequest, { kind: 'update' }> & { readonly also?: readonly string[] })
-
-/** The life that goes on now. */
-export interface Living {
-  readonly name: string
-  readonly shell: Shell
-  /** The peers to which there is a way. */
-  readonly connected: FewSet<string>
-  readonly refusal: () => string | undefined
+/** A request that is answered later. */
+export interface Question {
+  readonly request: NodeRequest & { readonly key?: string }
+  /** True if it changes nothing, so that its outcome is never `unknown`. */
+  readonly isRead: boolean
+  readonly otherwise: Unreachable
+  /** Returns what it must wait for before it starts; undefined if nothing. */
+  readonly missing?: () => string | undefined
+  /** Answers it in place of the members, as an engine does. */
+  readonly instead?: (() => Promise<Outcome<NodeReply>>) | undefined
 }
 
-/** What is needed of the store. */
-export interface QuestionParts {
-  readonly clock: Clock
-  readonly waiters: Waiters
-  readonly strong: EngineStrong | undefined
-  readonly rights: Rights
-  readonly assertOpen: () => void
-  readonly refusal: () => string
+/** Asks the node, once it knows the members, and waits for the outcome. */
+export async function askMembers(core: Core, question: Question, options: AskOptions): Promise<Outcome<NodeReply>> {
+  core.assertOpen()
+  checkDeadline(options.deadline)
+  core.questions ??= questions(core)
+  return (core.questions as Questions).ask(question, options)
 }
 
-/** The questions of a store. */
-export interface Questions {
-  readonly ask: (request: StrongRequest, options: AskOptions, otherwise: Unreachable) => Promise<Outcome<NodeReply>>
-  readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
-  /** A life of the node is over: what was asked of it is not answered any more. */
-  readonly ended: (reason: string) => void
+interface Questions extends ReplyListener {
+  readonly ask: (question: Question, options: AskOptions) => Promise<Outcome<NodeReply>>
 }
 
-/** @param isWaitedFor whether there are peers that may say who the members are. */
-export function questions(store: QuestionParts, living: () => Living, isWaitedFor: boolean): Questions {
-  const { clock, waiters, strong, rights } = store
+function questions(store: Core): Questions {
+  const { clock, waiters, rights, isWaitedFor } = store
+  const living = (): Living => store.living()
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
 
-  async function ask(request: StrongRequest, options: AskOptions, otherwise: Unreachable): Promise<Outcome<NodeReply>> {
-    const isRead = isOnlyRead(request)
+  async function ask(question: Question, options: AskOptions): Promise<Outcome<NodeReply>> {
+    const { request, isRead, otherwise, instead } = question
     // What is resumed may have been done before.
     const notBegun = (reason: string) =>
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal had been given before it was begun.')
-    const denied = isRead || strong !== undefined || !('key' in request) ? undefined : rights.problemOfKey(request.key)
+    if (instead !== undefined) return instead()
+    const denied = isRead || request.key === undefined ? undefined : rights.problemOfKey(request.key)
     if (denied !== undefined) return notBegun(denied)
     const isQueued = otherwise === 'queue'
-    if (strong !== undefined && (request.kind === 'read' || request.kind === 'update'))
-      return strong.ask(engineAskOf(request, isQueued), options)
     const { deadline: given, signal } = options
     const startMs = clock.monotonicMs()
     const leftMs = () =>
       given === undefined ? undefined : Math.max(0, duration(given) - (clock.monotonicMs() - startMs))
     const patience = () => leftMs() ?? (isQueued ? undefined : membersMs)
-    for (const missing of [whoIsUnknown, () => whoIsAway(request, options)]) {
+    for (const missing of [whoIsUnknown, () => question.missing?.()]) {
       const reason = await awaited(missing, patience(), signal)
       if (reason !== undefined) return notBegun(reason)
     }
@@ -145,15 +134,6 @@ export function questions(store: QuestionParts, living: () => Living, isWaitedFo
     return missing.length === 0 ? '' : ` Not connected: ${missing.join(', ')}.`
   }
 
-  /** Strong data would wait for a new member that is not there, perhaps for ever if its name is misspelt. */
-  function whoIsAway(request: StrongRequest, { operation }: AskOptions): string | undefined {
-    if (request.kind !== 'members' || operation !== undefined) return undefined
-    const { name: self, shell, connected } = living()
-    const { members, removed } = shell.state().members
-    const away = request.add.find(name => ![self, ...members, ...removed, ...connected].includes(name))
-    return away && `The store ${away} is not connected to this one. Look at its name, and open it before you add it.`
-  }
-
   return {
     ask,
     replied(operation, outcome) {
@@ -168,17 +148,6 @@ export function questions(store: QuestionParts, living: () => Living, isWaitedFo
       }
     },
   }
-}
-
-function engineAskOf(request: Extract<StrongRequest, { kind: 'read' | 'update' }>, isQueued: boolean): EngineAsk {
-  if (request.kind === 'read') return { keys: [request.key], isQueued }
-  return { keys: [request.key, ...(request.also ?? [])], change: request.change, isQueued }
-}
-
-/** What changes nothing cannot have happened by half. */
-function isOnlyRead(request: StrongRequest): boolean {
-  if (request.kind === 'members') return request.add.length + request.remove.length === 0
-  return request.kind === 'read' || (request.kind === 'quorum' && request.recipe === undefined)
 }
 
 /** Where the answer to one call is put. */

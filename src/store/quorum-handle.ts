@@ -1,18 +1,63 @@
 /**
  * The handles of quorum data: what they ask of the members, and what they make of the answer.
  */
-import { named } from '../base/error'
+
+import { invariant, named, show } from '../base/error'
 import { mapOutcome, type Outcome } from '../base/outcome'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import type { RegisterEdit } from '../crdt/register'
-import type { QuorumRecipe } from '../node/node-request'
+import { isPlainDatum } from '../node/datum'
+import { operationsMaxDefault } from '../node/operations'
+import type { QuorumRecipe } from '../node/quorum-copy'
+import { quorumPart } from '../node/quorum-data-events'
+import type { Quorum } from '../policy/quorum'
+import { quorumProblem } from '../policy/quorum-level'
 import { checkFunction } from './check-function'
 import { type Core, guard } from './core'
-import type { AskOptions, QuorumHandle, QuorumRegisterHandle } from './handles'
-import type { QuorumPlace } from './plan'
+import type { Field } from './plan'
+import { containsType } from './plan'
+import { askMembers } from './questions'
+import type { AskOptions } from './receipt'
+import type { Runtime } from './runtime'
 
-/** The handle of a quorum register. */
-export function quorumRegisterHandle<V>(core: Core, place: QuorumPlace): QuorumRegisterHandle<V> {
+/** A register that is read from some members and written to some. */
+export interface QuorumRegisterHandle<V> {
+  /** The last acknowledged value, or a newer one. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<V>>
+  /** Writes a value over the newest that the members it asks have. */
+  readonly write: (value: V, options?: AskOptions) => Promise<Outcome<V>>
+}
+
+/** Any other datum that is read from some members and written to some. */
+export interface QuorumHandle<T extends AnyCrdt> {
+  /** All acknowledged changes are in it. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
+  /** Changes it; the recipe sees what a read gives. */
+  readonly change: (
+    recipe: (edit: Edit<T>, value: Value<T>) => unknown,
+    options?: AskOptions,
+  ) => Promise<Outcome<Value<T>>>
+}
+
+type QuorumPlace = Field<Quorum<AnyCrdt>>
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Quorum<AnyCrdt>> = {
+  check(fields, _, members) {
+    for (const { name, type, datum } of fields) {
+      invariant(!containsType(type, 'boundedCounter'), 'argument', () => {
+        return `Schema: quorum data have other writers all the time, so nobody keeps the rights of the boundedCounter() in ${show(name)}. Use strong(register(0)).`
+      })
+      const problem = members.length === 0 ? undefined : quorumProblem(datum, members)
+      invariant(problem === undefined, 'argument', () => `Schema: ${show(name)} is no quorum datum here. ${problem}`)
+    }
+  },
+  part: (fields, options) =>
+    quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
+  handle: (core, field) => (isPlainDatum(field.type) ? quorumRegisterHandle(core, field) : quorumHandle(core, field)),
+}
+
+function quorumRegisterHandle<V>(core: Core, place: QuorumPlace): QuorumRegisterHandle<V> {
   return {
     read: options => ask(core, place, undefined, options) as Promise<Outcome<V>>,
     write: (value, options) =>
@@ -21,7 +66,7 @@ export function quorumRegisterHandle<V>(core: Core, place: QuorumPlace): QuorumR
 }
 
 /** The handle of any other quorum datum. */
-export function quorumHandle<T extends AnyCrdt>(core: Core, place: QuorumPlace): QuorumHandle<T> {
+function quorumHandle<T extends AnyCrdt>(core: Core, place: QuorumPlace): QuorumHandle<T> {
   type Shown = Promise<Outcome<Value<T>>>
   return {
     read: options => ask(core, place, undefined, options) as Shown,
@@ -48,7 +93,7 @@ async function ask(
       ),
     )
   const request = { kind: 'quorum', key, ...(guarded && { recipe: guarded.recipe }) } as const
-  const outcome = await core.ask(request, options, otherwise)
+  const outcome = await askMembers(core, { request, isRead: recipe === undefined, otherwise }, options)
   const thrown = guarded?.thrown()
   if (thrown !== undefined) throw thrown.error
   return mapOutcome(outcome, reply => (reply.kind === 'shown' ? reply.value : undefined))

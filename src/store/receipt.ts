@@ -27,3 +27,13 @@ export interface Receipt {
    */
   readonly reached: (level: ReceiptLevel, options?: ReachedOptions) => Promise<Outcome<ReceiptState>>
 }
+
+/** How long an operation that needs others may take, and under which name it goes. */
+export interface AskOptions {
+  /** How long the outcome is awaited: milliseconds, or text such as `'5s'`. No longer than the operation tries if left out. */
+  readonly deadline?: Duration
+  /** Ends the wait: the outcome is `unknown`, or for a read `failed`. */
+  readonly signal?: AbortSignalLike
+  /** The operation of an `unknown` outcome, to go on with it instead of beginning another: it takes effect once at most. */
+  readonly operation?: OperationId
+}

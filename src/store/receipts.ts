@@ -8,8 +8,9 @@ import { isReplicaId, type ReplicaId, replicaIdParts } from '../clock/replica-id
 import { votersOf } from '../node/members'
 import { classOfOperation, receiptIn, rejectionOf } from '../node/receipts'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../policy/receipt'
-import { type Core, checkDeadline } from './core'
+import type { Core } from './core'
 import type { ReachedOptions, Receipt } from './receipt'
+import { checkDeadline } from './waiters'
 
 /** The receipt of a change; of none, it says that it is done. */
 export function receiptFor(core: Core, operation: OperationId | undefined): Receipt {

@@ -81,7 +81,7 @@ class StoreRights implements Rights {
 
   problemOfKey(key: string): string | undefined {
     // Registers of one group are permitted as one.
-    return this.problemOf(this.plan.strong.find(place => place.key === key)?.name ?? key)
+    return this.problemOf(this.plan.agreed.find(place => place.key === key)?.name ?? key)
   }
 
   check(fields: readonly string[]): void {
@@ -103,9 +103,9 @@ class StoreRights implements Rights {
 
 const none: readonly string[] = []
 
-function deniedIn({ local, weak, strong, quorum }: Plan, { write, strong: agreed }: Grant): readonly string[] {
+function deniedIn({ written, agreed }: Plan, { write, strong }: Grant): readonly string[] {
   return [
-    ...[...local, ...weak].filter(place => !includes(write, place.name)),
-    ...[...strong, ...quorum].filter(place => !includes(agreed, place.name)),
+    ...written.filter(place => !includes(write, place.name)),
+    ...agreed.filter(place => !includes(strong, place.name)),
   ].map(place => place.name)
 }

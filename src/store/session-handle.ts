@@ -3,20 +3,55 @@
  *
  * Left out: what a token says (`policy/session-token.ts`) and which changes it names (`node/session.ts`).
  */
+
 import { InvariantError } from '../base/error'
 import { failed, type Outcome, ok } from '../base/outcome'
 import type { CausalContext } from '../clock/causal-context'
-import type { AnyCrdt } from '../crdt/contract'
+import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { isTokenLong, missingIn, tokenIn } from '../node/session'
 import type { SessionToken } from '../policy/session-token'
-import { type Core, checkDeadline } from './core'
-import type { SessionHandle } from './handles'
+import type { Core } from './core'
 import { localChange, localReader } from './local-handle'
 import type { LocalPlace } from './plan'
+import type { ReachedOptions, Receipt } from './receipt'
+import type { Runtime } from './runtime'
 import type { Bound } from './waiters'
+import { checkDeadline } from './waiters'
 
-/** The handle of a session datum. */
-export function sessionHandle<T extends AnyCrdt>(core: Core, place: LocalPlace): SessionHandle<T> {
+/** Who reads: the token of what was seen before, and how long it is awaited. */
+export interface SessionOptions extends ReachedOptions {
+  /** From an earlier read or write, here or at another replica; nothing was seen if left out. */
+  readonly token?: SessionToken
+}
+
+/** A value, and the token of all that its reader has seen now. */
+export interface SessionRead<V> {
+  readonly value: V
+  readonly token: SessionToken
+}
+
+/** The receipt of a change in a session. */
+export interface SessionReceipt extends Receipt {
+  /** All that the session had seen, and this change. */
+  readonly token: SessionToken
+}
+
+/** A datum that is read by whoever brings a token. */
+export interface SessionHandle<T extends AnyCrdt> {
+  /** What it shows, once all is here that the token has seen; `failed` when that is not so by the deadline. */
+  readonly read: (options?: SessionOptions) => Promise<Outcome<SessionRead<Value<T>>>>
+  /**
+   * Changes it here, at once.
+   *
+   * @throws InvariantError `session` when something is not here that the token has seen: read with the token first.
+   */
+  readonly change: (recipe: (edit: Edit<T>) => unknown, options?: { readonly token?: SessionToken }) => SessionReceipt
+}
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime = { handle: sessionHandle }
+
+function sessionHandle<T extends AnyCrdt>(core: Core, place: LocalPlace): SessionHandle<T> {
   const change = localChange<T>(core, place)
   const read = localReader<T>(core, place)
   return {

@@ -5,14 +5,19 @@
  * with that of other changes; what came from outside is taken in one event at a time (`turns.ts`). Left out: what handles and
  * receipts make of it, and connections, which are given.
  */
+
 import { InvariantError } from '../base/error'
 import { type OperationId, operationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
-import type { NodeEffect, NodeEvent, NodeMachine, PeerEvent } from '../node/node-event'
+import type { NodeMachine } from '../node/node'
+import type { NodeEffect, NodeEvent, PeerEvent } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeReply, NodeRequest } from '../node/node-request'
 import type { NodeState } from '../node/node-state'
+import type { Part } from '../node/part'
 import type { Disk } from './disk'
+import type { Suspended } from './lazy'
+import { NotLoadedError, suspended } from './lazy'
 import { type Clock, soon } from './platform'
 import { namedTimers, type Timers } from './timers'
 import { type Turns, turns } from './turns'
@@ -25,6 +30,8 @@ export interface ShellOptions {
   readonly send: (to: string, message: NodeMessage) => void
   readonly broadcast: (effect: Extract<NodeEffect, { kind: 'broadcast' }>) => void
   readonly disconnect: (peer: string, reason: string) => void
+  /** The node has processed a new connection to this peer. */
+  readonly met: (peer: string) => void
   /** A peer rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
   /** An operation that was asked for is over. */
@@ -49,9 +56,15 @@ export type OutsideEvent =
   | { readonly kind: 'message'; readonly from: string; readonly message: NodeMessage }
   | PeerEvent
 
+/** An event, or a function that decodes it when its turn has come. */
+type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
+
 /** A running node. */
 export interface Shell {
   readonly state: () => NodeState
+  readonly parts: () => readonly Part[]
+  /** Resolves when the code that steps wait for is loaded, or has failed to; undefined if no step ever waited. */
+  readonly loading: () => Promise<void> | undefined
   /** Throws what the node does not start with; nothing was written then. */
   readonly start: (start: ShellStart, disk: Disk) => void
   /** Asks for what is answered at once, as changes are. Throws what the recipe throws. */
@@ -59,7 +72,7 @@ export interface Shell {
   /** Asks for what is answered later, through `replied`. */
   readonly ask: (operation: OperationId, request: NodeRequest, isRetry: boolean) => void
   /** Takes something in after what came before it. */
-  readonly push: (event: OutsideEvent) => void
+  readonly push: (event: Inbound) => void
   /** Calls `run` once all that came was taken in. */
   readonly idle: (run: () => void) => void
   /** Lets the node write now what it has gathered, since it ends. */
@@ -91,24 +104,30 @@ class NodeShell implements Shell {
   private isSettling = false
   private isStopped = false
   private readonly timers: Timers
-  private readonly outside: Turns<OutsideEvent>
+  private readonly outside: Turns<Inbound>
+  private suspended: Suspended | undefined = undefined
 
   constructor(private readonly options: ShellOptions) {
     const { node, clock } = options
     this.now = node.initial
-    this.timers = namedTimers(clock, timer => this.happen({ kind: 'timer', timer }))
-    this.outside = turns<OutsideEvent>(
+    this.timers = namedTimers(clock, (timer, detail) => this.happen({ kind: 'timer', timer, detail }))
+    this.outside = turns<Inbound>(
       clock,
-      event => {
-        this.attempt(event)
-        this.drain()
-      },
+      event => this.take(event),
       () => this.settle(),
     )
   }
 
   state(): NodeState {
     return this.now
+  }
+
+  parts(): readonly Part[] {
+    return this.options.node.partsIn(this.now)
+  }
+
+  loading(): Promise<void> | undefined {
+    return this.suspended?.settled()
   }
 
   start(start: ShellStart, onto: Disk): void {
@@ -130,7 +149,7 @@ class NodeShell implements Shell {
     this.happen({ kind: 'request', operation, request, isRetry })
   }
 
-  push(event: OutsideEvent): void {
+  push(event: Inbound): void {
     this.outside.push(event)
   }
 
@@ -139,15 +158,11 @@ class NodeShell implements Shell {
   }
 
   write(): void {
-    for (const of of ['eventual', 'causal']) this.happen({ kind: 'timer', timer: `disk ${of}` })
-    this.attempt({ kind: 'request', operation: atOnce, request: { kind: 'leave' } })
-    this.drain()
+    this.command('save', 'leave')
   }
 
   quit(): void {
-    for (const of of ['eventual', 'causal']) this.attempt({ kind: 'timer', timer: `${of} batch` })
-    this.attempt({ kind: 'request', operation: atOnce, request: { kind: 'quit' } })
-    this.drain()
+    this.command('flush', 'quit')
   }
 
   saved(token: number): void {
@@ -159,6 +174,7 @@ class NodeShell implements Shell {
     this.isStopped = true
     this.timers.stop()
     this.outside.stop()
+    this.suspended?.stop()
     this.waiting = []
   }
 
@@ -185,19 +201,43 @@ class NodeShell implements Shell {
     }
   }
 
-  private happen(happening: Happening): void {
-    if (this.isStopped) return
-    this.attempt(happening)
-    this.schedule()
+  private command(...kinds: readonly string[]): void {
+    for (const kind of kinds) this.happen({ kind: 'request', operation: atOnce, request: { kind } })
+    this.drain()
   }
 
-  /** Happenings are made for one call each, so they become the event. */
-  private attempt(happening: Happening): void {
+  /** Happenings are made for one call each, so they become the event. One that lacks code is repeated later; others go on. */
+  private happen(happening: Happening): void {
+    if (this.isStopped) return
     try {
       this.step(Object.assign(happening, this.moment()) as NodeEvent)
     } catch (error) {
+      if (error instanceof NotLoadedError) this.suspend(error, () => this.happen(happening))
+      else this.options.onError(error)
+    }
+    this.schedule()
+  }
+
+  /** Events of connections keep their order, so all of them wait while one lacks code. */
+  private take(inbound: Inbound): void {
+    try {
+      const event = typeof inbound === 'function' ? inbound() : inbound
+      if (event !== undefined) this.step(Object.assign(event, this.moment()))
+    } catch (error) {
+      if (error instanceof NotLoadedError) {
+        this.outside.pause()
+        this.suspend(error, () => this.outside.resume())
+        return
+      }
       this.options.onError(error)
     }
+    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.options.met(inbound.peer)
+    this.drain()
+  }
+
+  private suspend(missing: NotLoadedError, resume: () => void): void {
+    this.suspended ??= suspended(this.options.clock, this.options.onError)
+    this.suspended.add(missing, resume)
   }
 
   private schedule(): void {
@@ -233,7 +273,7 @@ class NodeShell implements Shell {
         options.broadcast(effect)
         break
       case 'timer':
-        this.timers.set(effect.timer, effect.afterMs)
+        this.timers.set(effect.timer, effect.afterMs, effect.detail)
         break
       case 'cancel':
         this.timers.cancel(effect.timer)

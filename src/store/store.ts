@@ -1,19 +1,29 @@
 /**
  * What `open` gives: the handles of a schema by name, and the verbs that concern all data.
  */
+
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import type { Register } from '../crdt/register'
+import type { Bounded } from '../policy/bounded'
 import type { Strong } from '../policy/guarantee'
+import type { Guarantee } from '../policy/guarantees'
 import type { FieldsOf, NamesOf } from '../policy/schema'
+import type { Session } from '../policy/session'
 import type { Weak } from '../policy/weak'
 import type { Storage } from './adapter'
-import type { AskOptions, Handles, Said } from './handles'
-import type { Permissions } from './permissions'
-import type { ReachedOptions, Receipt } from './receipt'
+import type { BoundedHandle } from './bounded-handle'
+import type { Permissions } from './grant'
+import type { LocalHandle } from './local-handle'
+import type { StoreMembers } from './members-handle'
+import type { QuorumHandle, QuorumRegisterHandle } from './quorum-handle'
+import type { AskOptions, ReachedOptions, Receipt } from './receipt'
+import type { SessionHandle } from './session-handle'
 import type { StoreStatus } from './status'
+import type { StrongHandle, StrongRegisterHandle } from './strong-handle'
 import type { Subscribe } from './watchers'
+import type { Said, WeakHandle } from './weak-handle'
 
 /** An open store. Names of data and of verbs do not overlap: `open` refuses a schema in which they do. */
 export type Store<S> = Handles<S> & StoreVerbs<S>
@@ -105,23 +115,29 @@ export interface StoreVerbs<S> {
   readonly close: () => Promise<void>
 }
 
-/** The members of an epoch. */
-export interface StoreMembersValue {
-  readonly epoch: number
-  readonly members: readonly string[]
-}
+/** The handle of a field. A further guarantee names its handle by an optional property `handle` in the type of its declaration. */
+export type HandleOf<D> =
+  D extends Weak<infer T>
+    ? WeakHandle<T>
+    : D extends Bounded<infer T, 'eventual' | 'causal', infer Otherwise>
+      ? BoundedHandle<T, Otherwise>
+      : D extends Session<infer T>
+        ? SessionHandle<T>
+        : D extends { readonly guarantee: infer G extends Guarantee; readonly type: infer T extends AnyCrdt }
+          ? G extends 'quorum'
+            ? T extends Register<infer V>
+              ? QuorumRegisterHandle<V>
+              : QuorumHandle<T>
+            : G extends 'strong'
+              ? T extends Register<infer V>
+                ? StrongRegisterHandle<V>
+                : StrongHandle<T>
+              : G extends 'eventual' | 'causal'
+                ? LocalHandle<T, G>
+                : D extends { readonly handle?: infer Handle }
+                  ? Handle
+                  : never
+          : never
 
-/** Who agrees on strong data, and whose disks receipts count. */
-export interface StoreMembers {
-  /** The members, by a majority of them. */
-  readonly list: (options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
-  /**
-   * Makes stores members by their names; the registers' state is moved to them first. `failed` when one of them is not connected by the
-   * deadline, or within 5 s.
-   *
-   * @throws InvariantError `replica-id` when a name is none, `argument` when it stands twice: nothing is changed then.
-   */
-  readonly add: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
-  /** Ends memberships for good: a name that was removed is not given again. */
-  readonly remove: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
-}
+/** The handles of a schema's data, by name. */
+export type Handles<S> = { readonly [Name in keyof S]: HandleOf<S[Name]> }

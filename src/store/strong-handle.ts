@@ -1,19 +1,90 @@
 /**
  * The handles of strong data: what they ask of the members, and what they make of the answer.
  */
+
 import { invariant, named, show } from '../base/error'
 import { failed, mapOutcome, type Outcome } from '../base/outcome'
 import { checkValue, type Json } from '../codec/value'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
-import { checkData, checkSize, valueOfDatum, withChange } from '../node/datum'
-import type { NodeReply, RegisterChange } from '../node/node-request'
+import { checkData, checkSize, isPlainDatum, valueOfDatum, withChange } from '../node/datum'
+import type { NodeReply } from '../node/node-request'
+import { operationsMaxDefault } from '../node/operations'
 import type { RegisterValue } from '../node/register-value'
+import type { RegisterChange, StrongRequest } from '../node/strong-message'
+import { agreedPart } from '../node/strong-part'
+import type { Strong, Unreachable } from '../policy/guarantee'
 import { checkFunction } from './check-function'
-import { type Core, checkDeadline } from './core'
-import type { AskOptions, CopyOptions, CopyRead, RecipeResult, StrongHandle, StrongRegisterHandle } from './handles'
-import type { StrongPlace } from './plan'
+import type { Core } from './core'
+import type { CopyOptions, CopyRead } from './engine-copies'
+import type { Field } from './plan'
+import { containsType, fieldsWith, keysOf } from './plan'
 import { refusePromise, unheard } from './promises'
+import { askMembers } from './questions'
+import type { AskOptions } from './receipt'
+import type { Runtime } from './runtime'
 import { watched } from './strong-function'
+import { checkDeadline } from './waiters'
+
+/** What a recipe for strong data may return: it is kept with the register, so that a resumed change is answered as the first was. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
+export type RecipeResult = Json | undefined | void
+
+/** A strong datum: it has no value here, since only a majority can say what it is. */
+export interface StrongHandle<T extends AnyCrdt> {
+  /** What it is: all changes that were answered before the call are in it. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
+  /** What a copy has that lags behind, with the guarantees of a session; for engines with copies. */
+  readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<Value<T>>>>
+  /**
+   * Changes it. The recipe also gets what the datum shows; what it returns is the outcome's value. It must depend on its arguments
+   * alone, since it may run several times; one run counts.
+   */
+  readonly change: <R extends RecipeResult>(
+    recipe: (edit: Edit<T>, value: Value<T>) => R,
+    options?: AskOptions,
+  ) => Promise<Outcome<R>>
+}
+
+/** A strong register: a plain value that all agree on. */
+export interface StrongRegisterHandle<V> {
+  /** What it is: all updates that were answered before the call are in it. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<V>>
+  /**
+   * What a copy has that lags behind: cheaper than `read`, and perhaps old, but never older than what the session has seen.
+   *
+   * @throws InvariantError `argument` when strong data are in no engine with copies.
+   */
+  readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<V>>>
+  /** Replaces the value by `f` of it, which is the outcome's value. `f` must be pure: it may run several times; one run counts. */
+  readonly update: (f: (value: V) => V, options?: AskOptions) => Promise<Outcome<V>>
+}
+
+type StrongPlace = Field<Strong<AnyCrdt>>
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Strong<AnyCrdt>> = {
+  check(fields, plan) {
+    for (const { name, key, type, datum } of fields) {
+      invariant(!containsType(type, 'presence'), 'argument', () => {
+        return `Schema: strong data have one writer, so all stores would share one slot of the presence() in ${show(name)}. Use weak(presence()), or strong(lwwMap()) with a key for each.`
+      })
+      if (key === name) continue
+      invariant(!plan.fields.some(other => other.name === key), 'argument', () => {
+        return `Schema: the group ${show(key)} of ${show(name)} has the name of a datum. Give it another name.`
+      })
+      invariant(
+        fields.every(other => other.key !== key || other.datum.otherwise === datum.otherwise),
+        'argument',
+        () => {
+          return `Schema: data of one group wait for each other, so all of ${show(key)} must say the same "otherwise", got ${show(datum.otherwise)} for ${show(name)} and another.`
+        },
+      )
+    }
+  },
+  part: (fields, { judge, groups = {} }) =>
+    agreedPart({ keys: keysOf(fields), operationsMax: operationsMaxDefault, judge }, groups),
+  handle: (core, field) => (isPlainDatum(field.type) ? registerHandle(core, field) : strongHandle(core, field)),
+}
 
 /** The handle of a strong register. */
 export function registerHandle<V>(core: Core, place: StrongPlace): StrongRegisterHandle<V> {
@@ -32,7 +103,7 @@ export function registerHandle<V>(core: Core, place: StrongPlace): StrongRegiste
 }
 
 /** The handle of any other strong datum. */
-export function strongHandle<T extends AnyCrdt>(core: Core, place: StrongPlace): StrongHandle<T> {
+function strongHandle<T extends AnyCrdt>(core: Core, place: StrongPlace): StrongHandle<T> {
   const name = place.name
   const type = place.type as T
   return {
@@ -66,10 +137,11 @@ export function strongHandle<T extends AnyCrdt>(core: Core, place: StrongPlace):
 /** Updates several registers of one group, or of several where the engine has transactions. */
 export async function updateGroup(
   core: Core,
-  places: readonly StrongPlace[],
+  names: readonly string[],
   f: (values: { readonly [name: string]: unknown }) => { readonly [name: string]: unknown },
   options?: AskOptions,
 ): Promise<Outcome<unknown>> {
+  const places = groupOf(core, names)
   const run = watched(`store.update([${places.map(({ name }) => show(name)).join(', ')}], …)`, f)
   return update(core, places, options, data => {
     const values = Object.fromEntries(places.map(({ name, type }) => [name, valueOfDatum(type, data[name])]))
@@ -103,10 +175,10 @@ function withValue(data: RegisterValue, name: string, value: Json): RegisterValu
 
 async function read(
   core: Core,
-  { key, name, type, otherwise }: StrongPlace,
+  { key, name, type, datum: { otherwise } }: StrongPlace,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
-  const outcome = await core.ask({ kind: 'read', key, otherwise }, options, otherwise)
+  const outcome = await ask(core, [key], undefined, otherwise, options)
   return mapOutcome(outcome, reply => valueOfDatum(type, reply.kind === 'data' ? reply.data[name] : undefined))
 }
 
@@ -153,9 +225,9 @@ async function update(
       return { data, result: null }
     }
   }
-  const [key, ...also] = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
-  const otherwise = places.some(place => place.otherwise === 'queue') ? 'queue' : 'fail'
-  const outcome = await core.ask({ kind: 'update', key, also, change: guarded, otherwise }, options, otherwise)
+  const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
+  const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
+  const outcome = await ask(core, keys, guarded, otherwise, options)
   const result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
   if (result !== undefined) return mapOutcome(outcome, () => result[0])
   if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
@@ -167,4 +239,32 @@ async function update(
 /** What the run gave that counted; undefined when it threw. */
 function resultOf(reply: NodeReply): readonly unknown[] | undefined {
   return reply.kind === 'updated' ? ((reply.result as readonly unknown[] | null) ?? undefined) : undefined
+}
+
+function groupOf({ plan, strong }: Core, names: readonly string[]): readonly StrongPlace[] {
+  const fields = fieldsWith(plan, 'strong')
+  const places = names.map(name => fields.find(place => place.name === name && isPlainDatum(place.type)))
+  const keys = new Set(places.map(place => place?.key))
+  const canBeMany = strong?.engine.isTransactional === true
+  invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
+    return `Update: expected the names of strong registers of one group, got ${show(names)}. Several groups at once take an engine with transactions, such as etcd or PostgreSQL.`
+  })
+  return places as readonly StrongPlace[]
+}
+
+/** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
+function ask(
+  core: Core,
+  keys: readonly [string, ...string[]],
+  change: RegisterChange | undefined,
+  otherwise: Unreachable,
+  options: AskOptions,
+): Promise<Outcome<NodeReply>> {
+  const { strong } = core
+  const [key] = keys
+  const request: StrongRequest =
+    change === undefined ? { kind: 'read', key, otherwise } : { kind: 'update', key, change, otherwise }
+  const instead =
+    strong && (() => strong.ask({ keys, ...(change && { change }), isQueued: otherwise === 'queue' }, options))
+  return askMembers(core, { request, isRead: change === undefined, otherwise, instead }, options)
 }

@@ -7,7 +7,7 @@ import type { Clock } from './platform'
 /** Timers that fire with their names. */
 export interface Timers {
   /** Sets a timer, in place of one of the same name. */
-  readonly set: (timer: string, afterMs: number) => void
+  readonly set: (timer: string, afterMs: number, detail?: unknown) => void
   readonly cancel: (timer: string) => void
   readonly stop: () => void
 }
@@ -17,6 +17,7 @@ interface Running {
   dueMs: number
   /** When the platform's timer fires: not later. */
   readonly wakeMs: number
+  readonly detail: unknown
   readonly stop: () => void
 }
 
@@ -26,7 +27,7 @@ interface Running {
  * A timer that is only put off keeps the platform's timer, which asks again when it fires: a timer that every change puts off
  * costs a comparison.
  */
-export function namedTimers(clock: Clock, fire: (timer: string) => void): Timers {
+export function namedTimers(clock: Clock, fire: (timer: string, detail: unknown) => void): Timers {
   return new NamedTimers(clock, fire)
 }
 
@@ -35,10 +36,10 @@ class NamedTimers implements Timers {
 
   constructor(
     private readonly clock: Clock,
-    private readonly fire: (timer: string) => void,
+    private readonly fire: (timer: string, detail: unknown) => void,
   ) {}
 
-  set(timer: string, afterMs: number): void {
+  set(timer: string, afterMs: number, detail?: unknown): void {
     const dueMs = this.clock.monotonicMs() + afterMs
     const at = this.running.get(timer)
     if (at !== undefined && at.wakeMs <= dueMs) {
@@ -46,7 +47,7 @@ class NamedTimers implements Timers {
       return
     }
     this.cancel(timer)
-    this.start(timer, dueMs, afterMs)
+    this.start(timer, dueMs, afterMs, detail)
   }
 
   cancel(timer: string): void {
@@ -59,9 +60,9 @@ class NamedTimers implements Timers {
     this.running.clear()
   }
 
-  private start(timer: string, dueMs: number, afterMs: number): void {
+  private start(timer: string, dueMs: number, afterMs: number, detail: unknown): void {
     const stop = this.clock.after(afterMs, () => this.wake(timer), false)
-    this.running.set(timer, { dueMs, wakeMs: dueMs, stop })
+    this.running.set(timer, { dueMs, wakeMs: dueMs, detail, stop })
   }
 
   private wake(timer: string): void {
@@ -70,7 +71,7 @@ class NamedTimers implements Timers {
     this.running.delete(timer)
     const leftMs = at.dueMs - at.wakeMs
     // Time left is measured from the moment for which the platform was asked.
-    if (leftMs > 0) this.start(timer, at.dueMs, leftMs)
-    else this.fire(timer)
+    if (leftMs > 0) this.start(timer, at.dueMs, leftMs, at.detail)
+    else this.fire(timer, at.detail)
   }
 }

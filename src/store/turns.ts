@@ -15,6 +15,9 @@ export interface Turns<Event> {
   readonly size: () => number
   /** Calls `run` once nothing waits. */
   readonly idle: (run: () => void) => void
+  /** Called within `take`: keeps this event first in the queue, and takes none until `resume`. */
+  readonly pause: () => void
+  readonly resume: () => void
   readonly stop: () => void
 }
 
@@ -33,6 +36,7 @@ class TurnQueue<Event> implements Turns<Event> {
   private next = 0
   private whenIdle: (() => void)[] = none
   private isScheduled = false
+  private isPaused = false
   private isStopped = false
 
   constructor(
@@ -58,6 +62,16 @@ class TurnQueue<Event> implements Turns<Event> {
     else this.whenIdle = [...this.whenIdle, run]
   }
 
+  pause(): void {
+    this.isPaused = true
+    this.next--
+  }
+
+  resume(): void {
+    this.isPaused = false
+    this.schedule()
+  }
+
   stop(): void {
     this.isStopped = true
     this.waiting = none
@@ -67,11 +81,11 @@ class TurnQueue<Event> implements Turns<Event> {
 
   private slice(): void {
     this.isScheduled = false
-    if (this.isStopped) return
+    if (this.isStopped || this.isPaused) return
     const endMs = this.clock.monotonicMs() + sliceMs
     while (this.next < this.waiting.length) {
       this.take(this.waiting[this.next++] as Event)
-      if (this.isStopped || this.clock.monotonicMs() >= endMs) break
+      if (this.isStopped || this.isPaused || this.clock.monotonicMs() >= endMs) break
     }
     this.waiting = this.next === this.waiting.length ? none : this.waiting.slice(this.next)
     this.next = 0
@@ -87,7 +101,7 @@ class TurnQueue<Event> implements Turns<Event> {
   }
 
   private schedule(): void {
-    if (this.isScheduled || this.isStopped) return
+    if (this.isScheduled || this.isStopped || this.isPaused) return
     this.isScheduled = true
     afterTurn(() => this.slice())
   }

@@ -1,39 +1,31 @@
 /**
  * The store that an application holds: handles by name, and the verbs that concern all data.
  */
+
 import { invariant, named, show } from '../base/error'
 import type { OperationId } from '../base/operation-id'
-import { failed, mapOutcome, type Outcome, ok } from '../base/outcome'
+import { failed, type Outcome, ok } from '../base/outcome'
 import { type CausalContext, contextLeq } from '../clock/causal-context'
 import type { StructState } from '../crdt/struct'
 import { weakerReads } from '../development/weaker-reads'
-import { isPlainDatum } from '../node/datum'
-import { recordKey } from '../node/disk'
 import type { StoreLimits } from '../node/limits'
 import type { DataClass } from '../node/node-message'
-import { encodePartial, partialRecord } from '../node/partial-codec'
 import type { Schema } from '../policy/schema'
-import { encode } from '../replica/encode'
-import { deltaOf } from '../replica/replica'
-import { type Storage, StorageError } from './adapter'
-import { boundedHandle } from './bounded-handle'
-import { type Core, checkDeadline } from './core'
+import type { Core } from './core'
 import { exported, imported } from './exported'
+import { features } from './features'
 import type { FirstSync } from './first-sync'
-import type { AskOptions } from './handles'
-import { localHandles } from './local-handle'
+import { withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
-import { checkNames } from './options'
-import type { LocalPlace, Plan, QuorumPlace, StrongPlace } from './plan'
-import { quorumHandle, quorumRegisterHandle } from './quorum-handle'
-import type { ReachedOptions } from './receipt'
+import type { StoreMembers } from './members-handle'
+import type { Plan } from './plan'
+import type { AskOptions, ReachedOptions } from './receipt'
 import { receiptFor, receiptOfOperation } from './receipts'
 import { sentence } from './refusals'
-import { sessionHandle } from './session-handle'
+import { runtimes, strongCode } from './runtimes'
 import type { StoreStatus } from './status'
-import type { StoreMembers, StoreMembersValue, StoreVerbs } from './store'
-import { registerHandle, strongHandle, updateGroup } from './strong-handle'
-import { weakHandle } from './weak-handle'
+import type { StoreVerbs } from './store'
+import { checkDeadline } from './waiters'
 
 /** What verbs need besides the core. */
 export interface VerbParts {
@@ -62,29 +54,13 @@ export function storeOf(parts: VerbParts): StoreVerbs<Schema> {
 }
 
 /** What makes the handles of all data, by name. */
-function handlesOf({ local, strong, weak, quorum }: Plan): { readonly [name: string]: (parts: VerbParts) => object } {
-  const handles: readonly (readonly [string, (core: Core) => object])[] = [
-    ...weak.map(place => [place.name, (core: Core) => weakHandle(core, place)] as const),
-    ...local.map(place => [place.name, handleOf(place)] as const),
-    ...strong.map(place => {
-      const make: (core: Core, place: StrongPlace) => object = isPlainDatum(place.type) ? registerHandle : strongHandle
-      return [place.name, (core: Core) => make(core, place)] as const
+function handlesOf({ fields }: Plan): { readonly [name: string]: (parts: VerbParts) => object } {
+  return Object.fromEntries(
+    fields.map(field => {
+      const { runtime } = runtimes[field.datum.guarantee].code.get()
+      return [field.name, ({ core }) => Object.freeze(runtime.handle(core, field))]
     }),
-    ...quorum.map(place => {
-      const make: (core: Core, place: QuorumPlace) => object = isPlainDatum(place.datum.type)
-        ? quorumRegisterHandle
-        : quorumHandle
-      return [place.name, (core: Core) => make(core, place)] as const
-    }),
-  ]
-  return Object.fromEntries(handles.map(([name, make]) => [name, ({ core }) => Object.freeze(make(core))]))
-}
-
-/** The handle that a datum's guarantee asks for. */
-function handleOf(place: LocalPlace): (core: Core) => object {
-  const { guarantee } = place.datum
-  if (guarantee === 'bounded') return core => boundedHandle(core, place)
-  return guarantee === 'session' ? core => sessionHandle(core, place) : localHandles(place)
+  )
 }
 
 const readerOf = (parts: VerbParts): (() => { readonly [name: string]: never }) => {
@@ -110,10 +86,10 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     },
   update:
     ({ core }) =>
-    async (names, f, options) => {
-      const places = groupOf(core, names as readonly string[])
-      return updateGroup(core, places, f as never, options) as Promise<Outcome<never>>
-    },
+    (names, f, options) =>
+      withCode(() => strongCode.get().updateGroup(core, names as readonly string[], f as never, options)) as Promise<
+        Outcome<never>
+      >,
   receipt:
     ({ core }) =>
     operation =>
@@ -136,8 +112,12 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
       imported(core, bytes, limits, 'offer'),
   backup:
     ({ core }) =>
-    into =>
-      backup(core, into),
+    async into => {
+      core.assertOpen()
+      // The store may be changed or closed while the code loads.
+      const state = core.state()
+      return withCode(() => features.backup.get().backup(core.plan, state, into))
+    },
   permit: parts => (peer, permissions) => {
     parts.core.assertOpen()
     parts.permit(peer, permissions)
@@ -189,16 +169,6 @@ function reportedValue<V extends object>({ local }: Plan, value: V): V {
   const proxy = proxies.get(value) ?? new Proxy(value, { get })
   proxies.set(value, proxy)
   return proxy as V
-}
-
-function groupOf({ plan, strong }: Core, names: readonly string[]): readonly StrongPlace[] {
-  const places = names.map(name => plan.strong.find(place => place.name === name && isPlainDatum(place.type)))
-  const keys = new Set(places.map(place => place?.key))
-  const canBeMany = strong?.engine.isTransactional === true
-  invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
-    return `Update: expected the names of strong registers of one group, got ${show(names)}. Several groups at once take an engine with transactions, such as etcd or PostgreSQL.`
-  })
-  return places as readonly StrongPlace[]
 }
 
 async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
@@ -264,42 +234,15 @@ function ownChanges(parts: VerbParts): () => boolean {
 }
 
 function membersOf(core: Core): StoreMembers {
-  const ask = async (
-    add: readonly string[],
-    remove: readonly string[],
-    options: AskOptions = {},
-  ): Promise<Outcome<StoreMembersValue>> => {
-    checkNames(add)
-    checkNames(remove)
-    const outcome = await core.ask({ kind: 'members', add, remove }, options)
-    return mapOutcome(outcome, reply => {
-      const { epoch, members } = reply as Extract<typeof reply, { kind: 'members' }>
-      return { epoch, members }
+  const ask = (add: readonly string[], remove: readonly string[], options?: AskOptions) =>
+    withCode(() => {
+      // The members are a register of strong data.
+      strongCode.get()
+      return features.members.get().changeMembers(core, add, remove, options)
     })
-  }
   return Object.freeze({
     list: options => ask([], [], options),
     add: (names, options) => ask(names, [], options),
     remove: (names, options) => ask([], names, options),
   } satisfies StoreMembers)
-}
-
-async function backup(core: Core, into: Storage): Promise<void> {
-  core.assertOpen()
-  const { plan } = core
-  const records = (['eventual', 'causal'] as const).map(of => {
-    return { key: recordKey(of, 1), value: encode(plan[of], deltaOf(core.state()[of].sync.replica)) }
-  })
-  // Who opens the copy must know what it lacks.
-  const { partial } = core.state()
-  if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })
-  const session = await into.open()
-  if (!('records' in session)) throw new StorageError('locked', `The storage ${into.label} is held by another.`)
-  try {
-    if (session.records.size > 0 || session.damaged.length > 0)
-      throw new StorageError('failed', `The storage ${into.label} is not empty. Back up into a new one.`)
-    await session.write(records)
-  } finally {
-    await session.close()
-  }
 }

@@ -131,3 +131,8 @@ function trim({ what, most }: Bound, waiting: FewSet<Waiting>): void {
   const [oldest] = waiting
   if (waiting.size > most) oldest?.end(`More than ${most} ${what} wait, and this was the oldest. Give each a deadline.`)
 }
+
+/** A deadline that makes no sense is refused before anything is asked for. */
+export function checkDeadline(deadline: Duration | undefined): void {
+  if (deadline !== undefined) duration(deadline)
+}

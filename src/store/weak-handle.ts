@@ -1,24 +1,70 @@
 /**
  * The handle of a weak datum: what it shows now, and what this store says under it.
  */
+
 import { InvariantError, invariant, named } from '../base/error'
 import { frozenMap } from '../codec/frozen-map'
 import { checkValue, type Json } from '../codec/value'
+import type { Value } from '../crdt/contract'
+import type { Presence } from '../crdt/presence'
 import { weakerReads } from '../development/weaker-reads'
+import { weakPart } from '../node/weak'
 import { contentBytes, contentBytesMax } from '../node/weak-codec'
-import type { WeakDatum } from '../node/weak-state'
+import type { WeakRequest } from '../node/weak-message'
+import type { WeakDatum, WithWeak } from '../node/weak-state'
 import { latestOf, type Shown, type ShownSlot, shownOf } from '../node/weak-view'
-import type { WeakType } from '../policy/weak'
+import type { Weak, WeakType } from '../policy/weak'
 import { checkFunction } from './check-function'
 import type { Core } from './core'
-import type { Applied, Said, WeakEdit, WeakHandle } from './handles'
-import type { WeakPlace } from './plan'
+import type { Field } from './plan'
 import { refusePromise } from './promises'
+import type { Runtime } from './runtime'
+import type { Subscribe } from './watchers'
+
+/** What weak data show: presence by the names of stores, a register its value. */
+export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
+
+/** What a store says under weak data: one thing, until it says another or leaves. */
+export interface WeakEdit<V> {
+  /** Says it anew, also when it is the same. */
+  set(value: V): void
+  /** Takes back what this store has said. */
+  leave(): void
+}
+
+/** What came of a weak change: it is shown here. Nobody says who else has got it. */
+export interface Applied {
+  readonly level: 'applied'
+}
+
+/** A weak datum: here at once, elsewhere perhaps. */
+export interface WeakHandle<T extends WeakType> {
+  /** What it shows now; the same reference until it changes. */
+  readonly value: WeakValue<T>
+  /** Says something, to whom it reaches. A recipe that throws changes nothing. */
+  readonly change: (recipe: (edit: WeakEdit<Said<T>>) => unknown) => Applied
+  /** Calls `listener` after each batch that made the value another, also when something expired. Gives back what ends that. */
+  readonly subscribe: Subscribe<WeakValue<T>>
+}
+
+/** What one store says under a weak type. */
+export type Said<T extends WeakType> = T extends Presence<infer V> ? V : Value<T>
 
 const applied: Applied = /* @__PURE__ */ Object.freeze({ level: 'applied' })
 
-/** The handle of a weak datum. */
-export function weakHandle<T extends WeakType>(core: Core, place: WeakPlace): WeakHandle<T> {
+type WeakPlace = Field<Weak<WeakType>>
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Weak<WeakType>> = {
+  part: (fields, { judge }) =>
+    weakPart(
+      fields.map(({ name, datum }) => ({ ...datum, name })),
+      judge,
+    ),
+  handle: weakHandle,
+}
+
+function weakHandle<T extends WeakType>(core: Core, place: WeakPlace): WeakHandle<T> {
   const read = reader(core, place) as () => WeakHandle<T>['value']
   const watched = core.watchers.watch(read)
   return {
@@ -34,7 +80,7 @@ export function weakHandle<T extends WeakType>(core: Core, place: WeakPlace): We
         () => place.name,
         () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown),
       )
-      if (last !== undefined) core.take({ kind: 'say', datum: place.name, content: last.content })
+      if (last !== undefined) core.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
       core.watchers.tellSync()
       return applied
     },
@@ -81,7 +127,7 @@ function reader(core: Core, { at, type }: WeakPlace): () => unknown {
   let shown: Shown = { slots: [], untilMs: 0 }
   let map = mapOf(shown.slots)
   return () => {
-    const datum = core.state().weak.data[at] as WeakDatum
+    const datum = core.state<WithWeak>().weak.data[at] as WeakDatum
     const nowMs = core.clock.monotonicMs()
     if (datum.slots !== known || nowMs >= shown.untilMs) {
       const next = shownOf(datum, nowMs)

@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/clock/replica-id'
-import { connectionCodec, lastShort } from '../../src/node/connection-codec'
-import type { NodeMessage } from '../../src/node/node-message'
+import { lastShort } from '../../src/node/connection-codec'
+import type { NodeMessage } from './support/full-node'
+import { connectionCodec } from './support/full-node'
 
 const writer = 'ann' as ReplicaId
 const none = new Uint8Array()

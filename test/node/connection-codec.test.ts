@@ -2,9 +2,10 @@
 
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
-import { connectionCodec, lastShort } from '../../src/node/connection-codec'
-import type { NodeMessage } from '../../src/node/node-message'
+import { lastShort } from '../../src/node/connection-codec'
 import { byDepth } from '../support/depth'
+import type { NodeMessage } from './support/full-node'
+import { connectionCodec } from './support/full-node'
 
 type Changes = Extract<SyncMessage, { kind: 'changes' }>
 

@@ -1,11 +1,11 @@
 // Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then there is silence.
 
 import { expect, test } from 'vitest'
-import type { NodeOptions } from '../../src/node/node-state'
 import { receiptIn } from '../../src/node/receipts'
 import { byDepth } from '../support/depth'
 import { connectionMutants } from './mutants/connections'
 import { connections } from './support/connections'
+import type { NodeOptions } from './support/full-node'
 import { Page, reliableRun } from './support/reliable-run'
 
 /** The first seed with which something is wrong, and what. */

@@ -3,10 +3,9 @@
 import { type Edit, type Json, lwwMap, openStruct, operationId, pnCounter, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import type { Reader } from '../../src/codec/format'
-import { connectionCodec, lastShort } from '../../src/node/connection-codec'
-import type { NodeMessage } from '../../src/node/node-message'
-import type { NodeRequest } from '../../src/node/node-request'
-import { decodeMessage } from '../../src/node/wire'
+import { lastShort } from '../../src/node/connection-codec'
+import type { NodeMessage, NodeRequest } from './support/full-node'
+import { connectionCodec, decodeMessage } from './support/full-node'
 import { network } from './support/pair'
 
 const bytes = Uint8Array.of(1, 2)

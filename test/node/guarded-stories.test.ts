@@ -4,9 +4,10 @@ import { addWinsSet, operationId, quorum, register, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import type { Judge } from '../../src/node/incoming'
 import { votersOf } from '../../src/node/members'
-import type { AskName, NodeMessage, StrongAsk } from '../../src/node/node-message'
-import type { NodeRequest } from '../../src/node/node-request'
+import type { AskName } from '../../src/node/node-message'
 import { copiesOf } from '../../src/node/quorum-copy'
+import type { StrongAsk } from '../../src/node/strong-message'
+import type { NodeMessage, NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>() })

@@ -2,8 +2,8 @@
 
 import { addWinsSet, openStruct } from 'meldkit'
 import { expect, test } from 'vitest'
-import { node } from '../../src/node/node'
-import type { NodeEffect, NodeEvent } from '../../src/node/node-event'
+import type { NodeEffect, NodeEvent } from './support/full-node'
+import { node } from './support/full-node'
 
 const Data = openStruct({ items: addWinsSet<number>() })
 const machine = node({ eventual: Data, causal: Data, strong: [] })({ id: 'a' })
@@ -33,7 +33,7 @@ function started(records: Records = new Map()) {
     change: () =>
       ask({ kind: 'change', of: 'eventual', recipe: ({ items }: { items: Set<number> }) => items.add(random) }),
     leave: () => ask({ kind: 'leave' }),
-    write: () => tell({ kind: 'timer', timer: 'disk eventual' }),
+    write: () => tell({ kind: 'timer', timer: '', detail: ['eventual', 'disk'] }),
     /** The disk is done. */
     save() {
       for (const { key, value, token } of waiting.splice(0)) {

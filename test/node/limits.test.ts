@@ -2,8 +2,8 @@
 
 import { addWinsSet, operationId } from 'meldkit'
 import { expect, test } from 'vitest'
-import type { NodeRequest } from '../../src/node/node-request'
 import { status } from '../../src/node/status'
+import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Tags = addWinsSet<string>()

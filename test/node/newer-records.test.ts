@@ -4,11 +4,11 @@ import { addWinsSet, causal, eventual, InvariantError, lwwRegister, openStruct, 
 import { describe, expect, test } from 'vitest'
 import { seal } from '../../src/codec/envelope'
 import { fingerprintOf } from '../../src/crdt/shape'
-import type { NodeRequest } from '../../src/node/node-request'
 import { status } from '../../src/node/status'
 import { memoryStorage } from '../../src/storage/memory'
 import { open } from '../../src/store/index'
 import { until } from '../store/support'
+import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Old = openStruct({ tags: addWinsSet<string>() })

@@ -13,9 +13,10 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { valueOfDatum, withChange } from '../../src/node/datum'
-import type { NodeReply, NodeRequest } from '../../src/node/node-request'
+import type { NodeReply } from '../../src/node/node-request'
 import { receiptIn } from '../../src/node/receipts'
 import { status } from '../../src/node/status'
+import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>(), likes: pnCounter(), title: lwwRegister('') })

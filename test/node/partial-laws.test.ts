@@ -2,9 +2,9 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { NodeEvent, NodeMachine } from '../../src/node/node-event'
 import type { PartialMessage } from '../../src/node/node-message'
 import { byDepth } from '../support/depth'
+import type { NodeEvent, NodeMachine } from './support/full-node'
 import { histories, play } from './support/partial-histories'
 import type { Wrap } from './support/partial-world'
 

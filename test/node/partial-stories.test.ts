@@ -2,10 +2,10 @@
 
 import { addWinsSet, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { NodeRequest } from '../../src/node/node-request'
 import { emptyPartial, peersOf } from '../../src/node/partial-state'
 import { status } from '../../src/node/status'
-import { encodeMessage } from '../../src/node/wire'
+import type { NodeRequest } from './support/full-node'
+import { encodeMessage } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = openStruct({ chat: addWinsSet<string>(), plans: addWinsSet<string>(), notes: text() })

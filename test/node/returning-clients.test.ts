@@ -4,8 +4,8 @@ import { change, compact, diff, type Edit, encode, merge, operationId, replica, 
 import { expect, test } from 'vitest'
 import { joinsOf } from '../../src/node/aside'
 import { editionOf } from '../../src/node/edition'
-import type { NodeOptions } from '../../src/node/node-state'
 import { connections } from './support/connections'
+import type { NodeOptions } from './support/full-node'
 import { dice } from './support/reliable-run'
 import { pages } from './support/retiring-edits'
 

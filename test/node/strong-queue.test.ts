@@ -3,8 +3,8 @@
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
 import type { Judge } from '../../src/node/incoming'
-import type { StrongAsk } from '../../src/node/node-message'
-import type { NodeRequest } from '../../src/node/node-request'
+import type { StrongAsk } from '../../src/node/strong-message'
+import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>() })

@@ -2,7 +2,7 @@
 
 import { addWinsSet, quorum, register, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import type { NodeRequest } from '../../src/node/node-request'
+import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>() })

@@ -3,12 +3,12 @@
 import { addWinsSet, DecodeError, emptyContext, operationId, struct, versionVector } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../../src/node/members'
-import type { NodeMessage } from '../../src/node/node-message'
 import { decodeAcceptor, encodeAcceptor } from '../../src/node/strong-codec'
 import { contentBytesMax, decodeNews, encodeNews } from '../../src/node/weak-codec'
-import { decodeMessage, encodeMessage } from '../../src/node/wire'
 import { diceFrom, seed } from '../check/support/dice'
 import { byDepth } from '../support/depth'
+import type { NodeMessage } from './support/full-node'
+import { decodeMessage, encodeMessage } from './support/full-node'
 import { network } from './support/pair'
 
 const Tags = struct({ tags: addWinsSet<string>() })

@@ -3,8 +3,8 @@
 import { view } from 'meldkit'
 import { type Action, type Run, runSchedule } from 'meldkit/simulate'
 import { ageIn } from '../../src/node/age'
-import { node } from '../../src/node/node'
 import { Eventual, type Request } from '../node/support/cluster-request'
+import { node } from '../node/support/full-node'
 import { type ClusterMachine, nodeCluster } from '../node/support/node-cluster'
 
 /** What a client asks of a node, and when. */

@@ -3,11 +3,12 @@
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import type { IncomingChange, StoreOptions } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
-import { accessOf, deniedBy, hiddenOf } from '../../src/store/access'
+import { deniedBy, hiddenOf } from '../../src/store/access'
 import { decodeGrant, encodeGrant, everything, type Grant } from '../../src/store/grant'
 import type { LinkedPeer } from '../../src/store/links'
-import { planOf } from '../../src/store/plan'
+import { planOf } from '../../src/store/make-plan'
 import { rejections } from '../../src/store/rejections'
+import { accessOf } from '../../src/store/rules'
 import { hello, testEnd, testNode } from './wires'
 
 const plan = planOf({

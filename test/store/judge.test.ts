@@ -1,7 +1,7 @@
 // Which answers of canApply allow a change.
 
 import { expect, test, vi } from 'vitest'
-import { judgeOf } from '../../src/store/judge'
+import { judgeOf } from '../../src/store/rules'
 
 const change = { of: 'eventual', from: 'bob', writers: ['bob'], data: ['cart'], value: {} } as const
 

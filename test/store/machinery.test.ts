@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest'
 import { contextOf } from '../../src/clock/causal-context'
 import { failed, type Outcome, ok, versionVector } from '../../src/index'
-import type { NodeState } from '../../src/node/node-state'
 import { memoryStorage } from '../../src/storage/memory'
 import type { StorageSession } from '../../src/store/adapter'
 import { openDisk } from '../../src/store/disk'
@@ -12,6 +11,7 @@ import type { Clock } from '../../src/store/platform'
 import { namedTimers } from '../../src/store/timers'
 import { turns } from '../../src/store/turns'
 import { waiters } from '../../src/store/waiters'
+import type { NodeState } from '../node/support/full-node'
 import { pause } from './support'
 
 interface FakeClock extends Clock {

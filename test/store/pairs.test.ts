@@ -2,18 +2,20 @@
 
 import { expect, test } from 'vitest'
 import { boundedCounter, lwwMap, orMap, presence, quorum, register, strong, struct } from '../../src/index'
-import { planOf } from '../../src/store/plan'
+import { open } from '../../src/store/index'
 
 test.each([
   ['strong presence', strong(presence<string>()), 'Use weak(presence()), or strong(lwwMap())'],
   ['strong presence within a type', strong(orMap(struct({ here: presence<string>() }))), 'one slot'],
   ['a quorum stock', quorum(boundedCounter()), 'Use strong(register(0))'],
   ['a quorum stock within a type', quorum(struct({ left: boundedCounter() })), 'Use strong(register(0))'],
-])('%s is refused', (_, data, message) => {
-  expect(() => planOf({ data })).toThrow(message)
+])('%s is refused', async (_, data, message) => {
+  await expect(open({ data })).rejects.toThrow(message)
 })
 
-test('what their errors advise is not, nor what is right the other way round', () => {
+test('what their errors advise is not, nor what is right the other way round', async () => {
   const schema = { a: strong(lwwMap()), b: strong(register(0)), c: strong(boundedCounter()), d: quorum(presence()) }
-  expect(Object.keys(planOf(schema))).toContain('strong')
+  const store = await open(schema)
+  expect(await store.b.read()).toMatchObject({ kind: 'ok', value: 0 })
+  await store.close()
 })

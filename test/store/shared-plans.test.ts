@@ -1,7 +1,7 @@
 // A server opens a store for each document: what their schema means must be there once.
 import { causal, eventual, lwwMap, lwwRegister, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { planOf } from '../../src/store/plan'
+import { planOf } from '../../src/store/make-plan'
 
 test('equal schemas have one plan, and others have their own', () => {
   const schema = () => ({ notes: eventual(text()), rows: eventual(lwwMap<number>()) })

@@ -3,19 +3,20 @@
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/base/operation-id'
 import { type Outcome, ok, unknown } from '../../src/base/outcome'
-import { register } from '../../src/index'
-import type { NodeReply, RegisterChange } from '../../src/node/node-request'
+import { register, strong } from '../../src/index'
+import type { NodeReply } from '../../src/node/node-request'
+import type { RegisterChange } from '../../src/node/strong-message'
 import type { Core } from '../../src/store/core'
 import { registerHandle } from '../../src/store/strong-handle'
 
 const operation = operationId('till-1', 1)
-const stock = { name: 'stock', key: 'stock', type: register(0), otherwise: 'fail' } as const
+const stock = { name: 'stock', key: 'stock', type: register(0), at: 0, datum: strong(register(0)) } as const
 
 /** A handle whose function is run on these values, one after another. */
 function handleAfter(values: readonly number[], answer: (results: readonly unknown[]) => Outcome<NodeReply>) {
   const ask = async ({ change }: { readonly change: RegisterChange }) =>
     answer(values.map((value, at) => change({ stock: value }, at).result))
-  return registerHandle<number>({ ask } as unknown as Core, stock)
+  return registerHandle<number>({ strong: { ask }, assertOpen() {} } as unknown as Core, stock)
 }
 
 function sell(left: number): number {

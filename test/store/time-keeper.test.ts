@@ -1,8 +1,8 @@
 // Who listens to something that changes with time alone is woken in time, and nobody else is.
 
 import { expect, test } from 'vitest'
+import { timeKeeper } from '../../src/store/bounded-handle'
 import type { Clock } from '../../src/store/index'
-import { timeKeeper } from '../../src/store/time-keeper'
 
 function fakeClock() {
   let nowMs = 0

@@ -3,10 +3,10 @@
 import { emptyContext } from 'meldkit'
 import { ageIn, othersIn } from '../../../src/node/age'
 import type { DataClass } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
 import { sessionOf } from '../../../src/sync/known'
 import { isDeep } from '../../support/depth'
 import type { AgingOptions } from '../support/age-cluster'
+import type { NodeState } from '../support/full-node'
 import type { ClusterEvent, ClusterMachine, Parts } from '../support/node-cluster'
 import { agingMembers } from '../support/scenarios'
 

@@ -3,15 +3,14 @@
 import { type AnyCrdt, decode, emptyContext, type SyncMessage } from 'meldkit'
 import { byteReader } from '../../../src/codec/byte-reader'
 import { byteWriter } from '../../../src/codec/byte-writer'
-import { connectionCodec } from '../../../src/node/connection-codec'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeState } from '../../../src/node/node-state'
 import { writeNextChange } from '../../../src/replica/next-change'
 import type { Inbox } from '../../../src/sync/inbox'
 import { outboxEnd, outboxInterval } from '../../../src/sync/outbox'
 import { streamWith } from '../../../src/sync/stream'
 import { type Peer, peerWith, type SyncState, stateWith } from '../../../src/sync/sync-state'
 import { dataClasses } from '../support/connections'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
+import { connectionCodec } from '../support/full-node'
 import { type Mistake, Page } from '../support/reliable-run'
 
 export interface ConnectionMutant extends Mistake {

@@ -1,9 +1,8 @@
 // The usual mistakes with clients that change one register through members, each as a wrapper around right members.
 
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { StrongMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
+import type { StrongMessage } from '../../../src/node/strong-message'
 import type { ClientQueue } from '../../../src/node/strong-state'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { guardedMembers } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'
 import { contendedStrong } from '../support/scenarios'

@@ -1,11 +1,10 @@
 // The usual mistakes with peers that may read but not write, each as a wrapper around right members.
 
 import { valuesEqual } from '../../../src/codec/value'
-import type { NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { StrongAsk, StrongMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
+import type { StrongAsk, StrongMessage } from '../../../src/node/strong-message'
 import type { StrongAcceptor } from '../../../src/node/strong-state'
 import { isBelow } from '../../../src/quorum/ballot'
+import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { attacking, guardedMembers, isReader } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'
 import type { QuorumClusterOptions } from '../support/quorum-cluster'

@@ -2,8 +2,8 @@
 
 import { operationId, operationIdParts, type ReceiptState } from 'meldkit'
 import { writersRecord } from '../../../src/node/handover'
-import type { NodeEffect } from '../../../src/node/node-event'
 import { receiptIn } from '../../../src/node/receipts'
+import type { NodeEffect } from '../support/full-node'
 import { handing } from '../support/handing'
 import type { ClusterEvent, ClusterMachine, ClusterOptions, Parts } from '../support/node-cluster'
 import { memberScenario } from '../support/scenarios'

@@ -1,7 +1,7 @@
 // The usual mistakes of servers that have rules, one for each way to write.
 
 import type { IncomingChange, Judge } from '../../../src/node/incoming'
-import type { NodeMachine } from '../../../src/node/node-event'
+import type { NodeMachine } from '../support/full-node'
 import { type Fields, isServer, type PermissionOptions, rule, servers } from '../support/permission-cluster'
 
 interface Found {

@@ -1,8 +1,7 @@
 // The usual mistakes with quorum data, each as a wrapper around a right node.
 
 import { champDelete } from '../../../src/collections/champ'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeState } from '../../../src/node/node-state'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { type QuorumClusterOptions, quorumMembers } from '../support/quorum-cluster'
 
 export interface QuorumMutant extends QuorumClusterOptions {

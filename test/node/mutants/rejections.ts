@@ -1,8 +1,8 @@
 // Mistakes with changes that one node forbids.
 
 import { emptyContext, type SyncMessage } from 'meldkit'
-import type { NodeEffect } from '../../../src/node/node-event'
 import type { DataClass } from '../../../src/node/node-message'
+import type { NodeEffect } from '../support/full-node'
 import type { RuledMachine, RuleOptions } from '../support/rule-cluster'
 
 export interface RejectionMutant extends RuleOptions {

@@ -1,10 +1,9 @@
 // The usual mistakes with weak data, each as a wrapper around a right node.
 
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
-import type { NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeState } from '../../../src/node/node-state'
 import type { WeakMessage } from '../../../src/node/weak-message'
 import { never, type WeakDatum, type WeakState } from '../../../src/node/weak-state'
+import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { strict, type WeakClusterOptions } from '../support/weak-cluster'
 
 export interface WeakMutant extends WeakClusterOptions {

@@ -3,10 +3,10 @@
 import { type CausalContext, contextLeq, type Moment, subtractContexts } from 'meldkit'
 import type { Scenario } from 'meldkit/simulate'
 import { ageIn, othersIn } from '../../../src/node/age'
-import { node } from '../../../src/node/node'
-import type { DataClass, NodeMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
+import type { DataClass } from '../../../src/node/node-message'
 import type { Request } from './cluster-request'
+import type { NodeMessage, NodeState } from './full-node'
+import { node } from './full-node'
 import { type ClusterOptions, type ClusterState, nodeCluster } from './node-cluster'
 
 /** The slowest clock counts 4 where 5 ms pass. Two whole milliseconds may be nearly one more. */

@@ -1,8 +1,8 @@
 // Messages of nodes as bytes with a checksum, as links send them: the simulator flips bits.
 
 import { checksum, putUint32, uint32At } from '../../../src/codec/checksum'
-import type { NodeMessage } from '../../../src/node/node-message'
-import { decodeMessage, encodeMessage } from '../../../src/node/wire'
+import type { NodeMessage } from './full-node'
+import { decodeMessage, encodeMessage } from './full-node'
 
 /** A stack takes longer to make than all else that is done with a damaged message. */
 const damaged = new Error('damaged')

@@ -13,12 +13,11 @@ import {
 } from 'meldkit'
 import { ageIn } from '../../../src/node/age'
 import type { DataClass } from '../../../src/node/node-message'
-import type { NodeRequest } from '../../../src/node/node-request'
-import type { NodeOptions, NodeState } from '../../../src/node/node-state'
 import { receiptIn } from '../../../src/node/receipts'
 import { missingIn, tokenIn } from '../../../src/node/session'
 import type { WeakDatum } from '../../../src/node/weak-state'
 import { shownOf } from '../../../src/node/weak-view'
+import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
 /** One type for all, so that they differ in nothing but what is promised. */
 export const Last = struct({ last: lwwRegister<number | null>(null) })

@@ -1,8 +1,8 @@
 // What clients ask of whole nodes, as JSON, and the data that they change.
 
 import { addWinsSet, pnCounter, type ReceiptLevel, struct, view } from 'meldkit'
-import type { NodeReply, NodeRequest } from '../../../src/node/node-request'
-import type { NodeState } from '../../../src/node/node-state'
+import type { NodeReply } from '../../../src/node/node-request'
+import type { NodeRequest, NodeState } from './full-node'
 
 /**
  * Eventual data: a change adds an element to two sets, to both or neither. A counter would not do: what is joined beyond a gap has

@@ -2,12 +2,11 @@
 // its way when it ends. Either end learns that by itself, and may have a new connection by then.
 
 import { type CausalContext, emptyContext } from 'meldkit'
-import { type ConnectionCodec, connectionCodec, type LastShort, lastShort } from '../../../src/node/connection-codec'
-import { node } from '../../../src/node/node'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { DataClass, NodeMessage } from '../../../src/node/node-message'
-import type { NodeOptions, NodeState } from '../../../src/node/node-state'
+import { type LastShort, lastShort } from '../../../src/node/connection-codec'
+import type { DataClass } from '../../../src/node/node-message'
 import type { Broadcast } from '../../../src/sync/sync'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeState } from './full-node'
+import { type ConnectionCodec, connectionCodec, node } from './full-node'
 
 export type Happening = NodeEvent extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
 type Role = 'server' | 'client' | undefined
@@ -136,7 +135,7 @@ export function connections({
         ifAlive(() => {
           if (timers.get(effect.timer) !== token) return
           timers.delete(effect.timer)
-          happen(name, { kind: 'timer', timer: effect.timer })
+          happen(name, { kind: 'timer', timer: effect.timer, detail: effect.detail })
         }),
       )
     } else if (effect.kind === 'cancel') timers.delete(effect.timer)

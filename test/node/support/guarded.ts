@@ -2,13 +2,12 @@
 
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../src/collections/champ'
-import { withBlobs } from '../../../src/node/blobs'
+import { withBlobs, writeText } from '../../../src/node/blobs'
 import type { IncomingChange, Judge } from '../../../src/node/incoming'
 import { membersOf, votersOf } from '../../../src/node/members'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { AskName, NodeMessage, StrongAsk } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
-import { writeText } from '../../../src/node/strong-codec'
+import type { AskName } from '../../../src/node/node-message'
+import type { StrongAsk } from '../../../src/node/strong-message'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 
 export const guardedMembers = ['n1', 'n2', 'n3']
 export const isReader = (name: string): boolean => name === 'n6' || name === attacker

@@ -3,12 +3,9 @@
 
 import { addWinsSet, encode, growOnlySet, operationId, orMap, pnCounter, struct, text, view } from 'meldkit'
 import type { Judge } from '../../../src/node/incoming'
-import { node } from '../../../src/node/node'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
 import { sendsOf } from '../../../src/node/partial-gate'
-import { decodeMessage, encodeMessage } from '../../../src/node/wire'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
+import { decodeMessage, encodeMessage, node } from './full-node'
 
 const Page = struct({
   tags: addWinsSet<number>(),
@@ -70,7 +67,10 @@ export function runMesh(
   const machines = new Map<string, NodeMachine>()
   const states = new Map<string, NodeState>()
   const disks = new Map<string, Map<string, Uint8Array>>(names.map(name => [name, new Map()]))
-  const timers = new Map<string, { readonly at: number; readonly name: string; readonly timer: string }>()
+  const timers = new Map<
+    string,
+    { readonly at: number; readonly name: string; readonly timer: string; detail: unknown }
+  >()
   const links = new Map<string, { readonly to: string; readonly event: Happening }[]>()
   let now = 1
 
@@ -94,9 +94,14 @@ export function runMesh(
     if (effect.kind === 'send') {
       const message: NodeMessage = decodeMessage(encodeMessage(effect.message))
       push(name, effect.to, { kind: 'message', from: name, message })
-    } else if (effect.kind === 'broadcast') for (const each of sendsOf(effect)) carry(name, each)
+    } else if (effect.kind === 'broadcast') for (const each of sendsOf(effect) as NodeEffect[]) carry(name, each)
     else if (effect.kind === 'timer')
-      timers.set(`${name} ${effect.timer}`, { at: now + effect.afterMs, name, timer: effect.timer })
+      timers.set(`${name} ${effect.timer}`, {
+        at: now + effect.afterMs,
+        name,
+        timer: effect.timer,
+        detail: effect.detail,
+      })
     else if (effect.kind === 'cancel') timers.delete(`${name} ${effect.timer}`)
     else if (effect.kind === 'persist') {
       if (effect.value === undefined) disks.get(name)?.delete(effect.key)
@@ -176,7 +181,7 @@ export function runMesh(
     if (due === undefined || due[1].at > endMs) return false
     timers.delete(due[0])
     now = Math.max(now, due[1].at)
-    happen(due[1].name, { kind: 'timer', timer: due[1].timer })
+    happen(due[1].name, { kind: 'timer', timer: due[1].timer, detail: due[1].detail })
     return true
   }
 

@@ -16,15 +16,13 @@ import {
 } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { node } from '../../../src/node/node'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
 import type { NodeReply } from '../../../src/node/node-request'
-import type { NodeState } from '../../../src/node/node-state'
 import { receiptIn } from '../../../src/node/receipts'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import { Causal, Eventual, plainReply, type Request, requestOf, type State } from './cluster-request'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
+import { node } from './full-node'
 
 export type ClusterEvent = NodeEvent<typeof Eventual, typeof Causal>
 export type ClusterMachine = NodeMachine<typeof Eventual, typeof Causal>

@@ -1,12 +1,9 @@
 // Nodes by hand: a small network without faults, for stories.
 
 import { type AnyCrdt, type Outcome, operationId } from 'meldkit'
-import { node } from '../../../src/node/node'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
-import type { NodeReply, NodeRequest } from '../../../src/node/node-request'
-import type { NodeOptions, NodeState } from '../../../src/node/node-state'
-import { decodeMessage, encodeMessage } from '../../../src/node/wire'
+import type { NodeReply } from '../../../src/node/node-request'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeRequest, NodeState } from './full-node'
+import { decodeMessage, encodeMessage, node } from './full-node'
 
 type Happening = NodeEvent extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
 
@@ -64,7 +61,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
   const machines = new Map<string, NodeMachine>()
   const states = new Map<string, NodeState>()
   const disks = new Map<string, Map<string, Uint8Array>>()
-  const timers = new Map<string, { at: number; name: string; timer: string }>()
+  const timers = new Map<string, { at: number; name: string; timer: string; detail: unknown }>()
   const queue: { to: string; event: Happening; at: number }[] = []
   const replies = new Map<string, Outcome<NodeReply>>()
   const [cut, notes, sent] = [new Set<string>(), [] as string[], [] as Network['sent'][number][]]
@@ -97,7 +94,12 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
           at: now + (latencyMs.get(pair) ?? 0),
         })
     } else if (effect.kind === 'timer') {
-      timers.set(`${name} ${effect.timer}`, { at: now + effect.afterMs, name, timer: effect.timer })
+      timers.set(`${name} ${effect.timer}`, {
+        at: now + effect.afterMs,
+        name,
+        timer: effect.timer,
+        detail: effect.detail,
+      })
     } else if (effect.kind === 'cancel') timers.delete(`${name} ${effect.timer}`)
     else if (effect.kind === 'persist') {
       if (!writes.areDone) return
@@ -167,7 +169,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
         }
         timers.delete(due[0])
         now = Math.max(now, due[1].at)
-        happen(due[1].name, { kind: 'timer', timer: due[1].timer })
+        happen(due[1].name, { kind: 'timer', timer: due[1].timer, detail: due[1].detail })
         drain()
       }
     },

@@ -2,10 +2,9 @@
 // Every word says of which field it is, so that messages can be searched for what they must not hold.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
-import type { NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
 import { partialType, partOf } from '../../../src/node/partial-type'
-import { encodeMessage } from '../../../src/node/wire'
+import type { NodeMachine, NodeMessage } from './full-node'
+import { encodeMessage } from './full-node'
 import { type Network, network } from './pair'
 
 export const fields = ['a', 'b', 'c'] as const

@@ -4,13 +4,10 @@ import { addWinsSet, type Machine, ok, type ProtocolEffect, type ProtocolEvent, 
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { Judge } from '../../../src/node/incoming'
-import { node } from '../../../src/node/node'
-import type { NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
-import type { NodeRequest } from '../../../src/node/node-request'
-import type { NodeState } from '../../../src/node/node-state'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
+import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'
+import { node } from './full-node'
 import { checkJoined, heldWrong, type Shown } from './quorum-checks'
 
 /** A change adds a number and counts it: what is made twice is counted twice. */

@@ -19,9 +19,9 @@ import {
 } from 'meldkit'
 import { memoByIdentity } from '../../../src/base/memo'
 import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/clock/causal-context'
-import type { NodeOptions, NodeState } from '../../../src/node/node-state'
 import { receiptIn } from '../../../src/node/receipts'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'
+import type { NodeOptions, NodeState } from './full-node'
 
 export const Page = struct({
   tags: addWinsSet<string>(),

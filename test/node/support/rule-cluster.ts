@@ -3,13 +3,12 @@
 import { addWinsSet, encode, growOnlySet, isReached, type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, randomInt, struct, unknown, view } from 'meldkit' // biome-ignore format: one line
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { Judge } from '../../../src/node/incoming'
-import { node } from '../../../src/node/node'
-import type { NodeEffect, NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { DataClass, NodeMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
+import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn, rejectionOf } from '../../../src/node/receipts'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
+import { node } from './full-node'
 
 export const Ruled = struct({
   items: addWinsSet<number>(),

@@ -12,14 +12,12 @@ import {
 } from 'meldkit'
 import { checkWeak, type History } from 'meldkit/check'
 import { allFaults, type Cluster, type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { node } from '../../../src/node/node'
-import type { NodeEvent, NodeMachine } from '../../../src/node/node-event'
-import type { NodeMessage } from '../../../src/node/node-message'
-import type { NodeState } from '../../../src/node/node-state'
 import type { WeakDatum } from '../../../src/node/weak-state'
 import { latestOf, type ShownSlot, saidBy, shownOf } from '../../../src/node/weak-view'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
+import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
+import { node } from './full-node'
 import type { AgeBound } from './judges'
 
 const times = { expireMs: 400, gatherMs: 5, writersMax: 100 }

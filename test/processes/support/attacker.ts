@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
-import type { NodeMessage } from '../../../src/node/node-message'
-import { decodeMessage, encodeMessage } from '../../../src/node/wire'
 import { frameReader, frameWriter } from '../../../src/store/frame'
 import { encodeHello, type Hello } from '../../../src/store/hello'
+import type { NodeMessage } from '../../node/support/full-node'
+import { decodeMessage, encodeMessage } from '../../node/support/full-node'
 
 const limits = { frameBytesMax: 256 * 1024, messageBytesMax: 16 * 1024 * 1024 }
 

@@ -21,7 +21,7 @@ import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect } from 'vitest'
 import { WebSocket } from 'ws'
 import { emptyContext } from '../../../src/clock/causal-context'
-import type { NodeMessage } from '../../../src/node/node-message'
+import type { NodeMessage } from '../../node/support/full-node'
 import type { Attacker } from './attacker'
 
 const schema = {

@@ -2,8 +2,8 @@
 
 import { change, operationId, replica, replicaId, versionVector } from 'meldkit'
 import { emptyContext } from '../../../src/clock/causal-context'
-import type { NodeMessage } from '../../../src/node/node-message'
 import { encodeHead, fragmentsOf, nextFragment } from '../../../src/sync/fragments/fragment'
+import type { NodeMessage } from '../../node/support/full-node'
 import { nameOfAttacker } from './attacker'
 import { changes, Eventual, greeting, session, written } from './besieged'
 

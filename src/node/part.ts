@@ -1,0 +1,127 @@
+/**
+ * The interface between the kernel and the parts of a node.
+ */
+
+import type { OperationId } from '../base/operation-id'
+import type { Outcome } from '../base/outcome'
+import type { Moment } from '../base/protocol'
+import type { Limits } from '../codec/format'
+import type { AnyCrdt } from '../crdt/contract'
+import type { Delta } from '../replica/replica'
+import type { Rejected } from '../sync/rejection'
+import type { BlobReader, BlobWriter } from './blobs'
+import type { NodeEffect, NodeStart, PeerEvent, RequestEvent } from './node-event'
+import type { DataClass, NodeMessage } from './node-message'
+import type { NodeReply, NodeRequest } from './node-request'
+import type { NodeState } from './node-state'
+
+/**
+ * One mechanism of a node, such as agreement or presence. The kernel calls its hooks; all of them are optional and pure.
+ *
+ * A hook replaces its state in the context and adds effects. It must not change anything else: a step may be dropped and repeated.
+ */
+export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequest, Timers = Timer> {
+  /** The `to` of its messages, the first item of its timers, and the prefix of its records (`name/…`). */
+  readonly name: string
+  /** Further values of `to` that it receives. */
+  readonly addresses?: readonly string[]
+  /** The kinds of request that it handles. */
+  readonly requests?: readonly string[]
+  /** The properties that it adds to the node's state. */
+  readonly initial?: State
+  readonly codec?: MessageCodec<Message>
+
+  /** Reads its records. Not called for a part that is added later: that one has none. */
+  start?(turn: Turn & State, event: NodeStart): void
+  request?(turn: Turn & State, event: RequestEvent<Request>): void
+  /** Cancels an operation and returns its outcome; undefined if this part does not run it. */
+  cancel?(turn: Turn & State, operation: OperationId): Outcome<NodeReply> | undefined
+  message?(turn: Turn & State, from: string, message: Message): void
+  timer?(turn: Turn & State, timer: Timers): void
+  /** All writes up to this token are on disk. */
+  saved?(turn: Turn & State, token: number): void
+  connected?(turn: Turn & State, event: Extract<PeerEvent, { kind: 'connected' }>): void
+  disconnected?(turn: Turn & State, peer: string): void
+  /** A connection has become slow, or has caught up. */
+  pressed?(turn: Turn & State, peer: string, isSlow: boolean): void
+  /** A sync message has arrived from a peer, which may have restarted. */
+  peerHeard?(turn: Turn & State, peer: string): void
+
+  /** A new epoch has begun. Called at once, before anything else happens in it. */
+  epochChanged?(turn: Turn & State): void
+  /** Called right after all parts have handled `epochChanged`. */
+  epochEntered?(turn: Turn & State): void
+  /** The members have changed. Called once the node has no other work in this step. */
+  membersChanged?(turn: Turn & State): void
+  /** Moves its data to new members, if members keep it. */
+  readonly transfers?: Transfers<State>
+
+  beforeEvent?(turn: Turn & State, before: NodeState): void
+  /** Returns true to drop a message of a peer, whichever part it is for. */
+  refuses?(turn: Turn & State, from: string, message: NodeMessage): boolean
+  /** Does one piece of work that it has put off in this step. Returns false if there is none. */
+  followUp?(turn: Turn & State): boolean
+  afterEvent?(turn: Turn & State, before: NodeState): void
+
+  /** The memory that its data takes, for `limits.storeBytesMax`. */
+  bytes?(state: State): number
+  /** The requests that give its data to the node that replaces this one. */
+  handOver?(state: NodeState & State, nowMs: number): readonly Request[]
+  /** The requests that repeat what a `quit` request would withdraw. */
+  resume?(state: NodeState & State): readonly Request[]
+}
+
+/** A timer: the name of its part, then whatever identifies it there. */
+export type Timer = readonly [part: string, ...details: (string | number)[]]
+
+/** The messages of one part as bytes. */
+export interface MessageCodec<Message = NodeMessage> {
+  write(to: BlobWriter, message: Message): void
+  /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
+  read(from: BlobReader, limits: Limits, kind: string | undefined): Message
+  /** Adapts a message for earlier releases, which close the connection at bytes among values. Returns undefined to drop it. */
+  forEarlier?(message: Message): Message | undefined
+}
+
+/** What a change of members needs from a part. A finished transfer adds its key to `voting.transferred`. */
+export interface Transfers<State = unknown> {
+  readonly keys: readonly string[]
+  /** The keys of which this member holds data. */
+  held(state: State): readonly string[]
+  /** Starts to transfer a key, unless that is under way. */
+  start(turn: Turn & State, key: string): void
+}
+
+type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
+
+/** A step in progress: the next state, and the effects so far. It is the only mutable thing of a node. */
+export interface Turn extends Mutable<Omit<NodeState, 'aheadMs'>> {
+  moment: Moment
+  parts: readonly Part[]
+  /** Returns a part that the schema does not need; undefined for an unknown name. Throws while its code is not loaded. */
+  readonly findPart: (name: string) => Part | undefined
+  readonly effects: NodeEffect[]
+  /** Messages to the node itself. */
+  readonly local: NodeMessage[]
+  /** Changes of this node that peers have rejected. */
+  readonly rejected: { readonly of: DataClass; readonly told: Rejected }[]
+  /** What classes have gained that have partial copies. */
+  readonly gained: Gained[]
+  /** Classes whose replica was replaced by the copy of a peer. */
+  readonly taken: Taken[]
+  /** True if the members have changed in this step. */
+  isMembersNew: boolean
+}
+
+/** What a class of data has gained. */
+export interface Gained {
+  readonly of: DataClass
+  readonly delta: Delta<AnyCrdt>
+}
+
+/** A class that has taken the copy of a peer. */
+export interface Taken {
+  readonly of: DataClass
+  /** The fields that are not in it, if they may be others than before. */
+  readonly without: readonly string[] | undefined
+}

@@ -1,0 +1,31 @@
+/**
+ * `store.backup`: writes all replicated data into an empty storage.
+ */
+
+import { recordKey } from '../node/disk'
+import type { NodeState } from '../node/node-state'
+import { encodePartial, partialRecord } from '../node/partial-codec'
+import { encode } from '../replica/encode'
+import { deltaOf } from '../replica/replica'
+import type { Storage } from './adapter'
+import { StorageError } from './adapter'
+import type { Plan } from './plan'
+
+/** Writes the data of this state, as one record for each class. */
+export async function backup(plan: Plan, state: NodeState, into: Storage): Promise<void> {
+  const records = (['eventual', 'causal'] as const).map(of => {
+    return { key: recordKey(of, 1), value: encode(plan[of], deltaOf(state[of].sync.replica)) }
+  })
+  // Who opens the copy must know what it lacks.
+  const { partial } = state
+  if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })
+  const session = await into.open()
+  if (!('records' in session)) throw new StorageError('locked', `The storage ${into.label} is held by another.`)
+  try {
+    if (session.records.size > 0 || session.damaged.length > 0)
+      throw new StorageError('failed', `The storage ${into.label} is not empty. Back up into a new one.`)
+    await session.write(records)
+  } finally {
+    await session.close()
+  }
+}

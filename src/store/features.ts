@@ -1,0 +1,20 @@
+/**
+ * The code that a store loads only when an option or an event needs it. That of guarantees is listed in `runtimes.ts`.
+ */
+import { lazy } from './lazy'
+
+/** All such modules. */
+export const features = {
+  // Loaded by `open`, with their option
+  engines: /* @__PURE__ */ lazy('engines', () => import('./engines')),
+  observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
+  rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
+  // Loaded by their verb
+  backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
+  members: /* @__PURE__ */ lazy('members', () => import('./members-handle')),
+  // Loaded by the step of a node
+  ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../sync/ranges/ranges')),
+  fragments: /* @__PURE__ */ lazy('large transfers', () => import('../sync/fragments/fragments')),
+  broadcast: /* @__PURE__ */ lazy('serving clients', () => import('../sync/broadcast')),
+  rebase: /* @__PURE__ */ lazy('rejected changes, hidden fields and retired writers', () => import('../node/rebase')),
+} as const

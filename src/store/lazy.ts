@@ -1,0 +1,111 @@
+/**
+ * Modules that are loaded on first use, once for all stores.
+ *
+ * Synchronous code calls `get`, which throws `NotLoadedError` until the module is there. Its caller loads the module and tries again.
+ * That is safe for the steps of a node, since they are pure.
+ */
+import type { Clock } from './platform'
+
+/** A module behind an `import()`. */
+export interface Lazy<Module> {
+  /** @throws NotLoadedError */
+  readonly get: () => Module
+  readonly isLoaded: () => boolean
+  /** After a failure the next call tries again. */
+  readonly load: () => Promise<void>
+}
+
+/** Thrown by `get`. It never reaches an application. */
+export class NotLoadedError extends Error {
+  constructor(
+    what: string,
+    readonly load: () => Promise<void>,
+  ) {
+    super(`Store: the code for ${what} is not loaded yet.`)
+  }
+}
+
+/** @param what names the feature in errors. */
+export function lazy<Module extends object>(what: string, fetch: () => Promise<Module>): Lazy<Module> {
+  let module: Module | undefined
+  let loading: Promise<void> | undefined
+  const load = (): Promise<void> =>
+    (loading ??= fetch().then(
+      loaded => {
+        module = loaded
+      },
+      (cause: unknown) => {
+        loading = undefined
+        throw new Error(
+          `Store: cannot load the code for ${what} (${String(cause)}). Serve all chunks of the build, and cache them for offline use.`,
+          { cause },
+        )
+      },
+    ))
+  return {
+    load,
+    isLoaded: () => module !== undefined,
+    get() {
+      if (module === undefined) throw new NotLoadedError(what, load)
+      return module
+    },
+  }
+}
+
+/** A module that is imported statically. */
+export function present<Module>(module: Module): Lazy<Module> {
+  return { get: () => module, isLoaded: () => true, async load() {} }
+}
+
+/** Calls `run` at once, and again after each module that it lacks is loaded. It must change nothing before its last `get`. */
+export async function withCode<Result>(run: () => Result | Promise<Result>): Promise<Result> {
+  for (;;) {
+    try {
+      return run()
+    } catch (error) {
+      if (!(error instanceof NotLoadedError)) throw error
+      await error.load()
+    }
+  }
+}
+
+const retryMsMin = 500
+const retryMsMax = 30_000
+
+/** Work of a running node that waits for code. */
+export interface Suspended {
+  /** Calls `resume` once the code is there. A failed load is reported once, and retried with backoff. */
+  readonly add: (missing: NotLoadedError, resume: () => void) => void
+  /** Resolves when the loads under way have ended, well or not. */
+  readonly settled: () => Promise<void>
+  readonly stop: () => void
+}
+
+export function suspended(clock: Clock, onError: (error: unknown) => void): Suspended {
+  const retries = new Set<() => void>()
+  let last: Promise<unknown> = Promise.resolve()
+  let isStopped = false
+  function add(missing: NotLoadedError, resume: () => void, retryMs = retryMsMin): void {
+    const failed = (error: unknown): void => {
+      if (isStopped) return
+      if (retryMs === retryMsMin) onError(error)
+      const retry = (): void => {
+        retries.delete(cancel)
+        add(missing, resume, Math.min(2 * retryMs, retryMsMax))
+      }
+      const cancel = clock.after(retryMs, retry, false)
+      retries.add(cancel)
+    }
+    last = Promise.all([last, missing.load().then(resume, failed)]).then(() => {}, onError)
+  }
+  return {
+    add,
+    async settled() {
+      await last
+    },
+    stop() {
+      isStopped = true
+      for (const cancel of retries) cancel()
+    },
+  }
+}

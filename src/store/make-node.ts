@@ -1,0 +1,104 @@
+/**
+ * Assembles the node of a store from the parts that its schema needs.
+ */
+
+import type { Self } from '../base/protocol'
+import type { Judge } from '../node/incoming'
+import { membershipPart } from '../node/membership'
+import type { NodeMachine } from '../node/node'
+import { node } from '../node/node'
+import type { NodeOptions } from '../node/node-state'
+import type { Part } from '../node/part'
+import type { ReplicatedCode } from '../node/rebase'
+import type { Codecs } from '../node/wire'
+import type { Guarantee } from '../policy/guarantees'
+import { messageBytesDefault } from '../sync/item-size'
+import { features } from './features'
+import { linkLimits } from './link-limits'
+import { hasSame } from './make-plan'
+import type { StoreOptions } from './options'
+import type { Plan } from './plan'
+import { fieldsWith, keysOf } from './plan'
+import { runtimes } from './runtimes'
+
+/** What a node is made with besides the plan and the judge. */
+type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
+  readonly isVolatile: boolean
+  readonly fitting: number
+  /** Whether an engine brings changes as well. */
+  readonly isStreamed: boolean
+}
+
+/** Nodes without a judge differ in their names alone: what they are made of is there once for each plan. */
+const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
+
+/** Makes nodes, and encodes their messages. */
+export interface NodeMaker {
+  readonly node: (self: Self) => NodeMachine
+  readonly codecs: Codecs
+}
+
+/** The code of the plan's guarantees must be loaded. */
+export function nodeMaker(plan: Plan, options: StoreOptions, isVolatile: boolean, judge: Judge | undefined): NodeMaker {
+  const { sync, limits, connections } = options
+  // The rest is for what stands around the data.
+  const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
+  const isStreamed = options.engine?.relay !== undefined
+  const how: NodeLimits = { isVolatile, fitting, isStreamed, ...(sync && { sync }), ...(limits && { limits }) }
+  if (judge !== undefined) return makerOf(plan, how, judge)
+  const last = makers.get(plan)
+  const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how, undefined) }
+  makers.set(plan, known)
+  return known.make
+}
+
+function makerOf(plan: Plan, how: NodeLimits, judge: Judge | undefined): NodeMaker {
+  const options = nodeOptions(plan, how, judge)
+  const made = new Map<string, Part>()
+  function findPart(name: string): Part | undefined {
+    const known = made.get(name)
+    if (known !== undefined) return known
+    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === name)
+    const part = guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
+    if (part !== undefined) made.set(name, part)
+    return part
+  }
+  const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
+  const parts = [membershipPart(options.sync?.isReliable === true, judge), ...own]
+  return { node: node(options, { ...replicatedCode, parts, findPart }), codecs: name => findPart(name)?.codec }
+}
+
+const replicatedCode: ReplicatedCode = {
+  rebase: () => features.rebase.get().rebase,
+  sync: {
+    ranges: () => features.ranges.get().ranges,
+    fragments: () => features.fragments.get().fragments,
+    broadcast: () => features.broadcast.get().broadcast,
+    isLoaded: name => features[name].isLoaded(),
+  },
+}
+
+function nodeOptions(
+  plan: Plan,
+  { isVolatile, fitting, isStreamed, sync, limits }: NodeLimits,
+  judge: Judge | undefined,
+): NodeOptions {
+  const grouped = plan.fields.filter(({ name, key }) => key !== name)
+  const namesOf = (key: string) => grouped.filter(field => field.key === key).map(({ name }) => name)
+  return {
+    eventual: plan.eventual,
+    causal: plan.causal,
+    groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
+    isVolatile,
+    lasting: isStreamed ? ['eventual', 'causal'] : plan.guarantees.includes('session') ? ['causal'] : [],
+    ...(limits && { limits }),
+    sync: {
+      isReliable: true,
+      clockAheadMs: 300_000,
+      messageBytes: Math.min(messageBytesDefault, fitting),
+      ...sync,
+      ...(limits && { limits }),
+    },
+    ...(judge && { judge }),
+  }
+}

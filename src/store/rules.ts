@@ -1,0 +1,223 @@
+/**
+ * Enforces `authorize` and `canApply`: admits peers, and filters their changes.
+ */
+
+import { invariant, show } from '../base/error'
+import { isPlainObject } from '../codec/value'
+import { valueOfDatum } from '../node/datum'
+import type { IncomingChange, Judge } from '../node/incoming'
+import { shownBy } from '../node/incoming'
+import type { StrongDatum } from '../node/register-value'
+import type { Access, AccessParts, KnownPeer } from './access'
+import { OpenAccess } from './access'
+import type { Connection } from './adapter'
+import { FewSet } from './few'
+import type { Grant, Permissions } from './grant'
+import { everything, grantOf, includes } from './grant'
+import type { Hello } from './hello'
+import type { Admission, Links } from './links'
+import type { StoreOptions } from './options'
+import type { Plan } from './plan'
+import { refusePromise } from './promises'
+
+/** Makes the access of a store with rules. */
+export function accessOf(parts: AccessParts): Access {
+  return new RuledAccess(parts)
+}
+
+class RuledAccess extends OpenAccess {
+  override readonly authorize: Access['authorize']
+  override readonly judge: Judge
+  /** The classes of data in which `canApply` has forbidden changes of a server. */
+  private apart: FewSet<string> | undefined = undefined
+
+  constructor(parts: AccessParts) {
+    super(parts)
+    const { authorize, canApply } = parts.options
+    const allows = canApply && judgeOf(canApply, parts.onError)
+    this.authorize = authorize && ((connection, hello) => this.admitted(authorize, connection, hello))
+    this.judge = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
+  }
+
+  override permit(wires: Links, peer: string, permissions: Permissions | boolean): void {
+    super.permit(wires, peer, permissions)
+    const { plan } = this.parts
+    const given =
+      permissions === true
+        ? everything
+        : permissions === false
+          ? undefined
+          : checkedGrant(permissions, 'permit got', plan)
+    const known = this.peers.get(peer)
+    if (given === undefined && known !== undefined) this.peers.set(peer, { ...known, given })
+    invariant(wires.permit(peer, given), 'argument', () => {
+      return `permit: no peer ${show(peer)} is connected. status().peers has the names of those that are.`
+    })
+  }
+
+  private admitted(
+    authorize: NonNullable<StoreOptions['authorize']>,
+    connection: Connection,
+    hello: Hello,
+  ): Promise<Admission> {
+    // Of the hello only this: its credentials must not stay in memory until there is an answer.
+    const { name } = hello
+    return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
+      .then(answer => this.admission(answer, name))
+      .catch(error => {
+        this.parts.onError(error)
+        return false
+      })
+  }
+
+  private admission(answer: unknown, name: string): Admission {
+    if (typeof answer === 'boolean' || typeof answer === 'string') return answer
+    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
+    return grant.members || !this.parts.members().includes(name)
+      ? grant
+      : `the name ${name} is that of a member, and needs the permission members`
+  }
+
+  /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
+  private isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
+    return given.forward || (given === everything && (role === 'server' || this.parts.members().includes(name)))
+  }
+
+  /** @param allows `canApply`; undefined to check only permissions. */
+  private problemOf(came: IncomingChange, allows: Judge | undefined): string | undefined {
+    const { options, plan } = this.parts
+    const change = came.of === 'strong' ? inFields(came, plan) : came
+    const peer = this.peers.get(change.from)
+    const grants = [peer?.given, ...(peer !== undefined && this.parts.isUnmet(change.from) ? peer.before : [])]
+    const isAllowed =
+      options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
+    if (!isAllowed) return `There is no permission to change ${change.data.join(', ') || 'this'}.`
+    if (allows === undefined) return undefined
+    const writers = [...new Set([...change.writers, change.from])]
+    const reason = allows(peer !== undefined && this.isBelieved(change.from, peer) ? change : { ...change, writers })
+    if (reason !== undefined && peer?.role === 'server') this.tellApart(change)
+    return reason
+  }
+
+  /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
+  private tellApart({ of, from, data }: IncomingChange): void {
+    this.apart ??= new FewSet()
+    if (this.apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
+    this.apart.add(of)
+    this.parts.onError(
+      new Error(
+        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} that the server ${show(from)} has, so no further ${of} data is received from there. Return true for the changes of servers, and set canApply there.`,
+      ),
+    )
+  }
+}
+
+/** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
+function inFields(change: IncomingChange, { agreed }: Plan): IncomingChange {
+  const data = change.data.flatMap(key => {
+    const names = agreed.filter(place => place.key === key).map(({ name }) => name)
+    return names.length === 0 ? [key] : names
+  })
+  const look = (field: string): unknown => {
+    const place = agreed.find(({ name }) => name === field)
+    return place && valueOfDatum(place.type, change.value[field] as StrongDatum | undefined)
+  }
+  return { ...change, data, value: shownBy(data, look) }
+}
+
+function canChange({ write, strong, members }: Grant, { of, data }: IncomingChange): boolean {
+  if (of === 'members') return members
+  // Who may change nothing does not add to the history either.
+  if (of !== 'strong' && of !== 'quorum')
+    return (write === true || write.length > 0) && data.every(name => includes(write, name))
+  return strong === true || (data.length > 0 && data.every(name => strong.includes(name)))
+}
+
+/** Why a change is rejected by the application's rule. */
+const forbidden = 'It is forbidden by canApply.'
+
+/** Returns the judge of a store with this `canApply`. Only `true` allows a change; an error goes to `onError` and rejects it. */
+export function judgeOf(canApply: NonNullable<StoreOptions['canApply']>, onError: (error: unknown) => void): Judge {
+  const allows = (change: IncomingChange): boolean => {
+    try {
+      const answer: unknown = canApply(change)
+      refusePromise(
+        answer,
+        'canApply returned a promise, so nothing is applied. Return true or false at once; look up who may do what before.',
+      )
+      return answer === true
+    } catch (error) {
+      onError(error)
+      return false
+    }
+  }
+  return change => (allows(change) ? undefined : forbidden)
+}
+
+const known = ['read', 'write', 'strong', 'members', 'forward']
+
+/**
+ * Permissions with nothing left out.
+ *
+ * @param from what gave them, for messages: `authorize returned`.
+ * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts itself.
+ */
+function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
+  // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
+  invariant(isPlainObject(given), 'argument', () => {
+    return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a text that says why not.`
+  })
+  for (const key of Object.keys(given as object))
+    invariant(known.includes(key), 'argument', () => {
+      return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. There are ${known.join(', ')}.`
+    })
+  const local = plan.written.map(({ name }) => name)
+  const agreed = plan.agreed.map(({ name }) => name)
+  const { read, write, strong, members, forward } = given as Permissions
+  checkFields('read', read, [...local, ...agreed])
+  checkFields('write', write, local)
+  checkFields('strong', strong, agreed)
+  for (const [key, flag] of Object.entries({ members, forward }))
+    invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
+      return `Permissions: ${key} is true or false, got ${show(flag)}.`
+    })
+  invariant((read as unknown) !== false, 'argument', () => {
+    return 'Permissions: a peer that can read nothing has no use for a connection. Return false to refuse it.'
+  })
+  const grant = grantOf(given as Permissions)
+  return { ...grant, write: readable('write', grant, local), strong: whole(readable('strong', grant, agreed), plan) }
+}
+
+function checkFields(key: string, fields: unknown, names: readonly string[]): void {
+  if (fields === undefined || typeof fields === 'boolean') return
+  invariant(Array.isArray(fields), 'argument', () => {
+    return `Permissions: ${key} is true or a list of fields, got ${show(fields)}.`
+  })
+  for (const name of fields)
+    invariant(names.includes(name), 'argument', () => {
+      return `Permissions: ${key} names ${show(name)}, which is none of its fields. These are ${names.join(', ') || 'none in this schema'}.`
+    })
+}
+
+/** Nobody can change what they cannot read: `true` means all that they can. */
+function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[]): Grant['write'] {
+  const { read, [key]: fields } = grant
+  if (read === true) return fields
+  if (fields === true) return names.filter(name => read.includes(name))
+  for (const name of fields)
+    invariant(read.includes(name), 'argument', () => {
+      return `Permissions: ${key} names ${show(name)}, and read does not. Add it to read: who changes a field sees it.`
+    })
+  return fields
+}
+
+/** Registers of one group are changed at once, so a permission for one is a permission for all. */
+function whole(fields: Grant['strong'], { agreed }: Plan): Grant['strong'] {
+  if (fields === true) return fields
+  for (const { name, key } of agreed.filter(place => fields.includes(place.name)))
+    for (const other of agreed)
+      invariant(other.key !== key || fields.includes(other.name), 'argument', () => {
+        return `Permissions: strong names ${show(name)} without ${show(other.name)}, and the two are in one group. Name all of it.`
+      })
+  return fields
+}

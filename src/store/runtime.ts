@@ -1,0 +1,19 @@
+/**
+ * The interface between a store and the code of one guarantee.
+ */
+
+import type { NodeOptions } from '../node/node-state'
+import type { Part } from '../node/part'
+import type { Guaranteed } from '../policy/schema'
+import type { Core } from './core'
+import type { Field, Plan } from './plan'
+
+/** What a store loads for the fields of one guarantee. */
+export interface Runtime<Declaration = Guaranteed> {
+  /** Throws `InvariantError` for fields that cannot keep the guarantee. `members` are those that `open` was given. */
+  check?(fields: readonly Field<Declaration>[], plan: Plan, members: readonly string[]): void
+  /** Makes its part of the node. `fields` is empty if only peers have such fields. */
+  part?(fields: readonly Field<Declaration>[], options: NodeOptions): Part
+  /** Makes the handle of a field. */
+  handle(core: Core, field: Field<Declaration>): object
+}

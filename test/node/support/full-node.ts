@@ -1,0 +1,113 @@
+// A node with the parts of all guarantees passed directly, and the types of all their messages, requests and states.
+
+import type { Machine } from '../../../src/base/machine'
+import type { Self } from '../../../src/base/protocol'
+import type { Limits } from '../../../src/codec/format'
+import type { AnyCrdt } from '../../../src/crdt/contract'
+import type { AgeMessage, Bounds, WithAges } from '../../../src/node/age-state'
+import { ageCodec, agePart } from '../../../src/node/age-steps'
+import * as connection from '../../../src/node/connection-codec'
+import { membershipPart } from '../../../src/node/membership'
+import { node as kernel, type NodeCode } from '../../../src/node/node'
+import type * as events from '../../../src/node/node-event'
+import type { MembersMessage, ReplicatedMessage } from '../../../src/node/node-message'
+import type { CancelRequest, ReplicatedRequest } from '../../../src/node/node-request'
+import type * as states from '../../../src/node/node-state'
+import { operationsMaxDefault } from '../../../src/node/operations'
+import type { MessageCodec } from '../../../src/node/part'
+import { quorumPart } from '../../../src/node/quorum-data-events'
+import type { QuorumRequest, WithQuorum } from '../../../src/node/quorum-data-state'
+import type { QuorumMessage } from '../../../src/node/quorum-wire'
+import { quorumCodec } from '../../../src/node/quorum-wire'
+import { rebase } from '../../../src/node/rebase'
+import { strongCodec } from '../../../src/node/strong-codec'
+import type { StrongMessage, StrongRequest } from '../../../src/node/strong-message'
+import { agreedPart } from '../../../src/node/strong-part'
+import type { WithStrong } from '../../../src/node/strong-state'
+import { weakPart } from '../../../src/node/weak'
+import { weakCodec } from '../../../src/node/weak-codec'
+import type { WeakMessage, WeakRequest } from '../../../src/node/weak-message'
+import type { WeakTimes, WithWeak } from '../../../src/node/weak-state'
+import * as wire from '../../../src/node/wire'
+import type { Quorum } from '../../../src/policy/quorum'
+import { allExtensions } from '../../../src/sync/full-sync'
+
+export type NodeMessage = ReplicatedMessage | MembersMessage | StrongMessage | QuorumMessage | WeakMessage | AgeMessage
+export type NodeRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
+  | ReplicatedRequest<E, C>
+  | CancelRequest
+  | StrongRequest
+  | QuorumRequest
+  | WeakRequest
+export type NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> = states.NodeState<E, C> &
+  WithStrong &
+  WithQuorum &
+  WithWeak &
+  WithAges
+export type NodeEvent<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> = events.NodeEvent<
+  NodeMessage,
+  NodeRequest<E, C>
+>
+export type NodeEffect = events.NodeEffect<NodeMessage>
+export type NodeMachine<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> = Machine<
+  NodeState<E, C>,
+  NodeEvent<E, C>,
+  NodeEffect
+>
+
+export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt>
+  extends states.NodeOptions<E, C> {
+  readonly strong: readonly string[]
+  readonly weak?: readonly WeakTimes[]
+  readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
+  readonly bounds?: Bounds
+  readonly operationsMax?: number
+  /** Changes the code that the node gets. */
+  readonly code?: (all: NodeCode) => NodeCode
+}
+
+export function node<E extends AnyCrdt, C extends AnyCrdt>(
+  options: NodeOptions<E, C>,
+): (self: Self) => NodeMachine<E, C> {
+  const {
+    strong,
+    weak = [],
+    quorum = {},
+    bounds = {},
+    operationsMax = operationsMaxDefault,
+    groups = {},
+    judge,
+    code = all => all,
+  } = options
+  return kernel(
+    options,
+    code({
+      parts: [
+        membershipPart(options.sync?.isReliable === true, judge),
+        weakPart(weak, judge),
+        agreedPart({ keys: strong, operationsMax, judge }, groups),
+        quorumPart(quorum, options, operationsMax),
+        agePart(bounds),
+      ],
+      findPart: () => undefined,
+      sync: allExtensions,
+      rebase: () => rebase,
+    }),
+  ) as never
+}
+
+const byName = new Map<string, MessageCodec>(
+  Object.entries({ strong: strongCodec, quorum: quorumCodec, weak: weakCodec, age: ageCodec }),
+)
+const codecs: wire.Codecs = name => byName.get(name)
+
+export const encodeMessage = (message: NodeMessage) => wire.encodeMessage(message, codecs)
+export const decodeMessage = (bytes: Uint8Array, limits: Limits = {}) =>
+  wire.decodeMessage(bytes, limits, codecs) as NodeMessage
+
+export type ConnectionCodec = Pick<connection.ConnectionCodec, 'changes'> & {
+  encode: typeof encodeMessage
+  decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
+}
+export const connectionCodec = (isShort: boolean, last: connection.LastShort) =>
+  connection.connectionCodec(isShort, last, codecs) as ConnectionCodec
