@@ -1,11 +1,12 @@
 /**
  * A set in which an add survives every remove that has not seen it.
  */
+
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import { type DotSet, hasLive, overwrite } from './dot-fun'
-import { checkElement, type DotMap, dotMapParts, keyScope } from './dot-map'
+import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
 import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 
 /** What an add-wins set remembers: for each element the dots of its adds that no remove has seen. */
@@ -67,16 +68,13 @@ export function addWinsSet<Element extends Scalar>(): AddWinsSet<Element> {
   const edit: AddWinsSet<Element>['edit'] = scope => {
     const dots = (element: Element): Scope<DotSet> => keyScope(scope, present, checkElement(element))
     const remove = (element: Element): void => emitClear(dots(element), present)
-    return {
+    return withSize(() => view(scope.read()).size, {
       add: element => overwrite(dots(element), undefined, 0),
       delete: remove,
       remove,
       clear: () => emitClear(scope, parts),
       has: element => hasLive(dots(element).peek()),
-      get size() {
-        return view(scope.read()).size
-      },
-    }
+    })
   }
   return {
     ...parts,

@@ -1,6 +1,7 @@
 /**
  * A set that counts, for each element, how often it came and went.
  */
+
 import { invariant } from '../base/error'
 import { emptyContext } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
@@ -8,7 +9,7 @@ import type { Champ } from '../collections/champ'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'
-import { checkElement, dotMapParts, keyScope } from './dot-map'
+import { checkElement, dotMapParts, keyScope, withSize } from './dot-map'
 
 /** What a causal-length set remembers: for each element ever added its length, which is odd while it is present. */
 export type CausalLengthSetState<Element extends Scalar> = Champ<Element, number>
@@ -86,18 +87,15 @@ export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Eleme
         if (isOdd(length.peek()) !== on) incrementLength(length)
       }
       const remove = (element: Element): void => turn(element, false)
-      return {
+      return withSize(() => view(scope.read()).size, {
         add: element => turn(element, true),
         delete: remove,
         remove,
         has: element => isOdd(at(element).peek()),
-        get size() {
-          return view(scope.read()).size
-        },
         clear() {
           for (const element of view(scope.read())) turn(element, false)
         },
-      }
+      })
     },
   }
 }

@@ -40,7 +40,7 @@ export function mapView<Key extends Scalar, Store, Value>(
   show: Show<Store, Value>,
   count: (map: Champ<Key, Store>) => number = counter(show),
 ): (map: Champ<Key, Store>) => ReadonlyMap<Key, Value> {
-  return memoByIdentity((map: Champ<Key, Store>) => mapFacade({ map, show, count } as never) as ReadonlyMap<Key, Value>)
+  return cachedViews(mapFacade, show, count)
 }
 
 /** The facade maker of sets: a map from each element to itself. */
@@ -49,10 +49,31 @@ export function setView<Element extends Scalar, Store>(
   count?: (map: Champ<Element, Store>) => number,
 ): (map: Champ<Element, Store>) => ReadonlySet<Element> {
   const show: Show<Store, unknown> = { shows, value: (_, element) => element }
-  const counted = count ?? counter<Element, Store>(show)
-  return memoByIdentity(
-    (map: Champ<Element, Store>) => setFacade({ map, show, count: counted } as never) as ReadonlySet<Element>,
-  )
+  return cachedViews(setFacade, show, count ?? counter<Element, Store>(show))
+}
+
+const cachedView: unique symbol = /* @__PURE__ */ Symbol('view')
+
+/**
+ * Makes one facade per map. A root node keeps its first facade in a hidden property: with a subscriber every change makes one, and
+ * the garbage collector's work for a WeakMap entry would be a quarter of the change.
+ */
+function cachedViews<Key extends Scalar, Store, View>(
+  facade: (kept: never) => object,
+  show: Show<Store, unknown>,
+  count: (map: Champ<Key, Store>) => number,
+): (map: Champ<Key, Store>) => View {
+  const make = (map: Champ<Key, Store>) => facade({ map, show, count } as never) as View
+  const remembered = memoByIdentity(make)
+  return map => {
+    const cached = (map as { [cachedView]?: AnyFacade })[cachedView]
+    if (cached?.[source].show === show) return cached as View
+    // Another descriptor came first, the map is the empty one that all share, or the application has frozen it.
+    if (cached !== undefined || map.size === 0 || !Object.isExtensible(map)) return remembered(map)
+    const view = make(map)
+    Object.defineProperty(map, cachedView, { value: view })
+    return view
+  }
 }
 
 const shared: ThisType<AnyFacade> = {

@@ -95,14 +95,7 @@ const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
     }
     return { sum, moved }
   },
-  totals => {
-    let [sum, moved] = [0, 0]
-    for (const total of totals) {
-      sum += total.sum
-      moved += total.moved
-    }
-    return { sum, moved }
-  },
+  totals => totals.reduce((a, b) => ({ sum: a.sum + b.sum, moved: a.moved + b.moved })),
 )
 
 /** The delta that takes away all that a state shows. */

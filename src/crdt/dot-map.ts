@@ -163,6 +163,29 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
   }
 }
 
+/**
+ * Adds the property `size` to the mutators of a set or map.
+ *
+ * Mutators are made for every change, so they share one getter: V8 turns a literal with a getter of its own into a slow dictionary.
+ */
+export function withSize<Edit>(count: () => number, mutators: Omit<Edit, 'size'>): Edit {
+  ;(mutators as unknown as Counted)[countOf] = count
+  return Object.defineProperty(mutators, 'size', sizeProperty) as Edit
+}
+
+const countOf: unique symbol = /* @__PURE__ */ Symbol('count')
+
+interface Counted {
+  [countOf]: () => number
+}
+
+const sizeProperty = {
+  enumerable: true,
+  get(this: Counted): number {
+    return this[countOf]()
+  },
+}
+
 /** Whether a key is text, as the keys of maps are. */
 export function isText(key: Scalar): key is string {
   return typeof key === 'string'

@@ -1,6 +1,7 @@
 /**
  * A set that only grows.
  */
+
 import {
   type Champ,
   champEach,
@@ -16,7 +17,7 @@ import { joinChamps } from '../collections/champ-join'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
 import type { Crdt } from './contract'
-import { checkElement } from './dot-map'
+import { checkElement, withSize } from './dot-map'
 
 /** What a grow-only set remembers: its elements. */
 export type GrowOnlySetState<Element extends Scalar> = Champ<Element, true>
@@ -75,18 +76,16 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
       return joinChamps(a, b, { both: isThere, onlyA: null, onlyB: null })
     },
     view: setView<Element, true>({ shows: isThere }),
-    edit: scope => ({
-      add(element) {
-        const checked = checkElement(element)
-        if (champGet(scope.peek(), checked) !== undefined) return
-        scope.take()
-        scope.emit(champSingle(checked, true))
-      },
-      has: element => champGet(scope.peek(), checkElement(element)) !== undefined,
-      get size() {
-        return scope.peek().size
-      },
-    }),
+    edit: scope =>
+      withSize(() => scope.peek().size, {
+        add(element) {
+          const checked = checkElement(element)
+          if (champGet(scope.peek(), checked) !== undefined) return
+          scope.take()
+          scope.emit(champSingle(checked, true))
+        },
+        has: element => champGet(scope.peek(), checkElement(element)) !== undefined,
+      }),
     clear: () => bottom,
     alive: state => state !== bottom,
     compact: state => state,

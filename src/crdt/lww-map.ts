@@ -1,6 +1,7 @@
 /**
  * A map from text keys to plain values in which the last write of a key wins, be it a set or a delete.
  */
+
 import { once } from '../base/memo'
 import { hasSeen } from '../clock/causal-context'
 import type { Json } from '../codec/value'
@@ -8,7 +9,7 @@ import { champEntries, champGet, champSingle } from '../collections/champ'
 import { mapView } from './champ-view'
 import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, dotFunType, emptyDotFun, isLive, latestEntry, liveEntries, replacing } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText } from './dot-map'
+import { checkKey, type DotMap, dotMapParts, isText, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
@@ -104,7 +105,7 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
         return now && cell.view(now)
       }
       const has = (key: string): boolean => get(key) !== undefined
-      return {
+      return withSize(() => type.view(scope.read()).size, {
         set: (key, value) => write(scope, checkKey(key), rule.store(value)),
         delete: key => {
           if (has(key)) write(scope, key, undefined)
@@ -114,10 +115,7 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
         },
         get,
         has,
-        get size() {
-          return type.view(scope.read()).size
-        },
-      }
+      })
     },
   }
   return options === undefined ? type : { ...type, schema: options.schema }

@@ -1,11 +1,12 @@
 /**
  * A map from text keys to plain values that keeps every concurrent write of a key, so that the application decides.
  */
+
 import type { Json } from '../codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText, keyScope } from './dot-map'
+import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
 import { type MvRegister, mvRegister } from './mv-register'
 import type { SchemaOptions, StandardSchema } from './schema'
 
@@ -83,7 +84,7 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
     }),
     edit(scope) {
       const at = (key: string): Scope<DotFun<T>> => keyScope(scope, cell, checkKey(key))
-      return {
+      return withSize(() => type.view(scope.read()).size, {
         set: (key, value) => cell.edit(at(key)).set(value),
         delete: key => emitClear(at(key), cell),
         clear: () => emitClear(scope, parts),
@@ -92,10 +93,7 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
           return values.length > 0 ? values : undefined
         },
         has: key => cell.view(at(key).peek()).length > 0,
-        get size() {
-          return type.view(scope.read()).size
-        },
-      }
+      })
     },
   }
   return options === undefined ? type : { ...type, schema: options.schema }

@@ -1,6 +1,7 @@
 /**
  * A map from text keys to replicated children, in which a remove takes away what it has seen and nothing more.
  */
+
 import { mapView } from './champ-view'
 import {
   type AnyCausalCrdt,
@@ -13,7 +14,7 @@ import {
   type Value,
 } from './contract'
 import { type DotSet, dotEntry, emptyDotFun, hasLive, overwrite } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText, keyScope } from './dot-map'
+import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
 import { enableWinsFlag } from './enable-wins-flag'
 import { type ProductState, partScope, productParts } from './product'
 
@@ -86,17 +87,14 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
   const edit = (scope: Scope<OrMapState<Slot>>): OrMapEdit<Edit<Child>> => {
     const at = (key: string): Scope<Slot> => keyScope(scope, slot, checkKey(key))
     const remove = (key: string): void => removeShown(at(key), slot)
-    return {
+    return withSize(() => view(scope.read()).size, {
       at: key => child.edit(childAt(at(key))) as Edit<Child>,
       create: key => overwrite(partScope(at(key), slot.bottom, 0) as Scope<DotSet>, undefined, 0),
       delete: remove,
       remove,
       clear: () => removeShown(scope, parts),
       has: key => slot.alive(at(key).peek()),
-      get size() {
-        return view(scope.read()).size
-      },
-    }
+    })
   }
 
   return {

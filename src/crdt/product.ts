@@ -4,8 +4,9 @@
  * It is all of a struct but its names, and what stands under the key of a map. Source: Almeida, Shoker & Baquero, "Delta
  * State Replicated Data Types" (JPDC 2018), section 4.
  */
+
 import type { CausalContext } from '../clock/causal-context'
-import { type AnyCrdt, type Crdt, childScope, keepsShared, type Scope } from './contract'
+import { type AnyCrdt, type Crdt, keepsShared, type Scope, scopeAt } from './contract'
 
 /** The children's states, in the children's order; bottom, one object, when all of them are. */
 export type ProductState = readonly unknown[]
@@ -68,17 +69,26 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
 
 /** The scope of one child; `others` is what a delta holds besides it. */
 export function partScope(scope: Scope<ProductState>, others: ProductState, i: number): Scope<unknown> {
-  const withPart = (state: ProductState, part: unknown): ProductState => {
-    const whole = state.slice()
-    whole[i] = part
-    return whole
-  }
-  return childScope(
-    scope,
-    state => state[i],
-    part => withPart(others, part),
-    withPart,
-  )
+  return scopeAt(scope, { others, i }, partAt, deltaAt, withPart)
+}
+
+interface Position {
+  readonly others: ProductState
+  readonly i: number
+}
+
+function partAt(state: ProductState, { i }: Position): unknown {
+  return state[i]
+}
+
+function deltaAt(delta: unknown, at: Position): ProductState {
+  return withPart(at.others, delta, at)
+}
+
+function withPart(state: ProductState, part: unknown, { i }: Position): ProductState {
+  const whole = state.slice()
+  whole[i] = part
+  return whole
 }
 
 function same(a: ProductState, b: ProductState): boolean {

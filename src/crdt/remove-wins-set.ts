@@ -1,12 +1,13 @@
 /**
  * A set in which a remove survives every add that has not seen it.
  */
+
 import { hasSeen } from '../clock/causal-context'
 import type { Scalar } from '../collections/key'
 import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
-import { checkElement, type DotMap, dotMapParts, keyScope } from './dot-map'
+import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
 
 /** What a remove-wins set remembers: for each element the adds (true) and removes (false) that no later one has seen. */
 export type RemoveWinsSetState<Element extends Scalar> = DotMap<Element, DotFun<boolean>>
@@ -80,18 +81,15 @@ export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> 
       const at = (element: Element): Scope<DotFun<boolean>> => keyScope(scope, flag, checkElement(element))
       const write = (element: Element, on: boolean): void => overwrite(at(element), on, 0)
       const remove = (element: Element): void => write(element, false)
-      return {
+      return withSize(() => view(scope.read()).size, {
         add: element => write(element, true),
         delete: remove,
         remove,
         has: element => isOn(at(element).peek()),
-        get size() {
-          return view(scope.read()).size
-        },
         clear() {
           for (const element of view(scope.read())) write(element, false)
         },
-      }
+      })
     },
   }
 }
