@@ -1,6 +1,6 @@
 /**
  * Histories as text: JSON, an operation a line or an array of them. The parser also takes lines of events, as recorders of real processes
- * write them while things happen, of which `history-text.ts` makes operations.
+ * write them while things happen, which are paired into operations.
  */
 
 import { jsonText } from '../codec/byte-values'

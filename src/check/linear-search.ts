@@ -6,7 +6,7 @@
  * makes it fast, beyond the memory of places that were left for good:
  *
  * - A read that fits is taken at once and never put off: as it changes nothing, an order that has it later can have it now.
- * - Of interchangeable operations one that begins and ends no later comes first (`linear-search.ts`).
+ * - Of interchangeable operations one that begins and ends no later comes first.
  * - Operations that need not happen are tried last. Early they would be used up when a later read needs them.
  * - A place is told by the next return, by one bit for each operation in progress, and by the number of the state.
  *

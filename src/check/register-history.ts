@@ -5,7 +5,7 @@
  * the search of `checkLinearizable`.
  */
 import { InvariantError } from '../base/error'
-import { checkValue } from '../codec/value'
+import { checkValue } from '../codec/check-value'
 import { type History, type Operation, operationText } from './history'
 import { inOrder } from './well-formed'
 

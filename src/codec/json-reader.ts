@@ -14,9 +14,9 @@ import { compareDots, dotText, isCounter } from '../clock/dot'
 import { stampMax } from '../clock/hlc'
 import { isReplicaId, isWellFormed, type ReplicaId, replicaIdForm } from '../clock/replica-id'
 import { compareKeys, type Scalar } from '../collections/key'
+import { checkValue } from './check-value'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type Limits, type ReadDot, type Reader, sizeMaxDefault } from './format'
-import { checkValue } from './value'
 
 /** A reader of JSON; `end` refuses what is left over. */
 export interface JsonReader extends Reader, Ahead {

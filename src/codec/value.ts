@@ -1,14 +1,7 @@
 /**
- * Plain values that registers hold: JSON and `Uint8Array`, checked and copied once where they enter.
- *
- * Records come out with sorted keys and frozen, so that equal values are written as equal bytes and nobody who kept the
- * original can change a replica's state behind its back. Bytes cannot be frozen: see `byte-values.ts`. Left out:
- * `undefined`, `Date`, `bigint` and class instances, which JSON cannot tell apart; the error of each says where it is and what
- * to use instead, see `value-error.ts`.
+ * Plain values that registers hold, JSON and `Uint8Array`: their type, limits and equality. `check-value.ts` validates them.
  */
-import { isWellFormed } from '../clock/replica-id'
-import { copyBytes, isBytes, sameBytes } from './byte-values'
-import { refuseValue } from './value-error'
+import { isBytes, sameBytes } from './byte-values'
 
 /** What a register can hold: JSON and bytes. */
 export type Json = string | number | boolean | null | Uint8Array | readonly Json[] | { readonly [key: string]: Json }
@@ -17,42 +10,6 @@ export type Json = string | number | boolean | null | Uint8Array | readonly Json
 export const valueDepthMax = 64
 /** How many arrays and records a value may have in all; a part that stands in several places counts in each. */
 export const valueSizeMax = 0x100000
-
-/**
- * The frozen, key-sorted copy of a JSON value; scalars as they are (-0 becomes 0), bytes as a plain `Uint8Array`.
- *
- * @throws InvariantError `value` when it is not finite JSON, is ill-formed text, is cyclic, nests deeper than 64, or
- *   has more than 2^20 arrays and records. The message names the path to the part that was refused.
- */
-export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
-  return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
-}
-
-/** The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have. */
-interface Whole {
-  readonly value: unknown
-  readonly depthMax: number
-  left: number
-}
-
-function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
-  if (typeof value === 'number' && Number.isFinite(value)) return value === 0 ? 0 : value
-  if (value === null || typeof value === 'boolean' || (typeof value === 'string' && isWellFormed(value))) return value
-  const isArray = Array.isArray(value)
-  if (!isArray && !isPlainObject(value)) return isBytes(value) ? copyBytes(value) : refuse(whole)
-  if (depthLeft === 0 || --whole.left < 0) refuse(whole)
-  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)))
-  const record = value as Record<string, unknown>
-  const keys = Object.keys(record).sort()
-  return recordOf(
-    keys,
-    keys.map(key => copy(isWellFormed(key) ? record[key] : refuse(whole), depthLeft - 1, whole)),
-  )
-}
-
-function refuse({ value, depthMax }: Whole): never {
-  return refuseValue(value, { depthMax, sizeMax: valueSizeMax, isPlainObject })
-}
 
 /** A frozen plain object; `__proto__` and the like become own properties, as in JSON.parse. */
 export function recordOf(keys: readonly string[], values: readonly unknown[]): object {

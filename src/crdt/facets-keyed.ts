@@ -13,35 +13,25 @@ import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
 import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf } from './contract'
 import { checkKey, keyScope } from './dot-map'
-import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
-import { dotFunFacets, dotMapFacets, type EditFacets, productFacets } from './facets-shared'
+import { enableWinsFlag } from './enable-wins-flag'
+import { dotMapInverse, type EditFacets, productFacets, restore } from './facets-shared'
 import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
-import { cellType, type LwwMap, type LwwMapState } from './lww-map'
-import { type MvMap, type MvMapState, registerOf } from './mv-map'
-import type { MvRegister } from './mv-register'
-import { childAt, type OrMap, type OrMapState, type Slot, slotType } from './or-map'
+import type { LwwMap, LwwMapState } from './lww-map'
+import type { MvMap, MvMapState } from './mv-map'
+import { childAt, type OrMap, type OrMapState } from './or-map'
 import { changedElements, changedKeys, readMap, readSet, readStruct, reconcilePart } from './plain'
 import { partScope } from './product'
-import { type RemoveWinsFlag, type RemoveWinsSet, type RemoveWinsSetState, removeWinsFlag } from './remove-wins-set'
-import { valueRule } from './schema'
 import { isStruct } from './shape'
 import type { Fields, StructState, StructValue } from './struct'
 
-/** The facets of `addWinsSet`. */
-export function addWinsSetFacets(type: AddWinsSet<Scalar>, facetsOf: FacetsOf): EditFacets<AddWinsSetState<Scalar>> {
-  return {
-    ...dotMapFacets<Scalar, EnableWinsFlag>(enableWinsFlag(), facetsOf(enableWinsFlag())),
-    reconcile: reconcileSet(type),
-  }
+/** The type under each key of a set or map that is made of `dotMapParts`. */
+function cellOf(type: AnyCrdt): AnyCausalCrdt {
+  return (type as AnyCrdt & { readonly cell: AnyCausalCrdt }).cell
 }
 
-/** The facets of `removeWinsSet`. */
-export function removeWinsSetFacets(type: RemoveWinsSet<Scalar>): EditFacets<RemoveWinsSetState<Scalar>> {
-  const flag = removeWinsFlag()
-  const ofFlag = dotFunFacets(flag, {
-    assign: (write, next) => write(next === true),
-  })
-  return { ...dotMapFacets<Scalar, RemoveWinsFlag>(flag, ofFlag), reconcile: reconcileSet(type) }
+/** The facets of `addWinsSet` and `removeWinsSet`. */
+export function dotSetFacets(type: AddWinsSet<Scalar>): EditFacets<AddWinsSetState<Scalar>> {
+  return { inverse: dotMapInverse(cellOf(type), { inverse: restore }), reconcile: reconcileSet(type) }
 }
 
 /** The facets of `causalLengthSet`. */
@@ -87,13 +77,8 @@ export function growOnlySetFacets(type: GrowOnlySet<Scalar>): EditFacets<GrowOnl
 
 /** The facets of `lwwMap`: a plain next value is a `Map` or a plain object. */
 export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> {
-  const rule = valueRule<Json>(type.schema)
-  const cell = cellType<Json>(rule)
-  const ofCell = dotFunFacets<Json | undefined, Json | undefined, unknown>(cell, {
-    assign: () => undefined,
-  })
   return {
-    ...dotMapFacets<string, typeof cell>(cell, ofCell),
+    inverse: dotMapInverse(cellOf(type), { inverse: restore }),
     reconcile(scope, next, keyOf) {
       const now = type.view(scope.read())
       if (next === now) return
@@ -111,9 +96,9 @@ export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> 
 
 /** The facets of `mvMap`: a plain next value is a `Map` or a plain object of arrays of one. */
 export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<MvMapState<Json>> {
-  const cell = registerOf<Json>(type.schema)
+  const cell = cellOf(type)
   return {
-    ...dotMapFacets<string, MvRegister<Json>>(cell, facetsOf(cell)),
+    inverse: dotMapInverse(cell, facetsOf(cell)),
     reconcile(scope, next, keyOf) {
       const now = type.view(scope.read())
       if (next === now) return
@@ -130,13 +115,12 @@ export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<M
 /** The facets of `orMap`: a plain next value is a `Map`, a plain object, or an array of records with a key. */
 export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): EditFacets<OrMapState> {
   const [, child] = type.children[0] as (typeof type.children)[number]
-  const slot = slotType(child as AnyCausalCrdt)
+  const slot = cellOf(type)
   const ofSlot = productFacets([enableWinsFlag(), child], facetsOf)
-  const facets = dotMapFacets<string, typeof slot>(slot, ofSlot as Facets<Slot>)
+  const undoSlots = dotMapInverse<string, AnyCausalCrdt>(slot, ofSlot)
   return {
-    ...facets,
     inverse(scope, before, after, restored) {
-      facets.inverse(scope, before, after, restored)
+      undoSlots(scope, before, after, restored)
       // A key that the change removed is there again, even if all that it held was a counter at 0.
       eachDifference(before, after, (key, old = slot.bottom, now = slot.bottom) => {
         const at = keyScope(scope, slot, key)

@@ -86,14 +86,23 @@ export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
   facets: Facets<State<Child>>,
 ): Omit<Facets<DotMap<Key, State<Child>>>, 'reconcile'> {
   type S = State<Child>
-  const none = child.bottom as S
   return {
-    inverse: (scope, before, after, restored) =>
-      eachDifference(before, after, (key, old: S = none, now: S = none) =>
-        facets.inverse(keyScope(scope, child, key), old, now, restored),
-      ),
+    inverse: dotMapInverse<Key, Child>(child, facets),
     ...dotMapReasons<Key, S>(facets, part => (child.alive(part) ? [child, part] : undefined)),
   }
+}
+
+/** Undoes a change of a dot map key by key. */
+export function dotMapInverse<Key extends Scalar, Child extends AnyCausalCrdt>(
+  child: Child,
+  facets: Pick<Facets<State<Child>>, 'inverse'>,
+): Facets<DotMap<Key, State<Child>>>['inverse'] {
+  type S = State<Child>
+  const none = child.bottom as S
+  return (scope, before, after, restored) =>
+    eachDifference(before, after, (key, old: S = none, now: S = none) =>
+      facets.inverse(keyScope(scope, child, key), old, now, restored),
+    )
 }
 
 /** All facets of a product but `reconcile`. */

@@ -9,13 +9,12 @@ import { memoByIdentity } from '../base/memo'
 import type { AnyCrdt, Facets, FacetsOf, State } from './contract'
 import { boundedCounterFacets, gCounterFacets, pnCounterFacets } from './facets-counters'
 import {
-  addWinsSetFacets,
   causalLengthSetFacets,
+  dotSetFacets,
   growOnlySetFacets,
   lwwMapFacets,
   mvMapFacets,
   orMapFacets,
-  removeWinsSetFacets,
   structFacets,
 } from './facets-keyed'
 import type { EditFacets } from './facets-shared'
@@ -33,7 +32,7 @@ import { noFacets, reasonsOf } from './reasons'
 // Descriptors are told apart by their tags here, and each function knows its own.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditFacets<any> } = {
-  addWinsSet: addWinsSetFacets,
+  addWinsSet: dotSetFacets,
   boundedCounter: boundedCounterFacets,
   disableWinsFlag: flagFacets,
   causalLengthSet: causalLengthSetFacets,
@@ -52,7 +51,7 @@ const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditF
   register: registerFacets,
   resettableCounter: pnCounterFacets,
   presence: presenceFacets,
-  removeWinsSet: removeWinsSetFacets,
+  removeWinsSet: dotSetFacets,
   struct: structFacets,
 }
 

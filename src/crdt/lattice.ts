@@ -7,7 +7,8 @@
  * Source: Baquero, Almeida, Cunha & Ferreira, "Composition in state-based CRDTs" (Bulletin of EATCS 123, 2017).
  */
 import { show } from '../base/error'
-import { checkValue, type Json, recordOf } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import { type Json, recordOf } from '../codec/value'
 import { compareKeys, type Scalar } from '../collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse } from './plain'

@@ -129,7 +129,7 @@ function write<T>(scope: Scope<LwwMapState<T>>, key: string, value: T | undefine
 }
 
 /** What stands under a key: a register that a delete sets to undefined. */
-export function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
+function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
   return dotFunType<T | undefined, T | undefined, unknown>({
     tag: 'lwwMapCell',
     view: state => latestEntry(shown(state, rule))?.value,

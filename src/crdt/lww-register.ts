@@ -2,7 +2,8 @@
  * A register in which the last write wins: causally first, by stamp among concurrent writes only.
  */
 import { type CausalContext, hasSeen } from '../clock/causal-context'
-import { checkValue, type Json } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import type { Json } from '../codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'

@@ -100,6 +100,6 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
 }
 
 /** The register that stands under a key. */
-export function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
+function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
   return schema === undefined ? (mvRegister() as unknown as MvRegister<T>) : mvRegister({ schema } as SchemaOptions<T>)
 }

@@ -109,11 +109,11 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
   }
 }
 
-export type Slot = ProductState
+type Slot = ProductState
 type SlotType = Crdt<Slot, unknown, unknown, 'causal'>
 
 /** What stands under a key: its presence and the child, a product like a struct. */
-export function slotType(child: AnyCausalCrdt): SlotType {
+function slotType(child: AnyCausalCrdt): SlotType {
   return productParts([enableWinsFlag(), child]) as unknown as SlotType
 }
 

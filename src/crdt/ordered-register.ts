@@ -5,7 +5,7 @@
  * seen go away, and then a write that went less far has to show again.
  */
 import { invariant, show } from '../base/error'
-import { checkValue } from '../codec/value'
+import { checkValue } from '../codec/check-value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 

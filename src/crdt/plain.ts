@@ -5,7 +5,8 @@
  * that the view holds are not looked into. Left out: the values that registers hold, see `codec/value.ts`.
  */
 import { InvariantError, show, showKind } from '../base/error'
-import { checkValue, isPlainObject } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import { isPlainObject } from '../codec/value'
 import type { Scalar } from '../collections/key'
 import type { KeyOf } from './contract'
 

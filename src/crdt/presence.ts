@@ -4,8 +4,9 @@
 import { memoByIdentity } from '../base/memo'
 import { hlcTick, type Stamp, stamp } from '../clock/hlc'
 import type { ReplicaId } from '../clock/replica-id'
+import { checkValue } from '../codec/check-value'
 import { frozenMap } from '../codec/frozen-map'
-import { checkValue, type Json } from '../codec/value'
+import type { Json } from '../codec/value'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import {
   type DotEntry,

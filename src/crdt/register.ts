@@ -5,7 +5,8 @@
  * whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
  */
 import { compareDots } from '../clock/dot'
-import { checkValue, type Json } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import type { Json } from '../codec/value'
 import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'

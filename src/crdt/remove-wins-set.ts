@@ -94,10 +94,10 @@ export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> 
   }
 }
 
-export type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
+type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
 
 /** What stands under an element. */
-export function removeWinsFlag(): RemoveWinsFlag {
+function removeWinsFlag(): RemoveWinsFlag {
   return dotFunType<boolean, boolean, (on: boolean) => void>({
     tag: 'removeWinsSetCell',
     view: isOn,

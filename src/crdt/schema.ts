@@ -8,7 +8,7 @@
  */
 import { InvariantError, show } from '../base/error'
 import { memoByIdentity } from '../base/memo'
-import { checkValue } from '../codec/value'
+import { checkValue } from '../codec/check-value'
 
 /** A validator of a library that follows Standard Schema: Zod, Valibot, ArkType and others. */
 export interface StandardSchema<Output = unknown> {

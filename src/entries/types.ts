@@ -6,8 +6,8 @@
 
 export type { Brand } from '../base/brand'
 export { memoByIdentity } from '../base/memo'
+export { checkValue } from '../codec/check-value'
 export { type DotWithStamp, goneStamp, type Packer, type ReadDot, type Reader, type Writer } from '../codec/format'
-export { checkValue } from '../codec/value'
 export type { AddWinsSetState } from '../crdt/add-wins-set'
 export type { BoundedCounterRow, BoundedCounterState } from '../crdt/bounded-counter'
 export type { CausalLengthSetState } from '../crdt/causal-length-set'

@@ -5,8 +5,9 @@
  */
 import { InvariantError, show } from '../base/error'
 import { replicaId } from '../clock/replica-id'
+import { checkValue } from '../codec/check-value'
 import { sizeOfValue } from '../codec/size-writer'
-import { checkValue, recordOf } from '../codec/value'
+import { recordOf } from '../codec/value'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { change } from '../replica/change'
 import { decode, encode } from '../replica/encode'

@@ -8,9 +8,10 @@ import type { OperationId } from '../base/operation-id'
 import { highestOf } from '../clock/causal-context'
 import type { Dot } from '../clock/dot'
 import { type ReplicaId, replicaId } from '../clock/replica-id'
+import { checkValue } from '../codec/check-value'
 import type { Limits } from '../codec/format'
 import { holdsBytes } from '../codec/json-bytes'
-import { checkValue, type Json } from '../codec/value'
+import type { Json } from '../codec/value'
 import type { AnyCrdt, Edit } from '../crdt/contract'
 import {
   firstTag,

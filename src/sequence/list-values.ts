@@ -1,7 +1,9 @@
 /**
  * Lists of plain values: each element holds one, and is replaced as a whole.
  */
-import { checkValue, valuesEqual } from '../codec/value'
+
+import { checkValue } from '../codec/check-value'
+import { valuesEqual } from '../codec/value'
 import type { Crdt, KeyOf, Scope } from '../crdt/contract'
 import { checkItem, refuse } from '../crdt/plain'
 import { valueContent } from './content'

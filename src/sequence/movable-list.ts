@@ -2,7 +2,8 @@
  * A list whose elements can be moved: a move keeps the element, so that edits made meanwhile come along.
  */
 import { memoByIdentity } from '../base/memo'
-import { checkValue, type Json } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import type { Json } from '../codec/value'
 import { champGet } from '../collections/champ'
 import {
   type AnyCausalCrdt,

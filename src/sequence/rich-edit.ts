@@ -2,7 +2,8 @@
  * The mutators of a rich text: those of a text, with an eye on where marks end, and those of marks.
  */
 import { InvariantError, show } from '../base/error'
-import { checkValue, type Json, valuesEqual } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import { type Json, valuesEqual } from '../codec/value'
 import type { Scope } from '../crdt/contract'
 import type { DotEntry } from '../crdt/dot-fun'
 import { edit, finish, insertBehind } from './editor'

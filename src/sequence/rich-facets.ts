@@ -3,7 +3,8 @@
  */
 
 import type { Dot } from '../clock/dot'
-import { checkValue, isPlainObject, type Json, valuesEqual } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import type { Contribution, Facets, Scope } from '../crdt/contract'
 import { contribution, type DotEntry } from '../crdt/dot-fun'
 import { refuse } from '../crdt/plain'

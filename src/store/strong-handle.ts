@@ -4,7 +4,8 @@
 
 import { invariant, named, show } from '../base/error'
 import { failed, mapOutcome, type Outcome } from '../base/outcome'
-import { checkValue, type Json } from '../codec/value'
+import { checkValue } from '../codec/check-value'
+import type { Json } from '../codec/value'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { checkData, checkSize, isPlainDatum, valueOfDatum, withChange } from '../node/datum'
 import type { NodeReply } from '../node/node-request'

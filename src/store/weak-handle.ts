@@ -3,8 +3,9 @@
  */
 
 import { InvariantError, invariant, named } from '../base/error'
+import { checkValue } from '../codec/check-value'
 import { frozenMap } from '../codec/frozen-map'
-import { checkValue, type Json } from '../codec/value'
+import type { Json } from '../codec/value'
 import type { Value } from '../crdt/contract'
 import type { Presence } from '../crdt/presence'
 import { weakerReads } from '../development/weaker-reads'

@@ -1,18 +1,46 @@
 /**
- * What is said of a value that cannot be saved: which part of it, what that is, and what to use instead.
+ * Checks and copies a plain value once, where it enters a replica.
  *
- * The value is searched only once it was refused, so that checking a fine one keeps no path. Left out: what is fine, which
- * `value.ts` says.
+ * Records come out with sorted keys and frozen, so that equal values are written as equal bytes and nobody who kept the
+ * original can change a replica's state behind its back. Bytes cannot be frozen: see `byte-values.ts`. `undefined`, `Date`,
+ * `bigint` and class instances are rejected, since JSON cannot tell them apart. A rejected value is searched a second time
+ * for the error message, so that checking a valid one keeps no path.
  */
 import { InvariantError, kindOf, pathText, show } from '../base/error'
 import { isWellFormed } from '../clock/replica-id'
-import { isBytes } from './byte-values'
+import { copyBytes, isBytes } from './byte-values'
+import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
 
-/** What a value may be. */
-export interface ValueLimits {
+/**
+ * The frozen, key-sorted copy of a JSON value; scalars as they are (-0 becomes 0), bytes as a plain `Uint8Array`.
+ *
+ * @throws InvariantError `value` when it is not finite JSON, is ill-formed text, is cyclic, nests deeper than 64, or
+ *   has more than 2^20 arrays and records. The message names the path to the part that was refused.
+ */
+export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
+  return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
+}
+
+/** The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have. */
+interface Whole {
+  readonly value: unknown
   readonly depthMax: number
-  readonly sizeMax: number
-  isPlainObject(value: unknown): boolean
+  left: number
+}
+
+function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
+  if (typeof value === 'number' && Number.isFinite(value)) return value === 0 ? 0 : value
+  if (value === null || typeof value === 'boolean' || (typeof value === 'string' && isWellFormed(value))) return value
+  const isArray = Array.isArray(value)
+  if (!isArray && !isPlainObject(value)) return isBytes(value) ? copyBytes(value) : refuseValue(whole)
+  if (depthLeft === 0 || --whole.left < 0) refuseValue(whole)
+  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)))
+  const record = value as Record<string, unknown>
+  const keys = Object.keys(record).sort()
+  return recordOf(
+    keys,
+    keys.map(key => copy(isWellFormed(key) ? record[key] : refuseValue(whole), depthLeft - 1, whole)),
+  )
 }
 
 /** What to use in place of what JSON cannot hold, by kind; `a Date` and the like are instances of classes. */
@@ -36,10 +64,10 @@ function usual(what: string): string {
 }
 
 /** Throws an error that names the first part of a value that cannot be saved. */
-export function refuseValue(whole: unknown, { depthMax, sizeMax, isPlainObject }: ValueLimits): never {
+function refuseValue({ value: whole, depthMax }: Whole): never {
   const path: (string | number)[] = []
   const above: unknown[] = []
-  let left = sizeMax
+  let left = valueSizeMax
 
   function search(value: unknown): void {
     if (typeof value === 'string') {
@@ -76,7 +104,7 @@ export function refuseValue(whole: unknown, { depthMax, sizeMax, isPlainObject }
       refuse('a cycle', value, `It leads back to ${target}: save an id instead`)
     }
     if (above.length === depthMax) refuse(`more than ${depthMax} levels of nesting`, value, 'Use a flatter value')
-    if (--left < 0) refuse(`more than ${sizeMax} arrays and records`, value, 'Split the value')
+    if (--left < 0) refuse(`more than ${valueSizeMax} arrays and records`, value, 'Split the value')
     above.push(value)
     look()
     above.pop()
