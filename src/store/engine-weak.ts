@@ -107,6 +107,7 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
     const waitMs = datum.writtenMs + datum.gatherMs - clock.monotonicMs()
     datum.isWriting = true
     const due = async () => {
+      if (isOver) return
       // What was said since is in it, too.
       datum.said = ownSlot(datum)
       await write(datum)
