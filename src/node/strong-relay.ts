@@ -8,6 +8,7 @@
 
 import { ballotOf, noBallot } from '../quorum/ballot'
 import { emptyCasState } from '../quorum/cas-state'
+import { isReachable } from '../sync/known'
 import type { Judge } from './incoming'
 import { votersOf } from './members'
 import { deny } from './operations'
@@ -48,8 +49,8 @@ export function passesOn(
   const now = moment.monotonicMs
   const isSilent = before !== undefined && !before.isAnswered && now - before.sinceMs >= silentMs
   const avoided = new Map(isSilent ? [...strong.avoided, [before.to, now + avoidMs]] : strong.avoided)
-  const { peers } = turn.eventual.sync
-  const to = voters.find(name => name === self || (peers.has(name) && (avoided.get(name) ?? 0) <= now))
+  const { sync } = turn.eventual
+  const to = voters.find(name => name === self || (isReachable(sync, name) && (avoided.get(name) ?? 0) <= now))
   const relays = new Map(strong.relays)
   relays.delete(id)
   if (isSilent) note(turn, 'client served here, since another member is silent')
