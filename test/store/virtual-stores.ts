@@ -10,7 +10,7 @@ import { localFields } from './support'
 
 const schema = {
   ...localFields,
-  here: weak(presence<number>(), { expire: '30s' }),
+  here: weak(presence<number>(), { expire: '30s', gather: 10 }),
   stock: strong(register(0)),
   seats: strong(addWinsSet<string>()),
   orders: strong(register(0), { otherwise: 'queue' }),

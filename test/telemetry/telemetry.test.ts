@@ -23,6 +23,7 @@ import { telemetry } from 'meldkit/telemetry'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { instruments } from '../../src/telemetry/instruments'
+import { withStores } from '../store/virtual-stores'
 
 class Reader extends MetricReader {
   protected async onForceFlush(): Promise<void> {}
@@ -244,3 +245,40 @@ test('without an observer handles are those that they are anyway, and with one o
   expect(await observed.members.list()).toMatchObject({ kind: 'ok', value: { members: ['one'] } })
   await Promise.all([plain.close(), observed.close()])
 })
+
+test(
+  'gauges have one callback while any store is open, and none afterwards',
+  withStores(async ({ open, wait }) => {
+    const meterProvider = new MeterProvider()
+    const meter = meterProvider.getMeter('meldkit')
+    const [added, removed] = [
+      vi.spyOn(meter, 'addBatchObservableCallback'),
+      vi.spyOn(meter, 'removeBatchObservableCallback'),
+    ]
+    const observer = telemetry({ meterProvider })
+    const counts: number[] = []
+    for (let round = 0; round < 2; round++)
+      for (const store of [await open('a', { observer }), await open('b', { observer })]) {
+        await wait(Promise.all([store.close(), store.close()]))
+        counts.push(added.mock.calls.length - removed.mock.calls.length)
+      }
+    expect(counts).toEqual([1, 0, 1, 0])
+  }),
+)
+
+test(
+  'in an outage, gauges count connected peers only, and a deadline is recorded in seconds',
+  withStores(async ({ openMembers, hub, wait, pass }) => {
+    const { observer, series, metrics } = collector()
+    const [a] = await openMembers(name => (name === 'a' ? { observer } : {}))
+    const gauges = async () => [(await series('meldkit.peer.count'))[''], (await series('meldkit.peer.behind'))['']]
+    for (const other of ['b', 'c']) hub.stall('a', other)
+    await wait(a.cart.change(cart => cart.add('milk')).reached('all', { deadline: 1500 }))
+    expect(await gauges()).toEqual([2, 2])
+    hub.cut('a', 'b')
+    await pass(0)
+    expect(await gauges()).toEqual([1, 1])
+    const durations = (await metrics()).find(({ descriptor }) => descriptor.name === 'meldkit.operation.duration')
+    expect(durations?.dataPoints).toMatchObject([{ attributes: { 'error.type': 'unknown' }, value: { sum: 1.5 } }])
+  }),
+)
