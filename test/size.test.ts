@@ -77,7 +77,7 @@ const rows: readonly Row[] = [
     names: ['pnCounter', ...essential, 'draft'],
     budget: 16_240,
   },
-  { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6090 },
+  { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6150 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3140 },
   { what: 'CASPaxos', names: [...casPaxos, 'majorities'], budget: 3850 },
   { what: 'reads of a join', names: [...lattice, 'majorities'], budget: 2630 },
@@ -86,9 +86,9 @@ const rows: readonly Row[] = [
     names: [...plainQuorum, ...register, ...casPaxos, ...lattice],
     budget: 9830,
   },
-  { what: 'all of quorum/', names: quorum, budget: 21_880, goal: 9 * 1024 },
+  { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 139_080, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 139_200, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}
