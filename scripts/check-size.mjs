@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 170_000, esbuild: 170_000 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 190_000, esbuild: 190_000 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 92_000, esbuild: 95_500 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 113_000, esbuild: 117_000 } },
 ]
 
 const sourceOf = ({ type, add }) => `
