@@ -64,25 +64,18 @@ export {
 export { type Upcast, upcast } from './crdt/upcast'
 export { assume } from './development/weaker-reads'
 export { type Bounded, type BoundedOptions, bounded } from './policy/bounded'
-export {
-  type Causal,
-  causal,
-  type Eventual,
-  eventual,
-  type Strong,
-  type StrongOptions,
-  strong,
-  type Unreachable,
-} from './policy/guarantee'
-export type { Guarantee } from './policy/guarantees'
+export { type Causal, causal } from './policy/causal'
+export { type Eventual, eventual } from './policy/eventual'
+export type { Unreachable } from './policy/guarantee'
+export type { Guarantee, Guaranteed } from './policy/guarantees'
 export { type Quorum, type QuorumOptions, type QuorumRepair, type QuorumSize, quorum } from './policy/quorum'
 export { quorumLevel } from './policy/quorum-level'
 export { isReached, type ReceiptLevel, type ReceiptState, receiptOf, type SavedKnowledge } from './policy/receipt'
-export type { Guaranteed, Schema } from './policy/schema'
+export type { Assumed, ReadUnder, Schema, Sure, Weaker } from './policy/schema'
 export { type Session, session } from './policy/session'
 export { joinTokens, type SessionToken, sessionToken } from './policy/session-token'
+export { type Strong, type StrongOptions, strong } from './policy/strong'
 export { type Weak, type WeakOptions, type WeakType, weak } from './policy/weak'
-export type { Assumed, ReadUnder, Sure, Weaker } from './policy/weaker'
 export { at } from './replica/at'
 export { ForkedReplicaError } from './replica/chain'
 export { type ChangeOptions, change } from './replica/change'

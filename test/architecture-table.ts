@@ -53,8 +53,8 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [...toNode, 'development'],
     impure: true,
     classes: [
-      ...['access', 'core', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbox', 'input-turns'],
-      ...['life', 'link', 'links', 'lives', 'network', 'open', 'outbound-queue', 'peer-events', 'refusals', 'repeats'],
+      ...['access', 'core', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbox'],
+      ...['life', 'link', 'links', 'lives', 'network', 'open', 'outbound-queue', 'peer-events', 'refusals'],
       ...['rights', 'rules', 'shell', 'strangers', 'timers', 'turns', 'waiters', 'watchers', 'ways'],
     ],
   },

@@ -17,7 +17,8 @@ export type {
   SplitSide,
   Staleness,
 } from '../policy/explained'
-export { type GuaranteeFacts, guarantees } from '../policy/guarantees'
+export type { GuaranteeFacts } from '../policy/guarantee'
+export { guarantees } from '../policy/guarantees'
 export { type DatumAnswers, type Question, type QuestionName, questions } from '../policy/questions'
 export { type Advice, type Alternative, type Contradiction, type Recommendation, recommend } from '../policy/recommend'
 export type { Topology, TopologyLink } from '../policy/topology'

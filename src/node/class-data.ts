@@ -9,15 +9,17 @@ import { type CausalContext, highestOf } from '../clock/causal-context'
 import { type ReplicaId, replicaId } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
 import { merge } from '../replica/merge'
-import { type Delta, type Replica, replica } from '../replica/replica'
+import { reconcile } from '../replica/reconcile'
+import { type Delta, deltaOf, type Replica, replica } from '../replica/replica'
 import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from '../sync/sync'
+import { view } from '../view/view'
 import type { ClassState, Retired } from './class-state'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
 import { editionOf } from './edition'
 import { load, numbersOf } from './load'
 import { votersOf } from './members'
+import type { NodeReply } from './node-event'
 import type { DataClass } from './node-message'
-import type { NodeReply } from './node-request'
 import type { Turn } from './part'
 import { withoutFields } from './partial-type'
 import { cancelTimer, note, persist, send, setTimer } from './turn'
@@ -304,3 +306,21 @@ export type Classes = { readonly [Of in DataClass]: ClassParts }
 
 /** A sync machine of a class: the main one, the one that fetches a snapshot, or that of the partial copy with this number. */
 export type MachineName = 'sync' | 'retake' | number
+
+/**
+ * The replica with what only `ghost`, a removed member, had: as one change under fresh dots, so that nothing compacted returns.
+ * Elements of sequences whose neighbours were compacted away are left out.
+ *
+ * Were the ghost joined, the view would be another one; the edits that lead to it are what the ghost has to offer. What it still shows of
+ * dots that were seen here is removed by the join. To undo and redo its changes would not do: an undo looks for the rows of its
+ * own writer, and a redo would write under a name that was given up.
+ *
+ * @param replica has taken in what the others have.
+ */
+export function offerAgain<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  ghost: Delta<T>,
+): readonly [Replica<T>, Delta<T>] {
+  return reconcile(type, replica, view(type, merge(type, deltaOf(replica), ghost)))
+}

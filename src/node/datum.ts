@@ -3,17 +3,18 @@
  *
  * Left out: agreement on it (`strong.ts`). It writes under one name, since changes of it come one after another.
  */
+
 import { InvariantError, show } from '../base/error'
 import { replicaId } from '../clock/replica-id'
 import { checkValue } from '../codec/check-value'
 import { sizeOfValue } from '../codec/size-writer'
+import type { Json } from '../codec/value'
 import { recordOf } from '../codec/value'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { change } from '../replica/change'
 import { decode, encode } from '../replica/encode'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../replica/replica'
 import { messageBytesDefault, tooLarge } from '../sync/item-size'
-import type { RegisterValue, StrongDatum } from './register-value'
 
 /** The data with what JSON cannot hold refused. */
 export function checkData<Data extends { readonly [name: string]: unknown }>(data: Data): Data {
@@ -65,4 +66,12 @@ export function withChange<T extends AnyCrdt>(
   const [after] = change(type, before, recipe)
   if (after === before) return data
   return { ...data, [name]: isPlainDatum(type) ? (type.view(after.state) as StrongDatum) : encode(type, after) }
+}
+
+/** A plain value, or the encoded replica of a data type: which of them, the type of the field tells. */
+export type StrongDatum = Json
+
+/** The data of a group, by name. What was never written is absent. */
+export interface RegisterValue {
+  readonly [name: string]: StrongDatum
 }

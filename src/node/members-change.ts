@@ -5,8 +5,8 @@
  */
 import { type Json, valuesEqual } from '../codec/value'
 import type { CasChange } from '../quorum/cas-state'
+import type { RegisterValue } from './datum'
 import { jointMembers, type Members, made, membersOf, settledMembers } from './members'
-import type { RegisterValue } from './register-value'
 import type { StrongWork } from './strong-state'
 
 /** The change of the register of members that a part of a change stands for. */

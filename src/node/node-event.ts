@@ -1,8 +1,11 @@
+import type { OperationId } from '../base/operation-id'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../base/protocol'
+import type { Json } from '../codec/value'
+import type { AnyCrdt, Edit } from '../crdt/contract'
+import type { Delta } from '../replica/replica'
 import type { Broadcast, PeerRole } from '../sync/sync'
 import type { IncomingChange } from './incoming'
 import type { DataClass, NodeMessage } from './node-message'
-import type { NodeReply, NodeRequest } from './node-request'
 
 /** What happens to a node. */
 export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
@@ -50,3 +53,53 @@ export type NodeEffect<Message = NodeMessage> =
 
 /** A request with its operation id. */
 export type RequestEvent<Request> = Extract<ProtocolEvent<never, Request, never>, { readonly kind: 'request' }>
+
+/** A request to a node. Its kind selects the part that handles it, and each part declares its own kinds. */
+export interface NodeRequest {
+  readonly kind: string
+}
+
+/** Cancels an operation that is retried until then. Answered in the same step, with the outcome of that operation. */
+export interface CancelRequest {
+  readonly kind: 'end'
+  readonly of: OperationId
+}
+
+/** Adds and removes members, through a joint epoch. */
+export interface MembersRequest {
+  readonly kind: 'members'
+  readonly add: readonly string[]
+  readonly remove: readonly string[]
+}
+
+/** A request for replicated data. `E` and `C` are the types of the eventual and the causal data, as structs. */
+export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
+  /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. */
+  | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number } // biome-ignore format: one line
+  | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number } // biome-ignore format: one line
+  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the last life had, of which no peer has anything if `isUnsent`. Answered in the same step. */
+  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
+  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
+  /** Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a change. */
+  | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
+  /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */
+  | { readonly kind: 'attest'; readonly of: 'causal' }
+  /** Leaves the writers of this node to its next start, where the storage allows that. Not answered. */
+  | { readonly kind: 'leave' }
+  /** Writes or sends what is batched, without waiting for its timer. Not answered. */
+  | { readonly kind: 'save' }
+  | { readonly kind: 'flush' }
+
+/** What a node answers when it went well. */
+export type NodeReply =
+  /** A change: by its operation the receipt is found, also after a restart. Nothing was done if there is none. */
+  | { readonly kind: 'changed'; readonly operation: OperationId | undefined }
+  /** A read of strong data. */
+  | { readonly kind: 'data'; readonly data: { readonly [name: string]: Json }; readonly version: number }
+  /** A change of strong data: what its function gave as result, and the register's version after it. */
+  | { readonly kind: 'updated'; readonly result: unknown; readonly version: number }
+  /** The value of a field, after the change if there was one. */
+  | { readonly kind: 'shown'; readonly value: unknown }
+  | { readonly kind: 'members'; readonly epoch: number; readonly members: readonly string[] }
+  /** A request of weak data. */
+  | { readonly kind: 'said' }

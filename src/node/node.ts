@@ -11,11 +11,19 @@ import { emptyContext } from '../clock/causal-context'
 import { emptyClass } from './class-data'
 import { nobody } from './members'
 import { loadMembers } from './members-codec'
-import type { NodeEffect, NodeEvent, NodeStart, PeerEvent, RequestEvent } from './node-event'
+import type {
+  CancelRequest,
+  NodeEffect,
+  NodeEvent,
+  NodeReply,
+  NodeRequest,
+  NodeStart,
+  PeerEvent,
+  RequestEvent,
+} from './node-event'
 import type { NodeMessage } from './node-message'
 import type { NodeParts } from './node-parts'
 import { partsOf } from './node-parts'
-import type { CancelRequest, NodeReply, NodeRequest } from './node-request'
 import type { NodeOptions, NodeState } from './node-state'
 import type { Part, Timer, Turn } from './part'
 import { emptyPartial } from './partial-state'

@@ -10,9 +10,8 @@ import type { AnyCrdt } from '../crdt/contract'
 import type { Delta } from '../replica/replica'
 import type { Rejected } from '../sync/rejection'
 import type { BlobReader, BlobWriter } from './blobs'
-import type { NodeEffect, NodeStart, PeerEvent, RequestEvent } from './node-event'
+import type { NodeEffect, NodeReply, NodeRequest, NodeStart, PeerEvent, RequestEvent } from './node-event'
 import type { DataClass, NodeMessage } from './node-message'
-import type { NodeReply, NodeRequest } from './node-request'
 import type { NodeState } from './node-state'
 
 /**

@@ -15,10 +15,21 @@ import type { Delta } from '../replica/replica'
 import type { SyncEvent, SyncView } from '../sync/sync'
 import type { Classes } from './class-data'
 import { type ClassParts, carryOut, keepOwn, type Told, tell } from './class-data'
-import type { DataClass } from './node-message'
+import type { NodeEffect } from './node-event'
+import type { DataClass, NodeMessage } from './node-message'
 import { classes } from './node-message'
 import type { Gained, Turn } from './part'
-import { copyFor, isSame, type PartialCopy, type PartialPeer, partialWith } from './partial-state'
+import type { Groups } from './partial-state'
+import {
+  copyFor,
+  hiddenFor,
+  holdsHidden,
+  isSame,
+  type PartialCopy,
+  type PartialPeer,
+  partialWith,
+  syncWith,
+} from './partial-state'
 import { joinPart, partialReplica, partialType, partOf } from './partial-type'
 import { note } from './turn'
 
@@ -181,4 +192,41 @@ function endForked(turn: Turn, { number, peers }: PartialCopy, error: unknown): 
 function put(turn: Turn, copy: PartialCopy): PartialCopy {
   turn.partial = partialWith(turn.partial, { copies: new Map(turn.partial.copies).set(copy.number, copy) })
   return copy
+}
+
+/** The effects of a step without messages that their receiver must not get. */
+export function permitted(turn: Turn, groups: Groups): readonly NodeEffect[] {
+  const { peers } = turn.partial
+  const effects = turn.effects
+    .flatMap(effect =>
+      effect.kind === 'broadcast' && effect.to.some(name => peers.has(name)) ? sendsOf(effect) : effect,
+    )
+    .filter(
+      effect => effect.kind !== 'send' || !peers.has(effect.to) || mayGet(turn, groups, effect.to, effect.message),
+    )
+  // What a copy lacks is known before anything of it comes.
+  const isFirst = (effect: NodeEffect) => effect.kind === 'send' && effect.message.to === 'partial'
+  return effects.some(isFirst) ? [...effects.filter(isFirst), ...effects.filter(effect => !isFirst(effect))] : effects
+}
+
+/** One message for each peer. */
+export function sendsOf({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): readonly NodeEffect[] {
+  return to.map((name, i) => ({
+    kind: 'send',
+    to: name,
+    message: { to: of, sync: { ...message, to: lives[i] as number } },
+  }))
+}
+
+function mayGet(turn: Turn, groups: Groups, to: string, message: NodeMessage): boolean {
+  if ('key' in message) return !holdsHidden(groups, message.key, hiddenFor(turn, to))
+  if (!('sync' in message)) return true
+  // Each machine has a session of its own.
+  const { sync } = message
+  const session = 'by' in sync ? sync.by : sync.session
+  return !isUnheard(turn, message.to, to) && session === syncWith(turn, message.to, to).session
+}
+
+function isUnheard(turn: Turn, of: DataClass, to: string): boolean {
+  return turn.partial.peers.get(to)?.isSilent === true && copyFor(turn, of, to) === undefined
 }

@@ -5,11 +5,9 @@
  */
 
 import type { SyncExtensions } from '../sync/extensions'
-import { hearPast, stopFollowing, takeEdition } from './adopt'
-import { follow, followAgain, followAny } from './follow'
+import { follow, followAgain, followAny, hearPast, stopFollowing, takeEdition } from './adopt'
 import type { NodeParts } from './node-parts'
-import { followGain, tellCopies, tellCopy } from './partial'
-import { permitted } from './partial-gate'
+import { followGain, permitted, tellCopies, tellCopy } from './partial'
 import { connectPeer, disconnectPeer, followCopy, hearPartial, isSilent } from './partial-rights'
 import { hearForRetake, hearRejection, tellFetching } from './retake'
 import { beginEdition, beginPlanned, followMembers, planEdition, rememberAll } from './retire'

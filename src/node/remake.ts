@@ -5,6 +5,7 @@
  * A replica cannot forget a change, so it begins anew with the copy. Each change is made as the difference that it had made to the view,
  * without what the rejected ones had done. Left out: where the copy comes from (`retake.ts`).
  */
+
 import { InvariantError } from '../base/error'
 import {
   type CausalContext,
@@ -16,6 +17,8 @@ import {
 } from '../clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../clock/replica-id'
 import { countReplicas, mapReplicas } from '../clock/replica-map'
+import type { DotWithStamp, Writer } from '../codec/format'
+import { sizeWriter } from '../codec/size-writer'
 import { type AnyChamp, champEntries } from '../collections/champ'
 import type { Scalar } from '../collections/key'
 import type { AnyCrdt } from '../crdt/contract'
@@ -24,11 +27,12 @@ import { merge } from '../replica/merge'
 import { reconcileBy } from '../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../replica/replica'
 import { undo } from '../replica/undo'
+import { changesOf } from '../sync/known'
 import type { OutboxEntry } from '../sync/outbox'
 import { type Place, placesOf } from '../sync/place'
-import type { Rejection } from '../sync/rejection'
-import type { Dropped, GivenUp } from './class-state'
-import { isBound, refersTo } from './refers'
+import type { Rejected, Rejection } from '../sync/rejection'
+import type { SyncView } from '../sync/sync'
+import type { Dropped, GivenUp, RejectedRow } from './class-state'
 
 /** A change on top of the copy. `from` is the peer that had sent it, if it is taken over as it was. */
 export interface Remade {
@@ -297,4 +301,63 @@ function isTouched(place: Place, gone: readonly Gone[]): boolean {
 
 function touched(type: AnyCrdt, { state }: Delta<AnyCrdt>): readonly Place[] {
   return placesOf(type).filter(place => place.get(state) !== place.type.bottom)
+}
+
+/** Whether a change names at a place what some of these writers made there, as a letter names the one before it. */
+function refersTo(writers: ReadonlySet<ReplicaId>, { type, get }: Place, { state }: Delta<AnyCrdt>): boolean {
+  if (writers.size === 0 || !isBound(type)) return false
+  let isNamed = false
+  const writer: Writer = Object.assign(sizeWriter(), {
+    id(id: ReplicaId) {
+      isNamed ||= writers.has(id)
+    },
+    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, write: (entry: Entry, to: Writer) => void) {
+      for (const entry of entries) if (entry.stamp >= 0) write(entry, writer)
+    },
+  })
+  type.write(writer, get(state))
+  return isNamed
+}
+
+/** Whether a type has elements behind each other, or a row for each writer, here or below. Others name what they hold by its dots alone. */
+function isBound({ at, tag, children }: AnyCrdt): boolean {
+  return at !== undefined || /Counter$/.test(tag) || children.some(([, child]) => isBound(child))
+}
+
+/**
+ * So many changes are asked about one by one: more than a program makes that knows its rights. Then the next ones of the same fields are
+ * given up as well, twice as many each time.
+ */
+const singlyMax = 200
+
+/** The rejection with the changes that are presumed to be rejected, too; and how many it was in a row, with nothing of these fields taken. */
+export function withPresumed(
+  type: AnyCrdt,
+  sync: SyncView<AnyCrdt>,
+  copy: Replica<AnyCrdt>,
+  pending: readonly OutboxEntry<AnyCrdt>[],
+  rejected: Rejected,
+  last: RejectedRow | undefined,
+): readonly [Rejected, RejectedRow] {
+  const { reason, data, dots } = rejected
+  const about = [reason, ...data].join('\n')
+  const isSame = ({ delta, from }: OutboxEntry<AnyCrdt>): boolean => from === undefined && concerns(type, delta, data)
+  const isTaken = changesOf(sync).some(each => contextLeq(each.delta.seen, copy.seen) && isSame(each))
+  const count = last?.about === about && !isTaken ? last.count + 1 : 1
+  if (count <= singlyMax) return [rejected, { about, count }]
+  const first = pending.findIndex(({ delta }) => !contextsDisjoint(delta.seen, dots))
+  const presumed = pending
+    .slice(first + 1)
+    .filter(isSame)
+    .slice(0, 1 << Math.min(count - singlyMax, 20))
+  return [
+    { ...rejected, dots: presumed.reduce((all, { delta }) => joinContexts(all, delta.seen), dots) },
+    { about, count },
+  ]
+}
+
+/** Whether a change is about all of these fields. */
+function concerns(type: AnyCrdt, { state }: Delta<AnyCrdt>, fields: readonly string[]): boolean {
+  const places = placesOf(type).filter(place => place.get(state) !== place.type.bottom)
+  return fields.length > 0 && fields.every(field => places.some(({ names }) => names[0] === field))
 }

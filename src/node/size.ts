@@ -19,8 +19,8 @@ import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { bytesOf } from '../sync/item-size'
 import type { Room } from '../sync/room'
-import type { HeldLimits } from './limits'
 import type { DataClass } from './node-message'
+import type { HeldLimits } from './node-state'
 import type { Turn } from './part'
 
 /** A change of one class of data. */

@@ -9,10 +9,10 @@
 
 import { operationIdParts } from '../base/operation-id'
 import { applyOnce, type CasState } from '../quorum/cas-state'
+import type { RegisterValue } from './datum'
 import type { Judge } from './incoming'
 import { membersKey, votersOf } from './members'
 import { deny, isOfOtherEpoch } from './operations'
-import type { RegisterValue } from './register-value'
 import { isReadOnly, judged, standingOf } from './strong-judge'
 import type { StrongMessage } from './strong-message'
 import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './strong-queue'

@@ -7,11 +7,11 @@
 import { type OperationId, operationIdParts } from '../base/operation-id'
 import { valuesEqual } from '../codec/value'
 import type { CasState } from '../quorum/cas-state'
+import type { RegisterValue } from './datum'
 import { type Judge, shownBy } from './incoming'
 import { membersKey } from './members'
 import { isNextEpoch } from './members-change'
 import { rejectedBy } from './operations'
-import type { RegisterValue } from './register-value'
 import { changedData } from './strong-round'
 import type { StrongContext } from './strong-state'
 

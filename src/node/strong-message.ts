@@ -5,9 +5,9 @@
 import type { Unreachable } from '../policy/guarantee'
 import type { AcceptorAnswer, AcceptorAsk } from '../quorum/acceptor'
 import type { CasState } from '../quorum/cas-state'
+import type { RegisterValue, StrongDatum } from './datum'
+import type { MembersRequest } from './node-event'
 import type { AskName, DeniedMessage } from './node-message'
-import type { MembersRequest } from './node-request'
-import type { RegisterValue, StrongDatum } from './register-value'
 
 /** What CASPaxos asks an acceptor of a node. */
 export type StrongAsk = AcceptorAsk<CasState<RegisterValue>>

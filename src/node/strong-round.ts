@@ -4,7 +4,7 @@
 import { sameBytes } from '../codec/byte-values'
 import { valuesEqual } from '../codec/value'
 import type { CasRow, CasState } from '../quorum/cas-state'
-import type { RegisterValue, StrongDatum } from './register-value'
+import type { RegisterValue, StrongDatum } from './datum'
 import type { RoundWork } from './strong-state'
 
 /** The register that a round proposes: what was prepared if that was made of what it finds, else just what it finds. */

@@ -7,10 +7,10 @@ import type { Outcome } from '../base/outcome'
 import type { AcceptorState } from '../quorum/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../quorum/cas-operation'
 import type { CasState } from '../quorum/cas-state'
+import type { RegisterValue } from './datum'
 import type { Judge } from './incoming'
 import type { AskName } from './node-message'
 import type { Turn } from './part'
-import type { RegisterValue } from './register-value'
 import type { StrongRequest } from './strong-message'
 
 /** What strong data are made of. */

@@ -11,12 +11,12 @@ import type { CasAnswer, CasEvent, CasHint, CasOptions } from '../quorum/cas-ope
 import { casChange, casPrepared, casRead } from '../quorum/cas-paxos'
 import { type CasChange, type CasState, emptyCasState } from '../quorum/cas-state'
 import { counts } from '../quorum/counts'
+import type { RegisterValue } from './datum'
 import { checkData } from './datum'
 import { configurationOf, membersKey, votersOf } from './members'
 import { changeOfMembers } from './members-change'
-import type { RequestEvent } from './node-event'
+import type { NodeReply, RequestEvent } from './node-event'
 import type { AskName } from './node-message'
-import type { NodeReply } from './node-request'
 import type { RunTimer } from './operations'
 import {
   abortOutdated,
@@ -29,7 +29,6 @@ import {
   removed,
   withRun,
 } from './operations'
-import type { RegisterValue } from './register-value'
 import { askedForVote } from './strong-acceptor'
 import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './strong-message'
 import { mayGiveWay, roundOn } from './strong-round'

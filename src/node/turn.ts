@@ -5,8 +5,8 @@
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
 import type { Moment } from '../base/protocol'
+import type { NodeReply } from './node-event'
 import type { MembersMessage, NodeMessage, ReplicatedMessage } from './node-message'
-import type { NodeReply } from './node-request'
 import type { Voting } from './node-state'
 import type { Part, Timer, Turn } from './part'
 

@@ -9,7 +9,7 @@ import { champEach, champGet, emptyChamp } from '../collections/champ'
 import type { NodeState } from './node-state'
 import { hiddenFor, syncWith } from './partial-state'
 import { send, setTimer } from './turn'
-import type { SaidSlot, WeakMessage, WeakNews } from './weak-message'
+import type { SaidSlot, WeakMessage, WeakNews } from './weak-codec'
 import type { WeakContext, WithWeak } from './weak-state'
 import { never, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes, weakWith } from './weak-state' // biome-ignore format: one line
 

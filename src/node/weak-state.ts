@@ -6,8 +6,9 @@
 
 import { memoByIdentity } from '../base/memo'
 import type { Json } from '../codec/value'
-import { type Champ, champDelete, champEach, champSet, emptyChamp } from '../collections/champ'
+import { type Champ, champDelete, champEach, champGet, champSet, emptyChamp, sortedEntries } from '../collections/champ'
 import type { SyncSession } from '../sync/sync-message'
+import type { NodeState } from './node-state'
 import type { Turn } from './part'
 
 /** A weak datum as it was declared. */
@@ -173,3 +174,41 @@ export interface WithWeak {
 }
 
 export type WeakContext = Turn & WithWeak
+
+/** What one writer says. */
+export interface ShownSlot {
+  readonly writer: string
+  readonly stamp: number
+  readonly content: Json
+}
+
+/** What all say, ascending by writer, and until when that is so if nothing is heard. */
+export interface Shown {
+  readonly slots: readonly ShownSlot[]
+  readonly untilMs: number
+}
+
+/** What a field shows at the reader's time, so that a late timer shows nothing for too long. O(n log n) for n writers. */
+export function shownOf(datum: WeakDatum, nowMs: number): Shown {
+  const slots: ShownSlot[] = []
+  let first = never
+  for (const [writer, { stamp, content, untilMs }] of sortedEntries(datum.slots)) {
+    if (content === undefined || untilMs <= nowMs) continue
+    slots.push({ writer, stamp, content })
+    first = Math.min(first, untilMs)
+  }
+  return { slots, untilMs: first }
+}
+
+/** What was said last, by whomever, of the same stamp by the last writer; `initial` when nothing is left. O(n). */
+export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown {
+  const [first, ...others] = slots
+  if (first === undefined) return initial
+  return others.reduce((last, slot) => (slot.stamp >= last.stamp ? slot : last), first).content
+}
+
+/** What a node has said itself in this life, and not taken back. */
+export function saidBy({ self, weak }: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
+  const own = champGet((weak.data[at] as WeakDatum).slots, self)
+  return own?.from === self ? own.content : undefined
+}

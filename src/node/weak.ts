@@ -12,15 +12,14 @@ import type { NodeState } from './node-state'
 import type { Part } from './part'
 import { syncWith } from './partial-state'
 import { reply } from './turn'
+import type { WeakMessage, WeakRequest } from './weak-codec'
 import { weakCodec } from './weak-codec'
 import { hearNews, hearWeak, nobody, type WeakParts } from './weak-hear'
 import { foundBy, giveUpLost, loseWriter, missedBy, showItself } from './weak-lost'
-import type { WeakMessage, WeakRequest } from './weak-message'
 import { repeat, say } from './weak-say'
 import { liveNews, sendNews, wake, write } from './weak-send'
 import type { WeakContext, WeakTimes, WithWeak } from './weak-state'
-import { emptyWeak, never, olderBy, peerWith, type WeakDatum, weakWith, withoutOld } from './weak-state'
-import { saidBy } from './weak-view'
+import { emptyWeak, never, olderBy, peerWith, saidBy, type WeakDatum, weakWith, withoutOld } from './weak-state'
 
 /** By how much the wall clock must get ahead of the monotonic one, from one step to the next, to tell of sleep. */
 const sleepMsMin = 1000

@@ -1,9 +1,11 @@
 /**
  * Bounded data: always at hand, and each read says how old it may be.
  */
+
 import { type Duration, duration } from '../base/duration'
 import { invariant, show } from '../base/error'
 import type { AnyCrdt } from '../crdt/contract'
+import type { GuaranteeFacts } from './guarantee'
 
 /** Eventual or causal data with a bound on their age. */
 export interface Bounded<
@@ -86,3 +88,14 @@ export function bounded<
     serveMs,
   }
 }
+
+/** What the documentation and the planner say about this guarantee. */
+export const boundedFacts = {
+  read: 'proven',
+  write: 'receipt',
+  accepts: 'every type',
+  promise: 'A value marked `fresh` is never older than the limit you set.',
+  mechanism: 'Eventual or causal data; members are asked now and then, and the age is counted from the question.',
+  partition: 'Reads are marked `tooStale` once the limit has passed. You choose whether they still return a value.',
+  price: 'Reads may be as old as the limit. A value of unknown age counts as too old.',
+} as const satisfies GuaranteeFacts

@@ -4,8 +4,8 @@
 
 import { type ExplainOptions, explain } from './explain'
 import type { Explained, InSplit, Loss, OperationCost, SplitSide, Staleness } from './explained'
+import type { Guaranteed } from './guarantees'
 import { msText, percentText, rounded } from './number-text'
-import type { Guaranteed } from './schema'
 import type { Topology } from './topology'
 
 /**

@@ -3,18 +3,21 @@
  *
  * Left out: load. A prediction is of machines that have time, and of networks that lose nothing.
  */
+
 import type { AnyCrdt } from '../crdt/contract'
 import { checkNumber, checkThat, checkWhole } from '../quorum/checks'
+import type { ReadWrite } from '../quorum/counts'
+import { majorityOf } from '../quorum/counts'
 import { quorumCosts, quorumStaleness, sizesOf, strongCosts, type Tries } from './asked-costs'
-import type { CrashLosses, Explained, ExplainedFacts, Staleness } from './explained'
-import { givesUp } from './gives-up'
-import type { Strong } from './guarantee'
+import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
+import type { Guaranteed } from './guarantees'
 import { atOnce, deliveriesMs, localLosses, stalenessOf } from './local-costs'
+import { isPlanned } from './needs'
+import { msText, percentText } from './number-text'
 import { provenAgesMs, provenPart } from './proven-age'
 import type { Quorum } from './quorum'
-import { quorumLevel } from './quorum-level'
-import type { Guaranteed } from './schema'
-import { classesOf, majoritySizes, splitOf } from './split'
+import { quorumLevel, sizeAmong } from './quorum-level'
+import type { Strong } from './strong'
 import { type Places, pairsOf, placesOf, type Topology } from './topology'
 import { meanOf, quantilesOf } from './trials'
 
@@ -66,6 +69,11 @@ export interface ExplainOptions {
  * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), for quorum data.
  */
 export function explain(datum: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
+  checkThat(
+    isPlanned(datum.guarantee),
+    'Explain: expected a guarantee that the planner has a model of',
+    datum.guarantee,
+  )
   const places = placesOf(topology)
   const tries = triesOf(options)
   const facts = factsOf(datum, places, tries)
@@ -151,5 +159,80 @@ function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts 
     }
     default:
       return { ...common, read: atOnce, staleness, crash: localLosses(places, tries) }
+  }
+}
+
+/** The sentence. */
+function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
+  const { read, write, staleness, split } = facts
+  const membersCount = split.larger.members + split.smaller.members
+  const late = `others see a change after ${msText(staleness.freshAfterMs.p50)}, one in a hundred not before ${msText(staleness.freshAfterMs.p99)}`
+  switch (datum.guarantee) {
+    case 'weak':
+      return `Anything may be lost; ${late}.`
+    case 'eventual':
+      return `Reads may be old, and effects may be seen before their causes: ${late}.`
+    case 'causal':
+      return `Reads may be old: ${late}, or when what it builds on is there.`
+    case 'session':
+      return `Who reads right after writing elsewhere waits ${msText(read.latencyMs.p50)}, one in a hundred ${msText(read.latencyMs.p99)} or more.`
+    case 'bounded':
+      return datum.otherwise === 'serve'
+        ? `Reads may be ${msText(datum.stalenessMs)} old, and older when they say so.`
+        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them are refused since nobody can say how old they are.`
+    case 'quorum':
+      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}; ${quorumRisk(datum, facts, membersCount)}.`
+    default:
+      return `Each change takes ${msText(write.latencyMs.p50)}, and ${split.larger.write === 'works' ? `who is cut off with ${split.smaller.members} of ${membersCount} members` : 'both sides of a split'} can neither read nor write.`
+  }
+}
+
+function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: ExplainedFacts, length: number): string {
+  if (sizeAmong(read, { length }) + sizeAmong(write, { length }) <= length) {
+    const atOnce = staleness.fresh.find(({ afterMs }) => afterMs === 0)?.probability ?? 1
+    const missing =
+      atOnce < 1 ? `${percentText(1 - atOnce)} of the reads right after a write` : 'reads that are quicker than a write'
+    return `${missing} miss it, so a store refuses these sizes`
+  }
+  if (type.tag === 'register') return 'of two who write at once one is overwritten'
+  return 'a read may miss what is being written'
+}
+
+/** Both sides of the most even split. `sizes`: how many members reads and writes need, of data that ask them. */
+function splitOf(datum: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
+  const larger = Math.ceil(members / 2)
+  return { larger: sideOf(datum, larger, members, sizes), smaller: sideOf(datum, members - larger, members, sizes) }
+}
+
+function sideOf(datum: Guaranteed, here: number, members: number, sizes: ReadWrite | undefined): SplitSide {
+  if (sizes !== undefined) {
+    const none: InSplit = 'otherwise' in datum && datum.otherwise === 'queue' ? 'waits' : 'fails'
+    const answer = (needed: number): InSplit => (here >= needed ? 'works' : none)
+    return { members: here, read: answer(sizes.read), write: answer(Math.max(sizes.read, sizes.write)) }
+  }
+  const isWhole = here === members
+  if (datum.guarantee === 'session' && !isWhole) return { members: here, read: 'waits', write: 'works' }
+  if (datum.guarantee === 'bounded' && !isWhole) {
+    return { members: here, read: datum.otherwise === 'serve' ? 'old' : 'fails', write: 'works' }
+  }
+  return { members: here, read: 'works', write: 'works' }
+}
+
+/** How many members strong data need. */
+function majoritySizes(members: number): ReadWrite {
+  return { read: majorityOf(members), write: majorityOf(members) }
+}
+
+/** The classes of CAP and PACELC. `isFresh`: no read misses a write that was answered, while all are there. */
+function classesOf(
+  { larger, smaller }: Split,
+  isLinearizable: boolean,
+  isFresh: boolean,
+): Pick<Explained, 'cap' | 'pacelc'> {
+  const answers = [larger, smaller].flatMap(({ read, write }) => [read, write])
+  const isAvailable = answers.every(answer => answer === 'works' || answer === 'old')
+  return {
+    cap: isLinearizable ? 'CP' : isAvailable ? 'AP' : 'neither',
+    pacelc: `${isAvailable ? 'PA' : 'PC'}/${isFresh ? 'EC' : 'EL'}`,
   }
 }

@@ -42,7 +42,7 @@ export function needsOf(answers: DatumAnswers): readonly (readonly [Need, Questi
 }
 
 /** What each guarantee keeps. Bounded data can be over causal ones, and can go on being shown when they are too old. */
-const keeps = {
+const keeps: { readonly [G in Guarantee]?: readonly Need[] } = {
   weak: ['offline'],
   eventual: ['offline', 'kept'],
   causal: ['offline', 'kept', 'causes'],
@@ -50,12 +50,16 @@ const keeps = {
   bounded: ['offline', 'kept', 'causes', 'bounded'],
   quorum: ['kept', 'own', 'bounded', 'current'],
   strong: ['kept', 'own', 'causes', 'bounded', 'current', 'exclusive', 'exact', 'limit'],
-} as const satisfies { readonly [G in Guarantee]: readonly Need[] }
+} as const
 
 /** Whether a guarantee keeps something for data of a kind. */
 export function isKept(guarantee: Guarantee, need: Need, kind: DatumAnswers['kind']): boolean {
   // Presence is repeated, and expires: what is shown was true a while ago at most.
   if (need === 'bounded' && kind === 'presence' && guarantee === 'weak') return true
-  const kept: readonly Need[] = keeps[guarantee]
-  return kept.includes(need)
+  return keeps[guarantee]?.includes(need) === true
+}
+
+/** Returns true if the planner has a model of a guarantee. It neither recommends nor explains any other. */
+export function isPlanned(guarantee: Guarantee): boolean {
+  return Object.hasOwn(keeps, guarantee)
 }

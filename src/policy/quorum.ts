@@ -1,9 +1,10 @@
 /**
  * Quorum data: each read and write says how many members take part.
  */
+
 import { invariant, show } from '../base/error'
 import type { AnyCrdt } from '../crdt/contract'
-import type { Unreachable } from './guarantee'
+import type { GuaranteeFacts, Unreachable } from './guarantee'
 
 /** How many members take part. */
 export type QuorumSize = number | 'majority' | 'all'
@@ -65,3 +66,14 @@ export function quorum<T extends AnyCrdt>(type: T, options: QuorumOptions = {}):
   }
   return { guarantee: 'quorum', type, read, write, repair, otherwise }
 }
+
+/** What the documentation and the planner say about this guarantee. */
+export const quorumFacts = {
+  read: 'asked',
+  write: 'asked',
+  accepts: 'every type',
+  promise: 'A read returns the last acknowledged write, or a newer one.',
+  mechanism: 'Asks R of N members, and stores at W of them, in one epoch.',
+  partition: 'Works on the side with enough members. On the other side the outcome is `failed` or `unknown`.',
+  price: 'One or two round trips for each operation. Two writers may still overwrite each other.',
+} as const satisfies GuaranteeFacts

@@ -3,10 +3,11 @@
  *
  * The weakest guarantee that keeps what is needed is the right one: each stronger one costs availability or time.
  */
+
 import { invariant, show } from '../base/error'
 import { declarationText } from './declaration-text'
 import { type Guarantee, guarantees } from './guarantees'
-import { isKept, type Need, needs, needsOf } from './needs'
+import { isKept, isPlanned, type Need, needs, needsOf } from './needs'
 import { type DatumAnswers, type Question, type QuestionName, questions } from './questions'
 
 /** What to declare, or why nothing can be. */
@@ -43,7 +44,7 @@ export interface Contradiction {
   readonly either: readonly [Recommendation, Recommendation]
 }
 
-const order = /* @__PURE__ */ Object.keys(guarantees) as readonly Guarantee[]
+const order = /* @__PURE__ */ (() => (Object.keys(guarantees) as readonly Guarantee[]).filter(isPlanned))()
 
 /**
  * Recommends a guarantee and a type for a datum, with the next weaker and stronger alternative.

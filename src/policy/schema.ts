@@ -1,22 +1,9 @@
 /**
  * A schema: data by name, each with its guarantee; and which of them travel together.
  */
-import type { AnyCrdt } from '../crdt/contract'
-import type { Bounded } from './bounded'
-import type { Causal, Eventual, Strong } from './guarantee'
-import type { Quorum } from './quorum'
-import type { Session } from './session'
-import type { Weak, WeakType } from './weak'
 
-/** A datum with the guarantee that its handle keeps. */
-export type Guaranteed =
-  | Weak<WeakType>
-  | Eventual<AnyCrdt>
-  | Causal<AnyCrdt>
-  | Session<AnyCrdt>
-  | Bounded<AnyCrdt>
-  | Quorum<AnyCrdt>
-  | Strong<AnyCrdt>
+import type { AnyCrdt } from '../crdt/contract'
+import type { Guarantee, Guaranteed } from './guarantees'
 
 /** What a store is opened with: data by name. */
 export interface Schema {
@@ -59,3 +46,15 @@ export function classOf(datum: Guaranteed): 'eventual' | 'causal' | undefined {
       return undefined
   }
 }
+
+/** @deprecated Values have plain types. Leave it out. */
+export type ReadUnder<_G extends Guarantee> = unknown
+
+/** @deprecated Values have plain types: write `T`. */
+export type Weaker<T, _G extends Guarantee = Guarantee> = T
+
+/** @deprecated Strong data takes plain types: write `T`. */
+export type Sure<T, _G extends Guarantee = never> = T
+
+/** @deprecated Values have plain types: write `T`. */
+export type Assumed<T> = T

@@ -1,7 +1,9 @@
 /**
  * Session data: whoever brings a token sees on any replica what it has written and read before.
  */
+
 import type { AnyCrdt } from '../crdt/contract'
+import type { GuaranteeFacts } from './guarantee'
 
 /** Causal data that are read with a token. */
 export interface Session<T extends AnyCrdt> {
@@ -27,3 +29,14 @@ export interface Session<T extends AnyCrdt> {
 export function session<T extends AnyCrdt>(type: T): Session<T> {
   return { guarantee: 'session', type }
 }
+
+/** What the documentation and the planner say about this guarantee. */
+export const sessionFacts = {
+  read: 'token',
+  write: 'receipt',
+  accepts: 'every type',
+  promise: 'With a session token, you always see your own writes and what you read before, on any replica.',
+  mechanism: 'Causal data, and a small token that says what a reader has seen.',
+  partition: 'A read waits for missing changes, and fails at its deadline.',
+  price: 'Reads may wait after a change of replica. Changes of other users may be out of date.',
+} as const satisfies GuaranteeFacts

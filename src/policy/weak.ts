@@ -1,11 +1,13 @@
 /**
  * Weak data: presence, positions, signals. What is lost is lost, what is old goes by itself.
  */
+
 import { type Duration, duration } from '../base/duration'
 import { invariant, show } from '../base/error'
 import type { LwwRegister } from '../crdt/lww-register'
 import type { Presence } from '../crdt/presence'
 import type { Register } from '../crdt/register'
+import type { GuaranteeFacts } from './guarantee'
 
 /** The types that weak data may have: what a writer says replaces what it said before, so nothing is lost with a lost message. */
 export type WeakType = Presence<unknown> | LwwRegister<unknown> | Register<unknown>
@@ -73,3 +75,14 @@ export function weak<T extends WeakType>(type: T, options: WeakOptions = {}): We
   })
   return { guarantee: 'weak', type, expireMs, gatherMs, isRepeated: repeat, writersMax }
 }
+
+/** What the documentation and the planner say about this guarantee. */
+export const weakFacts = {
+  read: 'value',
+  write: 'applied',
+  accepts: 'presence, lwwRegister, register',
+  promise: 'You see what others last sent, until it expires.',
+  mechanism: 'Sent once and repeated now and then; a stamp for each writer, no dots, no disk.',
+  partition: 'Works. Values from the other side expire.',
+  price: 'Any update may be lost.',
+} as const satisfies GuaranteeFacts

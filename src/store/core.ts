@@ -5,18 +5,17 @@
  * a life begins (`life.ts`).
  */
 
-import { InvariantError } from '../base/error'
+import { InvariantError, invariant, show } from '../base/error'
 import type { OperationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
+import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
-import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-request'
 import type { NodeState } from '../node/node-state'
 import type { EngineRelay } from './engine-relay'
 import type { EngineStrong } from './engine-strong'
 import type { FewSet } from './few'
 import type { Plan } from './plan'
 import type { Clock } from './platform'
-import { unheard } from './promises'
 import { sentence } from './refusals'
 import type { Rights } from './rights'
 import type { Shell } from './shell'
@@ -186,4 +185,23 @@ export interface Living {
   /** The peers to which there is a way. */
   readonly connected: FewSet<string>
   readonly refusal: () => string | undefined
+}
+
+/** An unhandled rejection would end the process. Returns its argument, and if it is a promise, its error is told to nobody: whoever called is told that a promise is none of use. */
+export function unheard<T>(given: T): T {
+  if (given instanceof Promise) given.catch(() => {})
+  return given
+}
+
+/** Refuses a promise with `argument`. */
+export function refusePromise(given: unknown, message: string): void {
+  if (typeof (unheard(given) as { readonly then?: unknown } | null | undefined)?.then !== 'function') return
+  throw new InvariantError('argument', message)
+}
+
+/** `call` is what was called, such as `note.change`. */
+export function checkFunction(call: string, given: unknown): void {
+  invariant(typeof given === 'function', 'argument', () => {
+    return `${call} needs a function, such as ${call}(${call.endsWith('change') ? 'edit' : 'value'} => …), got ${show(given)}.`
+  })
 }

@@ -9,6 +9,7 @@
  * never throws or rejects because of the network. It serves one store, which closes it; a client that was given to it ready made is
  * left open. After `close`, which may be called twice, everything is `failed` and no listener is called.
  */
+import { invariant, show } from '../base/error'
 import type { Failed, Ok } from '../base/outcome'
 
 /** How long an engine may take. Whatever it has not answered by then is `failed` or `unknown`, never a call that hangs. */
@@ -205,4 +206,26 @@ export interface Engines {
   readonly relay?: RelayEngine
   /** Brings `weak` data to others, beside the peers or in their place. */
   readonly cache?: CacheEngine
+}
+
+/**
+ * The key or stream of a part of a store's data.
+ *
+ * @throws InvariantError `argument` when the names together are longer than engines take.
+ */
+export function engineName(store: string, part: 'strong' | 'stream' | 'weak', name = ''): string {
+  const key = name === '' ? `${store}/${part}` : `${store}/${part}/${name}`
+  invariant(utf8Length(key) <= engineKeyBytesMax, 'argument', () => {
+    return `Engine: the name of the store and that of the datum have at most ${engineKeyBytesMax - 10} bytes together, got ${show(key)}. Give one of them a shorter name.`
+  })
+  return key
+}
+
+function utf8Length(text: string): number {
+  let length = 0
+  for (const character of text) {
+    const code = character.codePointAt(0) as number
+    length += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4
+  }
+  return length
 }

@@ -6,7 +6,7 @@
 
 import { duration } from '../base/duration'
 import { failed, type Outcome, ok } from '../base/outcome'
-import type { RegisterValue } from '../node/register-value'
+import type { RegisterValue } from '../node/datum'
 import type { EngineCopies, EnginePosition } from './engine-adapter'
 import { dataOf, registerOf } from './engine-registers'
 import type { ReachedOptions } from './receipt'

@@ -1,9 +1,11 @@
 /**
  * When a message goes to a stream: a lone change at once, and what comes soon after it together.
  *
+ * The store whose message makes a snapshot due writes it. All read the same order, so nobody needs to ask. If that store fails, the
+ * snapshot is due again after a quarter as much; of two snapshots the engine keeps the later.
+ *
  * Left out: what is in it (`engine-stream.ts`), which changes can wait (`engine-writers.ts`), and who sends it (`engine-relay.ts`).
  */
-import type { RelayOptions } from './engine-snapshot'
 import type { Clock } from './platform'
 
 const nowMs = 5
@@ -58,5 +60,45 @@ export function gatheringOf(
       nextMs = clock.monotonicMs() + gatherMs * Math.min(Math.max(changes / manyChanges, 1), stretchMax)
     },
     end,
+  }
+}
+
+/** Times and sizes of a stream. */
+export interface RelayOptions {
+  /** The time between two messages, in which changes gather; 5 ms if left out. Up to ten times as long while more than 20 changes a millisecond come. */
+  readonly gatherMs?: number
+  /** After how many bytes of messages; at least twice the size of the last one. 1 MiB if left out. */
+  readonly snapshotBytes?: number
+  /** After how many messages; 2,000 if left out. */
+  readonly snapshotMessages?: number
+}
+
+/** Counts what came since the last snapshot. */
+export interface SnapshotDuty {
+  /** A message was read; whether its sender is to make a snapshot now. */
+  readonly read: (bytes: number) => boolean
+  /** There is a new snapshot, of this size where that is known. */
+  readonly saved: (size: number | undefined) => void
+}
+
+/** Begins to count. */
+export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2000 }: RelayOptions): SnapshotDuty {
+  let [bytes, messages, lastSize] = [0, 0, 0]
+  /** How many quarters of what makes it due have come. */
+  const quarters = () =>
+    Math.floor(4 * Math.max(bytes / Math.max(snapshotBytes, 2 * lastSize), messages / snapshotMessages))
+  return {
+    read(size) {
+      const before = quarters()
+      bytes += size
+      messages++
+      const now = quarters()
+      return now >= 4 && now > before
+    },
+    saved(size) {
+      lastSize = size ?? lastSize
+      bytes = 0
+      messages = 0
+    },
   }
 }

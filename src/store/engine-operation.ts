@@ -7,7 +7,7 @@
  */
 import type { OperationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import type { NodeReply } from '../node/node-request'
+import type { NodeReply } from '../node/node-event'
 import type { RegisterChange } from '../node/strong-message'
 import { backOffMs } from '../quorum/round'
 import type { EngineOutcome, EngineSwap, EngineWrite } from './engine-adapter'

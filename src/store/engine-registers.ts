@@ -5,8 +5,8 @@
  * are changed as one where the engine has transactions: then the operation stands in each of them.
  */
 import type { OperationId } from '../base/operation-id'
+import type { RegisterValue } from '../node/datum'
 import { checkData } from '../node/datum'
-import type { RegisterValue } from '../node/register-value'
 import { decodeRegister, encodeRegister } from '../node/strong-codec'
 import type { RegisterChange } from '../node/strong-message'
 import { type Applied, applyOnce, type CasState, emptyCasState } from '../quorum/cas-state'

@@ -7,13 +7,12 @@
 import { duration } from '../base/duration'
 import { type OperationId, operationId } from '../base/operation-id'
 import type { Outcome } from '../base/outcome'
-import type { NodeReply } from '../node/node-request'
+import type { NodeReply } from '../node/node-event'
 import type { RegisterChange } from '../node/strong-message'
 import type { EngineDeadline, EngineEntry, EngineOutcome, StrongEngine } from './engine-adapter'
+import { engineName } from './engine-adapter'
 import { type CopyReader, copyReader } from './engine-copies'
-import { engineName } from './engine-name'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
-import { engineQueue } from './engine-queue'
 import { type Register, registerOf } from './engine-registers'
 import type { Plan } from './plan'
 import { fieldsWith, keysOf } from './plan'
@@ -170,4 +169,39 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
 
   const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
   return { engine, ask, copies: copies?.read, problem: () => problem }
+}
+
+/** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */
+interface EngineQueue {
+  /** Calls `start` when all who came before on any of these keys have left. Gives back how to leave, which also gives a place up. */
+  readonly enter: (keys: readonly string[], start: () => void) => () => void
+}
+
+/** An empty queue. */
+function engineQueue(): EngineQueue {
+  /** For each key who came last, until it has left. */
+  const last = new Map<string, Promise<void>>()
+  return {
+    enter(keys, start) {
+      let hasLeft = false
+      let leave = () => {}
+      const left = new Promise<void>(resolve => {
+        leave = resolve
+      })
+      const before = Promise.all(keys.map(key => last.get(key)))
+      // Who gives up its place does not let those behind it overtake those before it.
+      const done = before.then(() => left)
+      for (const key of keys) last.set(key, done)
+      void before.then(() => {
+        if (!hasLeft) start()
+      })
+      void done.then(() => {
+        for (const key of keys) if (last.get(key) === done) last.delete(key)
+      })
+      return () => {
+        hasLeft = true
+        leave()
+      }
+    },
+  }
 }

@@ -1,20 +1,22 @@
 /**
  * Weak data over a cache, beside the peers or in their place: one value for each datum, in which every store has its slot.
  *
- * Best effort, as weak data are: an update may be lost, and the next one says it again. Left out: what a value holds
- * (`engine-slots.ts`).
+ * Best effort, as weak data are: an update may be lost, and the next one says it again.
+ *
+ * No clocks are compared. A reader notes the age of each slot by its own clock, and the next writer stores the ages as they are by then.
  */
 
 import { InvariantError } from '../base/error'
 import { champGet } from '../collections/champ'
 import type { Judge } from '../node/incoming'
-import type { SaidSlot, WeakRequest } from '../node/weak-message'
+import type { SaidSlot, WeakRequest } from '../node/weak-codec'
+import { decodeNews, encodeNews } from '../node/weak-codec'
 import { liveNews } from '../node/weak-send'
 import type { WeakDatum, WeakSlot, WeakTimes, WithWeak } from '../node/weak-state'
+import { isLater } from '../node/weak-state'
 import type { Core } from './core'
 import type { CacheEngine } from './engine-adapter'
-import { engineName } from './engine-name'
-import { type EngineSlots, engineSlots } from './engine-slots'
+import { engineName } from './engine-adapter'
 import type { Plan } from './plan'
 import { fieldsWith } from './plan'
 import type { Clock } from './platform'
@@ -141,6 +143,59 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
       for (const end of ends) end()
       await Promise.all(data.filter(({ said }) => said !== undefined).map(write))
       await engine.close()
+    },
+  }
+}
+
+/** The slots of one datum. */
+interface EngineSlots {
+  /** What a value says now; nothing of what is no value of this datum. */
+  readonly read: (value: Uint8Array | undefined, nowMs: number) => readonly SaidSlot[]
+  /** The next value: what was there with what this store says, without what is too old, the youngest when there is not room for all. */
+  readonly write: (before: Uint8Array | undefined, own: readonly SaidSlot[], nowMs: number) => Uint8Array
+}
+
+/** @param expireMs how long a slot is shown; it is kept twice as long, so that late copies are known to be old. */
+function engineSlots(datum: string, expireMs: number, valueBytesMax: number): EngineSlots {
+  /** When each slot was said at the latest, by our clock. */
+  const born = new Map<string, SaidSlot & { readonly bornMs: number }>()
+
+  function aged(slot: SaidSlot, nowMs: number): SaidSlot {
+    const { writer, stamp, beat, ageMs } = slot
+    const known = born.get(writer)
+    const isSame = known !== undefined && known.stamp === stamp && known.beat === beat
+    const bornMs = isSame ? Math.min(known.bornMs, nowMs - ageMs) : nowMs - ageMs
+    if (!isSame || bornMs < known.bornMs) born.set(writer, { ...slot, bornMs })
+    return { ...slot, ageMs: nowMs - bornMs }
+  }
+
+  function read(value: Uint8Array | undefined, nowMs: number): readonly SaidSlot[] {
+    for (const [writer, { bornMs }] of born) if (nowMs - bornMs > 4 * expireMs) born.delete(writer)
+    if (value === undefined) return []
+    try {
+      const slots = decodeNews(value).flatMap(news => (news.datum === datum ? news.slots : []))
+      return slots.map(slot => aged(slot, nowMs)).filter(({ ageMs }) => ageMs < 2 * expireMs)
+    } catch {
+      // Whatever it is, the next update replaces it.
+      return []
+    }
+  }
+
+  return {
+    read,
+    write(before, own, nowMs) {
+      const slots = new Map(read(before, nowMs).map(slot => [slot.writer, slot]))
+      for (const slot of own) {
+        const there = slots.get(slot.writer)
+        if (there === undefined || !isLater(there, slot)) slots.set(slot.writer, slot)
+      }
+      let left: readonly SaidSlot[] = [...slots.values()].sort((a, b) => a.ageMs - b.ageMs)
+      let bytes = encodeNews([{ datum, slots: left }])
+      while (bytes.length > valueBytesMax && left.length > 1) {
+        left = left.slice(0, left.length >> 1)
+        bytes = encodeNews([{ datum, slots: left }])
+      }
+      return bytes
     },
   }
 }

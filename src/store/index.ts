@@ -43,7 +43,7 @@ export {
   type StrongEngine,
 } from './engine-adapter'
 export type { CopyOptions, CopyRead } from './engine-copies'
-export type { RelayOptions } from './engine-snapshot'
+export type { RelayOptions } from './engine-gathering'
 export type { FirstSync } from './first-sync'
 export type { FrameLimits } from './frame'
 // What is said between nodes before they sync

@@ -10,7 +10,6 @@ import { escapeControls } from '../base/escape'
 import { DecodeError } from '../codec/decode-error'
 import type { ConnectionCodec } from '../node/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from './adapter'
-import { type BackPressure, backPressure, slowBytes } from './back-pressure'
 import {
   type FrameKind,
   type FrameReader,
@@ -25,7 +24,7 @@ import { type Beating, type Heartbeat, type HeartbeatTimers, heartbeat } from '.
 import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import { type Inbox, inbox, type Reader } from './inbox'
 import type { LinkLimits } from './link-limits'
-import { type OutboundQueue, outboundQueue } from './outbound-queue'
+import { type BackPressure, backPressure, type OutboundQueue, outboundQueue, slowBytes } from './outbound-queue'
 import type { Stranger } from './strangers'
 
 /** What all links of a node need of their surroundings. */

@@ -11,13 +11,12 @@ import { FewMap, FewSet } from './few'
 import type { Permissions } from './grant'
 import { everything, type Grant, grantOf } from './grant'
 import type { Hello } from './hello'
-import { type InputTurns, inputTurns } from './input-turns'
 import { type Admitted, type Link, type LinkClock, type LinkContext, type LinkEnd, link } from './link'
 import { type LinksLimits, linkLimits } from './link-limits'
 import type { Later } from './outbound-queue'
 import { systemClock } from './platform'
-import { repeating } from './repeating'
 import { type Strangers, strangers } from './strangers'
+import { repeating } from './timers'
 
 /** What is told about peers. The names are those that peers claim and `authorize` let in. */
 export interface LinkEvents {
@@ -327,4 +326,82 @@ function admittedOf(answer: Admission | undefined): Admitted {
   if (answer === true) return everything
   if (typeof answer === 'object' && answer !== null) return grantOf(answer)
   return typeof answer === 'string' && answer !== '' ? answer : 'not authorized'
+}
+
+/** The connections that have something to take in. */
+interface InputTurns {
+  readonly waiting: (link: Link) => void
+  readonly forget: (link: Link) => void
+}
+
+/** Lets links take their input in, in turns: so much between two turns of the event loop, shared by all that have some. */
+const inputTurns = (bytesMax: number, soon: (run: () => void) => void): InputTurns => new SharedTurns(bytesMax, soon)
+
+class SharedTurns implements InputTurns {
+  /** In the order in which they get their turn. */
+  private readonly queue = new FewSet<Link>()
+  private left: number
+  private isPlanned = false
+  private isRunning = false
+
+  constructor(
+    private readonly bytesMax: number,
+    private readonly soon: (run: () => void) => void,
+  ) {
+    this.left = bytesMax
+  }
+
+  waiting(link: Link): void {
+    if (!this.isRunning && this.left > 0 && this.queue.size === 0) this.runAlone(link)
+    else {
+      this.queue.add(link)
+      if (!this.isRunning && this.left > 0) this.run()
+    }
+  }
+
+  forget(link: Link): void {
+    this.queue.delete(link)
+  }
+
+  private run(): void {
+    const { queue } = this
+    this.isRunning = true
+    try {
+      while (this.left > 0 && queue.size > 0) {
+        const share = Math.max(1, Math.floor(this.left / queue.size))
+        for (const each of [...queue]) {
+          queue.delete(each)
+          this.left -= each.turn(share)
+          if (each.isWaiting()) queue.add(each)
+          if (this.left <= 0) break
+        }
+      }
+    } finally {
+      this.isRunning = false
+      // Also when nothing waits: the next bytes count against the same turn. Until half is used up it can wait.
+      if (2 * this.left < this.bytesMax) this.plan()
+    }
+  }
+
+  /** Mostly one link has something, and needs no queue. */
+  private runAlone(link: Link): void {
+    this.isRunning = true
+    try {
+      this.left -= link.turn(this.left)
+      if (link.isWaiting()) this.queue.add(link)
+    } finally {
+      this.isRunning = false
+    }
+    if (this.queue.size > 0 || 2 * this.left < this.bytesMax) this.run()
+  }
+
+  private plan(): void {
+    if (this.isPlanned) return
+    this.isPlanned = true
+    this.soon(() => {
+      this.isPlanned = false
+      this.left = this.bytesMax
+      this.run()
+    })
+  }
 }

@@ -5,15 +5,20 @@
  * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
  * many. What a life has is joined into the next, beside what the storage holds.
  */
-import { invariant } from '../base/error'
+import { invariant, show } from '../base/error'
+import { countDots, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
+import type { StructState } from '../crdt/struct'
+import type { NodeState } from '../node/node-state'
+import { changesSince } from '../replica/diff'
 import type { StorageSession, WaitingForLock } from './adapter'
+import { StorageError } from './adapter'
 import { withCode } from './lazy'
 import { type Life, type LifeParts, resumeRequests, saved, startLife } from './life'
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
 import { type PageLife, pageLife } from './page-life'
+import type { Plan } from './plan'
 import { afterTurn, type Clock, soon } from './platform'
 import type { StorageStatus } from './status'
-import { unsavedError } from './unsaved'
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000
@@ -294,4 +299,49 @@ async function atMost(clock: Clock, work: Promise<void>): Promise<void> {
   })
   await Promise.race([work, late])
   cancel()
+}
+
+/** The error for changes that are not on disk; undefined if all are. */
+function unsavedError(plan: Plan, state: NodeState, name: string, storage: StorageStatus): Error | undefined {
+  if (storage.kind === 'memory') return undefined
+  let writes = 0
+  const names: string[] = []
+  let isElsewhere = true
+  for (const of of ['eventual', 'causal'] as const) {
+    const { sync, disk } = state[of]
+    const { replica, peers } = sync
+    const known = [...peers.values()].reduce((all, { seen }) => joinContexts(all, seen), emptyContext())
+    // What is in memory counts as saved for the node, so with another holder only what others have is safe.
+    const missing = subtractContexts(replica.seen, storage.kind === 'waiting' ? known : disk.saved)
+    const count = countDots(missing)
+    if (count === 0) continue
+    writes += count
+    isElsewhere &&= countDots(subtractContexts(missing, known)) === 0
+    const { delta } = changesSince(plan[of], replica, subtractContexts(replica.seen, missing))
+    plan[of].children.forEach(([field, type], at) => {
+      if ((delta.state as StructState)[at] !== type.bottom) names.push(show(field))
+    })
+  }
+  if (writes === 0) return undefined
+  return new StorageError(
+    'failed',
+    `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
+      isElsewhere
+        ? 'Other stores have them, and they come back from there.'
+        : 'They are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
+    }`,
+  )
+}
+
+function reasonOf(storage: Exclude<StorageStatus, { kind: 'memory' }>): string {
+  if (storage.kind === 'failing') {
+    const { label, reason } = storage
+    // Most storages name themselves in their errors.
+    return reason.startsWith(`The storage ${label} `)
+      ? reason.replace(/^The/, 'the').replace(/\.$/, '')
+      : `the storage ${label} failed with "${reason}"`
+  }
+  return storage.kind === 'waiting'
+    ? `another tab or process holds the storage ${storage.label}`
+    : `the storage ${storage.label} did not answer in time`
 }

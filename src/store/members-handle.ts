@@ -4,7 +4,7 @@
 
 import type { Outcome } from '../base/outcome'
 import { mapOutcome } from '../base/outcome'
-import type { MembersRequest } from '../node/node-request'
+import type { MembersRequest } from '../node/node-event'
 import type { Core } from './core'
 import { checkNames } from './options'
 import { askMembers } from './questions'

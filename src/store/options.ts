@@ -4,13 +4,11 @@
 import { invariant, show } from '../base/error'
 import { isReplicaId } from '../clock/replica-id'
 import type { IncomingChange } from '../node/incoming'
-import type { StoreLimits } from '../node/limits'
-import type { NodeSyncOptions } from '../node/node-state'
+import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
 import { majorities } from '../quorum/counts'
 import type { Connection, Storage, Transport } from './adapter'
-import { showUncalled } from './check-function'
 import type { Engines } from './engine-adapter'
-import type { RelayOptions } from './engine-snapshot'
+import type { RelayOptions } from './engine-gathering'
 import type { Hello } from './hello'
 import type { LinksLimits } from './link-limits'
 import type { Admission } from './links'
@@ -166,3 +164,8 @@ export function checkNames(names: readonly string[]): void {
 /** Whether a life can be added to it. */
 const isName = (name: unknown): boolean =>
   typeof name === 'string' && name.length <= nameLengthMax && isReplicaId(`${name}#1`)
+
+/** The text of a value for a message, which ends with it; of a function its name, not its code. */
+export function showUncalled(value: unknown): string {
+  return typeof value === 'function' ? `the function ${value.name}. Call it: ${value.name}(…)` : show(value)
+}

@@ -1,9 +1,12 @@
 /**
  * Frames that wait to be handed to a connection, some at a time: a long message must not fill what the connection buffers.
  *
- * Left out: which messages are sent at all (`repeats.ts`).
+ * A connection that takes less than it is sent is reported as slow, and its peer gets joined changes meanwhile (backpressure).
+ * Sync repeats what is not acknowledged in time. The repetition of a long message is dropped while the first copy is still leaving.
  */
+import type { NodeMessage } from '../node/node-message'
 import type { Connection } from './adapter'
+import { FewMap } from './few'
 
 /** The frames that one connection is still to be given. */
 export interface OutboundQueue {
@@ -101,3 +104,89 @@ class FrameQueue implements OutboundQueue {
 }
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+/**
+ * A connection is slow when more than this waits to be sent, until at most half of it does. The half must not be below 64 KiB: ports
+ * confirm what has arrived in steps of that size, so up to 64 KiB can look unsent for ever.
+ */
+export const slowBytes: number = 128 * 1024
+/** How often it is looked at a slow connection. No transport says when it takes more. */
+const lookMs = 20
+
+/** Follows one connection. */
+export interface BackPressure {
+  /** Something was sent, and more than `slowBytes` waits. */
+  readonly isFull: () => void
+  readonly isSlow: () => boolean
+  readonly stop: () => void
+}
+
+/** @param changed is called when the connection has become slow, and when it has caught up. */
+export function backPressure(
+  outbound: Pick<OutboundQueue, 'waitingBytes'>,
+  timers: Later,
+  changed: (isSlow: boolean) => void,
+): BackPressure {
+  let cancel: (() => void) | undefined
+
+  function look(): void {
+    if (outbound.waitingBytes() > slowBytes / 2) cancel = timers.after(lookMs, look)
+    else {
+      cancel = undefined
+      changed(false)
+    }
+  }
+
+  return {
+    isFull() {
+      if (cancel !== undefined) return
+      cancel = timers.after(lookMs, look)
+      changed(true)
+    },
+    isSlow: () => cancel !== undefined,
+    stop: () => cancel?.(),
+  }
+}
+
+/** Decides which messages are sent. */
+export interface Repeats {
+  /** Whether a message of so many bytes is to be sent now, on the way to its peer. */
+  readonly isDue: (to: string, message: NodeMessage, bytes: number, way: Pick<OutboundQueue, 'waitingBytes'>) => boolean
+  /** The connection to the peer is gone, and what waited with it. */
+  readonly forget: (to: string) => void
+}
+
+/** Shorter messages delay nobody. */
+const longBytes = 256 * 1024
+
+/** Remembers the long messages that are on their way out to each peer. */
+export function repeats(): Repeats {
+  return new LongMessages()
+}
+
+class LongMessages implements Repeats {
+  private leaving: FewMap<string, Map<string, number>> | undefined = undefined
+
+  isDue(to: string, message: NodeMessage, bytes: number, way: Pick<OutboundQueue, 'waitingBytes'>): boolean {
+    const name = bytes < longBytes ? undefined : nameOf(message)
+    if (name === undefined) return true
+    this.leaving ??= new FewMap()
+    const waitingBytes = way.waitingBytes()
+    const known = waitingBytes === 0 ? undefined : this.leaving.get(to)
+    const before = known?.get(name)
+    if (before !== undefined && waitingBytes > before / 2) return false
+    this.leaving.set(to, new Map(known).set(name, bytes))
+    return true
+  }
+
+  forget(to: string): void {
+    this.leaving?.delete(to)
+  }
+}
+
+/** What a message and its repetition have in common; undefined for what is not repeated. */
+function nameOf(message: NodeMessage): string | undefined {
+  if (!('sync' in message)) return undefined
+  const { sync, to } = message
+  return sync.kind === 'changes' ? `${to} changes` : sync.kind === 'fragment' ? `${to} ${sync.number}` : undefined
+}

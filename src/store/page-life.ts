@@ -6,7 +6,7 @@
  * page is restored, the store opens all that again. Left out: workers, which are not told that their page goes.
  */
 
-import type { NodeRequest } from '../node/node-request'
+import type { NodeRequest } from '../node/node-event'
 import { type Life, resumeRequests, saved } from './life'
 import { noPage, type PageEvents } from './page-events'
 

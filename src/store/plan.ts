@@ -5,8 +5,7 @@
 import type { AnyCrdt } from '../crdt/contract'
 import type { Fields, OpenStruct } from '../crdt/struct'
 import type { DataClass } from '../node/node-message'
-import type { Guarantee } from '../policy/guarantees'
-import type { Guaranteed } from '../policy/schema'
+import type { Guarantee, Guaranteed } from '../policy/guarantees'
 
 /** A field of a schema. */
 export interface Field<Declaration = Guaranteed> {

@@ -7,7 +7,7 @@
 import { type Duration, duration } from '../base/duration'
 import { type OperationId, operationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import type { NodeReply, NodeRequest } from '../node/node-request'
+import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../policy/guarantee'
 import type { Core, Living, ReplyListener } from './core'
 import { FewMap } from './few'

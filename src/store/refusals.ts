@@ -2,12 +2,15 @@
  * Which connections of a store are refused, and why: for its status, for `synced`, and for the console where nobody listens.
  *
  * A refused connection is tried again and again, so each reason is logged once. A connection that only ended, as when a server
- * restarts, is not refused.
+ * restarts, is not refused. Changes that a server rejects are reported in the same way.
  */
+
 import { escapeControls } from '../base/escape'
+import type { NodeEffect } from '../node/node-event'
 import type { Connection } from './adapter'
 import { FewMap, FewSet } from './few'
 import type { LinkEnd } from './link'
+import type { StoreOptions } from './options'
 import type { Clock } from './platform'
 
 /** Follows the connections of one store. */
@@ -149,3 +152,30 @@ const labelOf = ({ label }: Connection): string => escapeControls(label)
 
 /** Reasons come from others: they must not forge lines of a log. */
 const shown = (text: string): string => escapeControls(text.slice(0, 300))
+
+/** How many reasons are remembered. */
+const reasonsMax = 100
+
+/** Returns what is called with each rejection. Each reason is logged once. */
+export function rejections(
+  { onRejected }: Pick<StoreOptions, 'onRejected'>,
+  onError: (error: unknown) => void,
+  log: (text: string) => void,
+): (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void {
+  const logged = new FewSet<string>()
+  return ({ peer, data, reason: given }) => {
+    const reason = escapeControls(given)
+    if (onRejected !== undefined) {
+      try {
+        onRejected({ by: peer, data, reason })
+      } catch (error) {
+        onError(error)
+      }
+    } else if (!logged.has(reason) && logged.size < reasonsMax) {
+      logged.add(reason)
+      log(
+        `Meldkit: "${escapeControls(peer)}" rejected a change of ${data.map(escapeControls).join(', ')}: ${sentence(reason)} Open the store with onRejected to tell people.`,
+      )
+    }
+  }
+}

@@ -4,13 +4,14 @@
 
 import { invariant, show } from '../base/error'
 import { isPlainObject } from '../codec/value'
+import type { StrongDatum } from '../node/datum'
 import { valueOfDatum } from '../node/datum'
 import type { IncomingChange, Judge } from '../node/incoming'
 import { shownBy } from '../node/incoming'
-import type { StrongDatum } from '../node/register-value'
 import type { Access, AccessParts, KnownPeer } from './access'
 import { OpenAccess } from './access'
 import type { Connection } from './adapter'
+import { refusePromise } from './core'
 import { FewSet } from './few'
 import type { Grant, Permissions } from './grant'
 import { everything, grantOf, includes } from './grant'
@@ -18,7 +19,6 @@ import type { Hello } from './hello'
 import type { Admission, Links } from './links'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
-import { refusePromise } from './promises'
 
 /** Makes the access of a store with rules. */
 export function accessOf(parts: AccessParts): Access {

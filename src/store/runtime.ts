@@ -4,7 +4,7 @@
 
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
-import type { Guaranteed } from '../policy/schema'
+import type { Guaranteed } from '../policy/guarantees'
 import type { Core } from './core'
 import type { Field, Plan } from './plan'
 

@@ -7,10 +7,9 @@ import type { Outcome } from '../base/outcome'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import type { Register } from '../crdt/register'
 import type { Bounded } from '../policy/bounded'
-import type { Strong } from '../policy/guarantee'
-import type { Guarantee } from '../policy/guarantees'
 import type { FieldsOf, NamesOf } from '../policy/schema'
 import type { Session } from '../policy/session'
+import type { Strong } from '../policy/strong'
 import type { Weak } from '../policy/weak'
 import type { Storage } from './adapter'
 import type { BoundedHandle } from './bounded-handle'
@@ -123,7 +122,7 @@ export type HandleOf<D> =
       ? BoundedHandle<T, Otherwise>
       : D extends Session<infer T>
         ? SessionHandle<T>
-        : D extends { readonly guarantee: infer G extends Guarantee; readonly type: infer T extends AnyCrdt }
+        : D extends { readonly guarantee: infer G; readonly type: infer T extends AnyCrdt }
           ? G extends 'quorum'
             ? T extends Register<infer V>
               ? QuorumRegisterHandle<V>

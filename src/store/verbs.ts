@@ -2,22 +2,24 @@
  * The store that an application holds: handles by name, and the verbs that concern all data.
  */
 
+import { duration } from '../base/duration'
 import { invariant, named, show } from '../base/error'
 import type { OperationId } from '../base/operation-id'
-import { failed, type Outcome, ok } from '../base/outcome'
+import { failed, type Outcome, ok, unknown } from '../base/outcome'
 import { type CausalContext, contextLeq } from '../clock/causal-context'
 import type { StructState } from '../crdt/struct'
 import { weakerReads } from '../development/weaker-reads'
-import type { StoreLimits } from '../node/limits'
 import type { DataClass } from '../node/node-message'
+import type { StoreLimits } from '../node/node-state'
 import type { Schema } from '../policy/schema'
 import type { Core } from './core'
 import { exported, imported } from './exported'
 import { features } from './features'
 import type { FirstSync } from './first-sync'
+import type { Lazy } from './lazy'
 import { withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
-import type { StoreMembers } from './members-handle'
+import type { StoreMembers, StoreMembersValue } from './members-handle'
 import type { Plan } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
 import { receiptFor, receiptOfOperation } from './receipts'
@@ -234,15 +236,45 @@ function ownChanges(parts: VerbParts): () => boolean {
 }
 
 function membersOf(core: Core): StoreMembers {
-  const ask = (add: readonly string[], remove: readonly string[], options?: AskOptions) =>
-    withCode(() => {
-      // The members are a register of strong data.
-      strongCode.get()
-      return features.members.get().changeMembers(core, add, remove, options)
-    })
+  const ask = async (
+    add: readonly string[],
+    remove: readonly string[],
+    options: AskOptions = {},
+  ): Promise<Outcome<StoreMembersValue>> => {
+    // The members are a register of strong data.
+    const missing = [strongCode, features.members].filter(code => !code.isLoaded())
+    const left = missing.length === 0 ? ok(options) : await loadWithin(core, missing, options)
+    return left.kind === 'ok' ? features.members.get().changeMembers(core, add, remove, left.value) : left
+  }
   return Object.freeze({
     list: options => ask([], [], options),
     add: (names, options) => ask(names, [], options),
     remove: (names, options) => ask([], names, options),
   } satisfies StoreMembers)
+}
+
+/** Loads the code of an operation within its deadline. Resolves to its options with the time that is left. */
+async function loadWithin(
+  core: Core,
+  missing: readonly Lazy<unknown>[],
+  options: AskOptions,
+): Promise<Outcome<AskOptions>> {
+  core.assertOpen()
+  const { deadline, signal, operation } = options
+  const endMs = deadline === undefined ? undefined : core.clock.monotonicMs() + duration(deadline)
+  const over = (reason: string): Outcome<never> =>
+    operation === undefined ? failed(reason) : unknown(operation, reason)
+  const left = (): AskOptions =>
+    endMs === undefined ? options : { ...options, deadline: Math.max(0, endMs - core.clock.monotonicMs()) }
+  let outcome: Outcome<AskOptions> | undefined
+  void Promise.all(missing.map(code => code.load()))
+    .then(
+      () => ok(left()),
+      (error: Error) => over(error.message),
+    )
+    .then(result => {
+      outcome = result
+      core.waiters.settle()
+    })
+  return core.waiters.wait({ check: () => outcome, over, deadline, signal })
 }

@@ -61,6 +61,7 @@ export function watchers(onError: (error: unknown) => void): Watchers {
 
 class StoreWatchers implements Watchers {
   private groups: FewSet<Group> | undefined = undefined
+  private hasHadSync = false
 
   constructor(private readonly onError: (error: unknown) => void) {}
 
@@ -70,6 +71,7 @@ class StoreWatchers implements Watchers {
     return {
       subscribe: (listener, options) => {
         this.groups ??= new FewSet()
+        this.hasHadSync ||= options?.flush === 'sync'
         group ??= { read, listening: [], isToldSync: false }
         return listen(this.groups, group, listener as Listening['listener'], options)
       },
@@ -83,7 +85,7 @@ class StoreWatchers implements Watchers {
   }
 
   tellSync(): void {
-    if (this.groups !== undefined) tellSync(this.groups, this.onError)
+    if (this.hasHadSync && this.groups !== undefined) tellSync(this.groups, this.onError)
   }
 
   count(): number {

@@ -13,7 +13,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { valueOfDatum, withChange } from '../../src/node/datum'
-import type { NodeReply } from '../../src/node/node-request'
+import type { NodeReply } from '../../src/node/node-event'
 import { receiptIn } from '../../src/node/receipts'
 import { status } from '../../src/node/status'
 import type { NodeRequest } from './support/full-node'

@@ -2,11 +2,11 @@
 
 import { type Json, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import type { WeakMessage } from '../../src/node/weak-codec'
 import { decodeNews, encodeNews } from '../../src/node/weak-codec'
-import type { WeakMessage } from '../../src/node/weak-message'
 import { liveNews } from '../../src/node/weak-send'
 import type { WeakDatum, WeakTimes } from '../../src/node/weak-state'
-import { latestOf, shownOf } from '../../src/node/weak-view'
+import { latestOf, shownOf } from '../../src/node/weak-state'
 import { randomBits } from '../../src/simulate/keyed-random'
 import { byDepth } from '../support/depth'
 import { type Network, network, pairOf } from './support/pair'

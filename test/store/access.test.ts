@@ -7,7 +7,7 @@ import { deniedBy, hiddenOf } from '../../src/store/access'
 import { decodeGrant, encodeGrant, everything, type Grant } from '../../src/store/grant'
 import type { LinkedPeer } from '../../src/store/links'
 import { planOf } from '../../src/store/make-plan'
-import { rejections } from '../../src/store/rejections'
+import { rejections } from '../../src/store/refusals'
 import { accessOf } from '../../src/store/rules'
 import { hello, testEnd, testNode } from './wires'
 

@@ -2,8 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/store/adapter'
-import { outboundQueue } from '../../src/store/outbound-queue'
-import { repeats } from '../../src/store/repeats'
+import { outboundQueue, repeats } from '../../src/store/outbound-queue'
 import { testTimers } from './wires'
 
 const mebi = 1024 * 1024

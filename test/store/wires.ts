@@ -4,7 +4,7 @@ import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
 import type { Hello } from '../../src/store/hello'
 import type { LinksLimits } from '../../src/store/link-limits'
 import { type LinkEvents, type Links, type LinksOptions, links } from '../../src/store/links'
-import { repeating } from '../../src/store/repeating'
+import { repeating } from '../../src/store/timers'
 
 export const hello = (name: string, more: Partial<Hello> = {}): Hello => ({
   protocol: 1,

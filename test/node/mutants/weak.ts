@@ -1,7 +1,7 @@
 // The usual mistakes with weak data, each as a wrapper around a right node.
 
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
-import type { WeakMessage } from '../../../src/node/weak-message'
+import type { WeakMessage } from '../../../src/node/weak-codec'
 import { never, type WeakDatum, type WeakState } from '../../../src/node/weak-state'
 import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { strict, type WeakClusterOptions } from '../support/weak-cluster'

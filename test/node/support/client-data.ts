@@ -16,7 +16,7 @@ import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn } from '../../../src/node/receipts'
 import { missingIn, tokenIn } from '../../../src/node/session'
 import type { WeakDatum } from '../../../src/node/weak-state'
-import { shownOf } from '../../../src/node/weak-view'
+import { shownOf } from '../../../src/node/weak-state'
 import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
 /** One type for all, so that they differ in nothing but what is promised. */

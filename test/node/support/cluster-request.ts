@@ -1,7 +1,7 @@
 // What clients ask of whole nodes, as JSON, and the data that they change.
 
 import { addWinsSet, pnCounter, type ReceiptLevel, struct, view } from 'meldkit'
-import type { NodeReply } from '../../../src/node/node-request'
+import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeRequest, NodeState } from './full-node'
 
 /**

@@ -3,7 +3,7 @@
 
 import { addWinsSet, encode, growOnlySet, operationId, orMap, pnCounter, struct, text, view } from 'meldkit'
 import type { Judge } from '../../../src/node/incoming'
-import { sendsOf } from '../../../src/node/partial-gate'
+import { sendsOf } from '../../../src/node/partial'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node } from './full-node'
 

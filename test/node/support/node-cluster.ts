@@ -16,7 +16,7 @@ import {
 } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { NodeReply } from '../../../src/node/node-request'
+import type { NodeReply } from '../../../src/node/node-event'
 import { receiptIn } from '../../../src/node/receipts'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'

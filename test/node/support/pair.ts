@@ -1,7 +1,7 @@
 // Nodes by hand: a small network without faults, for stories.
 
 import { type AnyCrdt, type Outcome, operationId } from 'meldkit'
-import type { NodeReply } from '../../../src/node/node-request'
+import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeRequest, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node } from './full-node'
 

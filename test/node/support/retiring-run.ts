@@ -5,7 +5,7 @@ import { operationId } from 'meldkit'
 import { isUnsent } from '../../../src/node/apart'
 import { joinsOf } from '../../../src/node/aside'
 import { connections, dataClasses } from './connections'
-import type { NodeMachine, NodeState } from './full-node'
+import type { NodeMachine, NodeOptions, NodeState } from './full-node'
 import { handing } from './handing'
 import { dice, type Mistake, type Run } from './reliable-run'
 import { guest, pages, retiringEdits, tagsIn } from './retiring-edits'
@@ -44,7 +44,12 @@ const isWriting = ({ eventual, causal, token, saved }: NodeState) =>
   saved < token || eventual.disk.gathered !== undefined || causal.disk.gathered !== undefined
 
 /** Runs the schedule of a seed, with the given features or those that the seed draws. */
-export function retiringRun(seed: number, { wrap = same => same }: Mistake = {}, given?: readonly Feature[]): Run {
+export function retiringRun(
+  seed: number,
+  { wrap = same => same }: Mistake = {},
+  given?: readonly Feature[],
+  code?: NodeOptions['code'],
+): Run {
   const draw = dice(seed)
   const pick = <T>(from: readonly T[]): T => from[draw(from.length)] as T
   const drawn = features.filter(() => draw(3) === 0)
@@ -59,6 +64,7 @@ export function retiringRun(seed: number, { wrap = same => same }: Mistake = {},
   const all = () => [...servers, ...edges, ...clients]
   const common = {
     ...pages,
+    ...(code && { code }),
     strong: [],
     sync: { ...pick(syncs), isReliable: true },
     retireMs: pick([0, 0, 100]),

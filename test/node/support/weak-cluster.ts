@@ -13,7 +13,7 @@ import {
 import { checkWeak, type History } from 'meldkit/check'
 import { allFaults, type Cluster, type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { WeakDatum } from '../../../src/node/weak-state'
-import { latestOf, type ShownSlot, saidBy, shownOf } from '../../../src/node/weak-view'
+import { latestOf, type ShownSlot, saidBy, shownOf } from '../../../src/node/weak-state'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'

@@ -1,0 +1,33 @@
+/**
+ * A toy guarantee, made by the guide in CONTRIBUTING.md: a high score that never goes down.
+ */
+
+import type { Register } from '../../../src/crdt/register'
+import { register } from '../../../src/crdt/register'
+import type { GuaranteeFacts } from '../../../src/policy/guarantee'
+
+export interface Highest {
+  readonly guarantee: 'highest'
+  readonly type: Register<number>
+  /** Never set. It tells the compiler which handle the field has. */
+  readonly handle?: HighestHandle
+}
+
+export interface HighestHandle {
+  readonly value: number
+  readonly raise: (score: number) => void
+}
+
+export function highest(): Highest {
+  return { guarantee: 'highest', type: register(0) }
+}
+
+export const highestFacts = {
+  read: 'value',
+  write: 'applied',
+  accepts: 'whole numbers',
+  promise: 'A score that a replica has shown never goes down there, and all replicas end up with the highest.',
+  mechanism: 'A score is shown once it is on disk, and sent to all peers again and again.',
+  partition: 'Works. Both sides merge after they reconnect.',
+  price: 'A score is shown only after a write to disk.',
+} as const satisfies GuaranteeFacts

@@ -1,0 +1,26 @@
+/**
+ * What a store loads for the toy guarantee.
+ */
+
+import { invariant, show } from '../../../src/base/error'
+import type { Runtime } from '../../../src/store/runtime'
+import type { Highest, HighestHandle } from './declaration'
+import { highestPart, type RaiseRequest, type WithScores } from './part'
+
+export const runtime: Runtime<Highest> = {
+  part: (fields, options) =>
+    highestPart(
+      fields.map(({ key }) => key),
+      options,
+    ),
+  handle: (core, { name, key }): HighestHandle => ({
+    get value() {
+      return core.state<WithScores>().scores.get(key) ?? 0
+    },
+    raise(score) {
+      invariant(Number.isSafeInteger(score), 'value', () => `${name}.raise needs a whole number, got ${show(score)}.`)
+      core.rights.check([name])
+      core.take<RaiseRequest>({ kind: 'raise', key, score })
+    },
+  }),
+}

@@ -1,0 +1,179 @@
+// Which code a store loads when, and what it does while that is slow or fails.
+
+import { addWinsSet, bounded, causal, eventual, lwwMap, quorum, register, session, strong, weak } from 'meldkit'
+import { open } from 'meldkit/store'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Schema } from '../../src/policy/schema'
+import { memoryStorage } from '../../src/storage/memory'
+import { features } from '../../src/store/features'
+import type { Lazy } from '../../src/store/lazy'
+import { lazy } from '../../src/store/lazy'
+import type { StoreOptions } from '../../src/store/options'
+import { runtimes } from '../../src/store/runtimes'
+import type { Store } from '../../src/store/store'
+import { inProcessHub } from '../../src/transport/in-process'
+import { ownTime, pause, until } from './support'
+
+/** Forgets all lazy modules. Each load is listed, and waits for `gate`. */
+function unloaded(gate: () => unknown = () => {}): string[] {
+  const loads: string[] = []
+  const { eventual: _, causal: __, ...others } = runtimes
+  const all = [
+    ...Object.entries<Lazy<object>>(features),
+    ...Object.entries(others).map(([name, { code }]) => [name, code] as const),
+  ]
+  for (const [name, code] of all) {
+    const real = { ...code }
+    onTestFinished(() => void Object.assign(code, real))
+    Object.assign(
+      code,
+      lazy(name, async () => {
+        loads.push(name)
+        await gate()
+        await real.load()
+        return real.get()
+      }),
+    )
+  }
+  return loads
+}
+
+const opened = (async (schema: never, options: never) => {
+  const store = (await open(schema, options)) as Store<object>
+  onTestFinished(store.close)
+  return store
+}) as typeof open
+
+const cart = () => ({ cart: eventual(addWinsSet<string>()) })
+const stock = () => ({ ...cart(), stock: strong(register(10)) })
+const offline = () => Promise.reject(new TypeError('Failed to fetch'))
+
+function hubOf(common: StoreOptions = {}) {
+  const hub = inProcessHub({ reconnectMs: 1 })
+  return Object.assign((replica: string) => ({ ...common, replica, peers: [hub.transport(replica)] }), hub)
+}
+
+test('eventual and causal data sync, reconnect, export and reopen without further code', async () => {
+  const [loads, on, storage] = [unloaded(), hubOf({ members: ['ann'] }), memoryStorage()]
+  const schema = { ...cart(), tags: causal(addWinsSet<string>()) }
+  const [ann, bob] = [await opened(schema, on('ann')), await opened(schema, { ...on('bob'), storage })]
+  await bob.cart.change(cart => cart.add('milk')).reached('majority')
+  on.cut('ann', 'bob')
+  ann.tags.change(tags => tags.add('new'))
+  on.heal('ann', 'bob')
+  await until(() => bob.tags.value.has('new'))
+  ann.import(bob.export())
+  await bob.close()
+  expect([...(await opened(schema, { storage })).cart.value]).toEqual(['milk'])
+  expect(loads).toEqual([])
+})
+
+test.each<[string, Schema, StoreOptions]>([
+  ['weak', { a: weak(register(0)) }, {}],
+  ['session', { a: session(register(0)) }, {}],
+  ['bounded', { a: bounded(register(0), { staleness: '5s' }) }, {}],
+  ['quorum', { a: quorum(register(0)) }, {}],
+  ['strong', stock(), {}],
+  ['engines', cart(), { engine: {} }],
+  ['observer', cart(), { observer: {} }],
+  ['rules', cart(), { authorize: () => true }],
+  ['rules', cart(), { canApply: () => true }],
+])('open loads %s once, and nothing else', async (name, schema, options) => {
+  const loads = unloaded()
+  await Promise.all([opened(schema, options), opened(schema, options)])
+  expect(loads).toEqual([name])
+})
+
+test('open names the code that it cannot load, leaves the storage free, and can be called again', async () => {
+  const storage = memoryStorage()
+  const loads = unloaded(() => loads.length === 1 && offline())
+  await expect(open(stock(), { storage })).rejects.toThrow(
+    'cannot load the code for strong (TypeError: Failed to fetch)',
+  )
+  expect((await opened(stock(), { storage })).status().storage.kind).toBe('open')
+})
+
+test('a member votes on a field that its schema lacks, and keeps its vote over a restart', async () => {
+  const [on, storage] = [hubOf({ members: ['ann', 'bob'] }), memoryStorage()]
+  const ann = await opened(stock(), on('ann'))
+  const loads = unloaded()
+  const bob = await opened(cart(), { ...on('bob'), storage })
+  expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
+  expect(loads).toEqual(['strong'])
+  await Promise.all([ann.close(), bob.close()])
+  const later = unloaded()
+  await opened(cart(), { ...on('bob'), storage })
+  expect(later).toEqual(['strong'])
+  // Ann has no storage, so only Bob knows the value.
+  expect(await (await opened(stock(), on('ann'))).stock.read()).toMatchObject({ kind: 'ok', value: 9 })
+})
+
+test('members can be changed without strong fields', async () => {
+  const [loads, on] = [unloaded(), hubOf({ members: ['ann'] })]
+  const [ann] = [await opened(cart(), on('ann')), await opened(cart(), on('bob'))]
+  expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
+  expect(loads).toEqual(['strong', 'members'])
+})
+
+test('a deadline also holds while code loads', async () => {
+  const { clock, pass } = ownTime()
+  unloaded(() => new Promise(() => {}))
+  const store = await opened(cart(), { replica: 'ann', members: ['ann'], clock })
+  const outcome = store.members.list({ deadline: 100 })
+  await pass(100)
+  expect(await outcome).toMatchObject({ kind: 'failed' })
+})
+
+test('a backup has the data of its call, though the store closes while the code loads', async () => {
+  unloaded(pause)
+  const [store, storage] = [await opened(cart()), memoryStorage()]
+  store.cart.change(cart => cart.add('milk'))
+  const written = store.backup(storage)
+  store.cart.change(cart => cart.add('eggs'))
+  await Promise.all([store.close(), written])
+  expect([...(await opened(cart(), { storage })).cart.value]).toEqual(['milk'])
+})
+
+test('a large first sync loads the code for fragments', async () => {
+  const [loads, on] = [unloaded(pause), hubOf({ sync: { largeEntries: 20, outboxMax: 4 } })]
+  const schema = { rows: eventual(lwwMap<number>()) }
+  const ann = await opened(schema, on('ann'))
+  for (let i = 0; i < 1500; i++) ann.rows.change(rows => rows.set(`row ${i}`, i))
+  const bob = await opened(schema, on('bob'))
+  await until(() => bob.rows.value.size === 1500)
+  expect(loads).toEqual(['fragments'])
+})
+
+test.each(['recovers', 'closes'])(
+  'without the code for hidden fields a store saves, sends nothing, reports once, and %s',
+  async ending => {
+    const { clock, pass, count } = ownTime()
+    const errors: unknown[] = []
+    const on = hubOf({ clock, onError: error => errors.push(String(error)) })
+    const schema = { ...cart(), secret: eventual(addWinsSet<string>()) }
+    const server = await opened(schema, {
+      ...on('server'),
+      storage: memoryStorage(),
+      authorize: () => ({ read: ['cart'] }),
+    })
+    await features.rebase.load()
+    let isOnline = false
+    const loads = unloaded(() => isOnline || offline())
+    const guest = await opened(schema, { ...on('guest'), onError() {} })
+    await pass(100)
+    server.cart.change(cart => cart.add('milk'))
+    const receipt = server.secret.change(secret => secret.add('key'))
+    await pass(8000)
+    expect([receipt.state().isSaved, guest.cart.value.size]).toEqual([true, 0])
+    expect(errors).toEqual([expect.stringContaining('cannot load the code for rebase')])
+    // Two stores, after 0, 0.5, 1.5, 3.5 and 7.5 seconds.
+    expect(loads.length).toBeLessThanOrEqual(10)
+    if (ending === 'recovers') {
+      isOnline = true
+      await pass(10_000)
+      expect([[...guest.cart.value], [...guest.secret.value]]).toEqual([['milk'], []])
+    }
+    await Promise.all([server.close(), guest.close()])
+    expect(count()).toBe(0)
+  },
+)
