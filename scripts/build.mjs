@@ -42,6 +42,8 @@ function isBuilt() {
     'package.json',
     'tsconfig.json',
     'tsconfig.build.json',
+    'tsup.config.ts',
+    'scripts/statements.mjs',
     'scripts/chunks.mjs',
     'scripts/link.mjs',
     'scripts/build.mjs',

@@ -19,7 +19,8 @@ const ids = JSON.stringify(entries)
 /** Loads each entry point, and opens a store that loads more code. */
 const program = load => `(async () => {
   for (const id of ${ids}) ${load}(id)
-  const { register, strong } = ${load}('meldkit')
+  const { register, strong, text } = ${load}('meldkit')
+  if (text.name !== 'text') throw new Error('Error messages would name ' + text.name)
   const store = await (${load}('meldkit/store')).open({ seats: strong(register(1)) })
   const outcome = await store.seats.update(seats => seats + 1)
   if (outcome.value !== 2) throw new Error(JSON.stringify(outcome))

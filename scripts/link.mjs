@@ -16,6 +16,8 @@ export async function link() {
   const exportedBy = source => [...exportsOf.get(source).values()].map(name => declared.get(name))
   // `meldkit` re-exports these entry points as a whole.
   for (const entry of moved) for (const name of exportsOf.get(entries[entry]).keys()) exportsOf.get(main).delete(name)
+  for (const [name, local] of Object.values(entries).flatMap(source => [...exportsOf.get(source)]))
+    keepName(declared.get(local), local, name)
   const program = statements.filter(({ source }) => source === command)
   const chunks = chunksOf(statements, {
     entries: [...Object.values(entries).map(exportedBy), program],
@@ -40,6 +42,13 @@ export async function link() {
 
   for (const file of files.values()) file.imports = connect(file, homes, declared)
   return new Map([...files].map(([path, file]) => [path, print(file, modules)]))
+}
+
+/** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
+function keepName(statement, local, name) {
+  if (local === name || !statement.text.startsWith(`function ${local}(`)) return
+  const unnamed = statement.text.replace(` ${local}`, '')
+  statement.text = `var ${local} = /* @__PURE__ */ (() => ({ ${name}: ${unnamed} }).${name})();`
 }
 
 const sharedName = source => `shared/${source.replace(/\.ts$/, '').split('/').slice(-2).join('-')}`

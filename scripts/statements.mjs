@@ -1,8 +1,9 @@
 // Compiles src/ to a list of top-level statements, which scripts/link.mjs distributes over the files of dist/.
 
-import { relative } from 'node:path'
-import { build } from 'esbuild'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
+import { build } from 'tsup'
 import { root } from './ensure-install.mjs'
 import { command, entries } from './entries.mjs'
 
@@ -18,20 +19,14 @@ export async function compile(lazy = []) {
       return { path: source, external: true, errors }
     })
   const sources = new Set([...Object.values(entries), ...lazy, command])
-  const contents = [...sources].map(source => `export * as '${source}' from './${source}'`).join('\n')
-  const { outputFiles } = await build({
-    absWorkingDir: root,
-    stdin: { contents, resolveDir: root },
-    tsconfig: 'tsconfig.build.json',
-    bundle: true,
-    packages: 'external',
-    platform: 'node',
-    format: 'esm',
-    target: 'es2022',
-    write: false,
-    plugins: [{ name: 'keep-lazy', setup: keepLazy }],
-  })
-  return found.size > lazy.length ? compile([...found].sort()) : { code: outputFiles[0].text, lazy }
+  const outDir = join(root, '.generated', 'compiled')
+  mkdirSync(outDir, { recursive: true })
+  const all = join(outDir, 'sources.js')
+  writeFileSync(all, [...sources].map(source => `export * as '${source}' from '../../${source}'`).join('\n'))
+  await build({ entry: { all }, outDir, esbuildPlugins: [{ name: 'keep-lazy', setup: keepLazy }] })
+  return found.size > lazy.length
+    ? compile([...found].sort())
+    : { code: readFileSync(join(outDir, 'all.js'), 'utf8'), lazy }
 }
 
 /**

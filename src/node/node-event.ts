@@ -1,3 +1,6 @@
+/**
+ * The events, requests, replies and effects of a node: the vocabulary of `base/protocol.ts`, and what a shell with connections adds.
+ */
 import type { OperationId } from '../base/operation-id'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../base/protocol'
 import type { Json } from '../codec/value'

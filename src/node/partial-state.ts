@@ -1,3 +1,6 @@
+/**
+ * What a node remembers of peers with which it does not share all fields, and who of all machines synchronizes with a peer.
+ */
 import { once } from '../base/memo'
 import type { AnyCrdt } from '../crdt/contract'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
