@@ -23,7 +23,7 @@ import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../
 import { changesOf, isReachable } from '../sync/known'
 import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
-import { type ClassParts, pastKey, tell, writerIn } from './class-data'
+import { type ClassSettings, pastKey, tell, writerIn } from './class-data'
 import type { Hello, OtherEdition, Retake, Retired } from './class-state'
 import {
   adopted,
@@ -37,7 +37,7 @@ import {
   withoutEdition,
 } from './edition'
 import type { DataClass, RetiredAnswer } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { peersOf, roleAt } from './partial-state'
 import { withoutFields } from './partial-type'
 import type { Remade } from './remake'
@@ -48,9 +48,15 @@ import { lifeIn, note, persist, send, setTimer } from './turn'
 const askMs = { reliable: 5000, lossy: 500 }
 
 /** The server's handshake names another edition: asks which of the writers known here are retired. */
-function askForPast(turn: Turn, parts: ClassParts, peer: string, role: PeerRole | undefined, hello: Hello): void {
-  const { of, machine } = parts
-  if (turn[of].retake?.peer !== peer) tell(turn, parts, { kind: 'disconnected', peer })
+function askForPast(
+  context: StepContext,
+  settings: ClassSettings,
+  peer: string,
+  role: PeerRole | undefined,
+  hello: Hello,
+): void {
+  const { of, machine } = settings
+  if (context[of].retake?.peer !== peer) tell(context, settings, { kind: 'disconnected', peer })
   const edition = {
     seen: hello.seen,
     hello,
@@ -61,29 +67,29 @@ function askForPast(turn: Turn, parts: ClassParts, peer: string, role: PeerRole 
     needed: emptyContext(),
   }
   const sync = machine.initial as SyncView<AnyCrdt>
-  ask(turn, parts, { peer, sync, goal: undefined, dropped: nothing, fewer: undefined, edition }, edition, false)
+  ask(context, settings, { peer, sync, goal: undefined, dropped: nothing, fewer: undefined, edition }, edition, false)
 }
 
 /** Gives up following a peer. That may have taken the place of a snapshot with other fields, which is fetched again. */
-export function stopFollowing(turn: Turn, parts: ClassParts, peer: string): void {
-  endRetake(turn, parts, peer)
-  turn.taken.push({ of: parts.of, without: undefined })
+export function stopFollowing(context: StepContext, settings: ClassSettings, peer: string): void {
+  endRetake(context, settings, peer)
+  context.taken.push({ of: settings.of, without: undefined })
 }
 
 /** Asks about all writers that are missing from the server's handshake. */
 function ask(
-  turn: Turn,
-  { of, isReliable }: ClassParts,
+  context: StepContext,
+  { of, isReliable }: ClassSettings,
   running: Retake<AnyCrdt>,
   edition: OtherEdition<AnyCrdt>,
   isWhole: boolean,
 ): void {
-  const asked = subtractContexts(turn[of].sync.replica.seen, edition.seen)
-  const number = turn.moment.random
-  send(turn, running.peer, { to: 'retired', of, kind: 'ask', number, via: [], seen: asked, isWhole })
-  turn[of] = { ...turn[of], retake: { ...running, edition: { ...edition, number, asked, past: undefined } } }
+  const asked = subtractContexts(context[of].sync.replica.seen, edition.seen)
+  const number = context.moment.random
+  send(context, running.peer, { to: 'retired', of, kind: 'ask', number, via: [], seen: asked, isWhole })
+  context[of] = { ...context[of], retake: { ...running, edition: { ...edition, number, asked, past: undefined } } }
   const afterMs = isReliable ? askMs.reliable : askMs.lossy
-  setTimer(turn, [of, 'ask'], afterMs)
+  setTimer(context, [of, 'ask'], afterMs)
 }
 
 /** Whether the question covered all writers known here: other peers may have sent more since. */
@@ -92,40 +98,40 @@ function isAsked({ id, seen }: Replica<AnyCrdt>, { asked, seen: known }: OtherEd
 }
 
 /** Handles the answer of the server. */
-export function hearPast(turn: Turn, parts: ClassParts, from: string, answer: RetiredAnswer): void {
-  const { of, type } = parts
-  const { retake, sync } = turn[of]
+export function receivePast(context: StepContext, settings: ClassSettings, from: string, answer: RetiredAnswer): void {
+  const { of, type } = settings
+  const { retake, sync } = context[of]
   if (retake?.peer !== from || retake.edition?.number !== answer.number) return
   const { edition } = retake
   // The handshake was an old one, from another connection.
-  if (answer.edition !== editionOf(edition.seen)) stopFollowing(turn, parts, from)
-  else if (!isAsked(sync.replica, edition)) ask(turn, parts, retake, edition, answer.past !== undefined)
+  if (answer.edition !== editionOf(edition.seen)) stopFollowing(context, settings, from)
+  else if (!isAsked(sync.replica, edition)) ask(context, settings, retake, edition, answer.past !== undefined)
   else if (answer.past === undefined) {
     const gone = subtractContexts(edition.asked, answer.others)
     // With changes that the server lacks, the client needs the retired counts.
-    if (!followServer(turn, parts, retake, edition, gone)) ask(turn, parts, retake, edition, true)
+    if (!followServer(context, settings, retake, edition, gone)) ask(context, settings, retake, edition, true)
   } else {
     const known = {
       ...edition,
-      past: withoutFields(type, decode(type, answer.past), turn.partial.lacks),
+      past: withoutFields(type, decode(type, answer.past), context.partial.lacks),
       needed: answer.needed,
     }
-    if (retake.sync.session === 0) fetchCopy(turn, parts, from, { edition: known })
-    else turn[of] = { ...turn[of], retake: { ...retake, edition: known } }
-    takeEdition(turn, parts)
+    if (retake.sync.session === 0) fetchCopy(context, settings, from, { edition: known })
+    else context[of] = { ...context[of], retake: { ...retake, edition: known } }
+    takeEdition(context, settings)
   }
 }
 
 /** Retires the same writers as the server did; false if changes of theirs are missing here, or pending changes are not separate. */
 function followServer(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   { peer }: Retake<AnyCrdt>,
   { seen, hello, role }: OtherEdition<AnyCrdt>,
   gone: CausalContext,
 ): boolean {
-  const { of, type } = parts
-  const { sync } = turn[of]
+  const { of, type } = settings
+  const { sync } = context[of]
   const { replica } = sync
   const known = joinContexts(seen, gone)
   const isAll = contextLeq(replica.seen, known)
@@ -137,14 +143,14 @@ function followServer(
   const parted = part(type, base, gone.ids)
   const version = summed(type, parted, editionOf(seen) as ReplicaId)
   if (version === undefined) return false
-  const copy = replicaOf(writerIn(turn, of, lifeIn(turn.moment)), version, emptyDeltaLog())
+  const copy = replicaOf(writerIn(context, of, lifeIn(context.moment)), version, emptyDeltaLog())
   const made = isAll ? [] : madeSince(type, copy, parted.past, sync)
   const last = made.at(-1)?.replica ?? copy
   if (!contextLeq(subtractContexts(replica.seen, gone), last.seen)) return false
-  const pasts = pastsAfter(turn, parts, editionOf(seen), parted.past)
-  beginWith(turn, parts, { peer, role, copy, made, gone: parted.past.seen, peers: sync.peers, pasts })
+  const pasts = pastsAfter(context, settings, editionOf(seen), parted.past)
+  beginWith(context, settings, { peer, role, copy, made, gone: parted.past.seen, peers: sync.peers, pasts })
   // It is not said again to who was said it a moment ago.
-  tell(turn, parts, { kind: 'message', from: peer, message: hello })
+  tell(context, settings, { kind: 'message', from: peer, message: hello })
   return true
 }
 
@@ -182,27 +188,28 @@ function madeSince(
 }
 
 /** Replaces the replica by the fetched snapshot with all local changes, once the answer is here, too. */
-export function takeEdition(turn: Turn, parts: ClassParts): void {
-  const { of, type } = parts
-  const { retake: running, sync: before } = turn[of]
+export function takeEdition(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { retake: running, sync: before } = context[of]
   const past = running?.edition?.past
   if (!isFetched(running) || running.edition === undefined || past === undefined) return
   const { peer, sync, edition } = running
   const { peers } = sync
   // Fields that have become readable are fetched afterwards: here their absence would count as removal.
-  const copy = withoutFields(type, sync.replica, turn.partial.lacks)
+  const copy = withoutFields(type, sync.replica, context.partial.lacks)
   if (!contextLeq(edition.needed, copy.seen)) return
   if (!isAsked(before.replica, edition)) {
-    ask(turn, parts, running, edition, true)
+    ask(context, settings, running, edition, true)
     return
   }
   const whole = adopted(type, copy, past, deltaOf(before.replica))
   const made = madeSince(type, copy, past, before)
   // The server may have retired more writers than are known here.
-  const pasts = pastsAfter(turn, parts, '', undefined)
+  const pasts = pastsAfter(context, settings, '', undefined)
   const next = { peer, role: edition.role, gone: past.seen, peers: new Map([...before.peers, ...peers]), pasts }
-  if (sameContexts(whole.seen, (made.at(-1)?.replica ?? copy).seen)) beginWith(turn, parts, { ...next, copy, made })
-  else beginWith(turn, parts, { ...next, copy: whole, made: undefined })
+  if (sameContexts(whole.seen, (made.at(-1)?.replica ?? copy).seen))
+    beginWith(context, settings, { ...next, copy, made })
+  else beginWith(context, settings, { ...next, copy: whole, made: undefined })
 }
 
 interface Next {
@@ -216,10 +223,14 @@ interface Next {
   readonly pasts: Retired['pasts']
 }
 
-function beginWith(turn: Turn, parts: ClassParts, { peer, role, copy, made, gone, peers, pasts }: Next): void {
-  const { of } = parts
-  const { givenUp, retired } = turn[of]
-  begin(turn, parts, {
+function beginWith(
+  context: StepContext,
+  settings: ClassSettings,
+  { peer, role, copy, made, gone, peers, pasts }: Next,
+): void {
+  const { of } = settings
+  const { givenUp, retired } = context[of]
+  begin(context, settings, {
     copy,
     copied: made && { from: peer, seen: copy.seen },
     givenUp,
@@ -229,66 +240,66 @@ function beginWith(turn: Turn, parts: ClassParts, { peer, role, copy, made, gone
     made: made ?? [],
     retired: { ...retired, pasts, coming: undefined },
   })
-  turn.taken.push({ of, without: undefined })
-  note(turn, 'other edition taken')
+  context.taken.push({ of, without: undefined })
+  note(context, 'other edition taken')
 }
 
 /** The retired parts to keep: an edge server answers its clients from them. Without the newest one they say nothing. */
 function pastsAfter(
-  turn: Turn,
-  { of, type, isVolatile }: ClassParts,
+  context: StepContext,
+  { of, type, isVolatile }: ClassSettings,
   edition: ReplicaId | '',
   past: Delta<AnyCrdt> | undefined,
 ): ReadonlyMap<number, Uint8Array> {
-  const { pasts } = turn[of].retired
-  const isServer = pasts.size > 1 || [...peersOf(turn, of).values()].some(({ role }) => role === 'client')
+  const { pasts } = context[of].retired
+  const isServer = pasts.size > 1 || [...peersOf(context, of).values()].some(({ role }) => role === 'client')
   const isKept = isServer && past !== undefined
-  if (!isKept && !isVolatile) for (const number of pasts.keys()) persist(turn, pastKey(of, number), undefined)
+  if (!isKept && !isVolatile) for (const number of pasts.keys()) persist(context, pastKey(of, number), undefined)
   const kept = isKept ? pasts : new Map<number, Uint8Array>()
   if (edition === '' || past === undefined) return kept
   const [number, bytes] = [editionNumber(edition), encode(type, past)]
-  if (!isVolatile) persist(turn, pastKey(of, number), bytes)
+  if (!isVolatile) persist(context, pastKey(of, number), bytes)
   return new Map(kept).set(number, bytes)
 }
 
 /** Looks for a peer to follow, after a connection has closed or the members have changed. */
-export function followAny(turn: Turn, parts: ClassParts): void {
-  for (const [peer, hello] of turn[parts.of].retired.apart)
-    if (turn[parts.of].retake !== undefined || follow(turn, parts, peer, hello)) return
+export function followAny(context: StepContext, settings: ClassSettings): void {
+  for (const [peer, hello] of context[settings.of].retired.apart)
+    if (context[settings.of].retake !== undefined || follow(context, settings, peer, hello)) return
 }
 
 /** A question has no answer yet: asks again, or asks another server, since this one may be cut off. */
-export function followAgain(turn: Turn, parts: ClassParts): void {
-  const { retake, retired } = turn[parts.of]
+export function followAgain(context: StepContext, settings: ClassSettings): void {
+  const { retake, retired } = context[settings.of]
   if (retake?.edition === undefined || retake.edition.past !== undefined) return
   const others = [...retired.apart].filter(
-    ([peer, hello]) => peer !== retake.peer && leads(turn, parts.of, peer, hello),
+    ([peer, hello]) => peer !== retake.peer && leads(context, settings.of, peer, hello),
   )
-  const other = others[turn.moment.random % Math.max(1, others.length)]
-  if (other === undefined) ask(turn, parts, retake, retake.edition, retake.sync.session !== 0)
+  const other = others[context.moment.random % Math.max(1, others.length)]
+  if (other === undefined) ask(context, settings, retake, retake.edition, retake.sync.session !== 0)
   else {
-    endRetake(turn, parts, retake.peer)
-    follow(turn, parts, ...other)
+    endRetake(context, settings, retake.peer)
+    follow(context, settings, ...other)
   }
 }
 
 /** Starts to follow a peer to its edition, if it leads and no other one is followed. */
-export function follow(turn: Turn, parts: ClassParts, peer: string, hello: Hello): boolean {
-  const { of } = parts
-  if ((turn[of].retake?.peer ?? peer) !== peer || !leads(turn, of, peer, hello)) return false
-  askForPast(turn, parts, peer, roleAt(turn, of, peer), hello)
+export function follow(context: StepContext, settings: ClassSettings, peer: string, hello: Hello): boolean {
+  const { of } = settings
+  if ((context[of].retake?.peer ?? peer) !== peer || !leads(context, of, peer, hello)) return false
+  askForPast(context, settings, peer, roleAt(context, of, peer), hello)
   return true
 }
 
 /** Members lead, whichever side has dialled, and servers lead their clients. Among members, the one without retired writers leads. */
-function leads(turn: Turn, of: DataClass, peer: string, hello: Hello): boolean {
-  const { members, removed, epoch } = turn.members
-  const isServer = roleAt(turn, of, peer) === 'server'
-  if (!(isServer || members.includes(peer)) || removed.includes(peer) || hasBetter(turn, of, peer)) return false
+function leads(context: StepContext, of: DataClass, peer: string, hello: Hello): boolean {
+  const { members, removed, epoch } = context.members
+  const isServer = roleAt(context, of, peer) === 'server'
+  if (!(isServer || members.includes(peer)) || removed.includes(peer) || hasBetter(context, of, peer)) return false
   const edition = editionOf(hello.seen)
-  const isMember = members.includes(turn.self)
+  const isMember = members.includes(context.self)
   if (members.includes(peer)) return !isMember || edition === ''
-  const isGivenUp = edition !== '' && turn[of].retired.pasts.has(editionNumber(edition))
+  const isGivenUp = edition !== '' && context[of].retired.pasts.has(editionNumber(edition))
   return !(isMember && (epoch > 1 || isGivenUp))
 }
 
@@ -296,12 +307,12 @@ function leads(turn: Turn, of: DataClass, peer: string, hello: Hello): boolean {
  * Returns whether a replica without retired writers is in step with a peer that counts at least as much as this one. The writers may have
  * been restored, and a client of both would change back and forth.
  */
-function hasBetter(turn: Turn, of: DataClass, peer: string): boolean {
-  const { members, removed } = turn.members
-  if (editionOf(turn[of].sync.replica.seen) !== '') return false
-  for (const [name, { role }] of turn[of].sync.peers) {
+function hasBetter(context: StepContext, of: DataClass, peer: string): boolean {
+  const { members, removed } = context.members
+  if (editionOf(context[of].sync.replica.seen) !== '') return false
+  for (const [name, { role }] of context[of].sync.peers) {
     const counts = members.includes(name) || (role === 'server' && !members.includes(peer) && !removed.includes(name))
-    if (counts && isReachable(turn[of].sync, name) && !turn[of].retired.apart.has(name)) return true
+    if (counts && isReachable(context[of].sync, name) && !context[of].retired.apart.has(name)) return true
   }
   return false
 }

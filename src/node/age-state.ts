@@ -11,7 +11,7 @@ import type { Moment } from '../base/protocol'
 import { type CausalContext, contextLeq, subtractContexts } from '../clock/causal-context'
 import type { SyncSession } from '../sync/sync-message'
 import type { DataClass } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 
 /** When members were asked, by both clocks of who asked. */
 export interface AskedAt {
@@ -121,4 +121,4 @@ export interface WithAges {
   ages: Readonly<Record<DataClass, AgeState>>
 }
 
-export type AgeContext = Turn & WithAges
+export type AgeContext = StepContext & WithAges

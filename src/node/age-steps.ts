@@ -31,75 +31,75 @@ export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest,
     name: 'age',
     initial: { ages: emptyAges() },
     codec: ageCodec,
-    start(turn) {
-      for (const of of classes) askLater(turn, of, bounds[of])
+    start(context) {
+      for (const of of classes) askLater(context, of, bounds[of])
     },
-    beforeEvent: (turn, before) => doubtAges(turn, bounds, before),
-    message: hearAge,
-    timer(turn, [, of]) {
-      ask(turn, of)
-      askLater(turn, of, bounds[of])
+    beforeEvent: (context, before) => doubtAges(context, bounds, before),
+    message: receiveAge,
+    timer(context, [, of]) {
+      ask(context, of)
+      askLater(context, of, bounds[of])
     },
-    connected: (turn, { peer }) => askAges(turn, bounds, peer),
-    membersChanged: turn => askAges(turn, bounds),
+    connected: (context, { peer }) => askAges(context, bounds, peer),
+    membersChanged: context => askAges(context, bounds),
     afterEvent: followAges,
   }
 }
 
 /** Asks all other members, or one peer if it is one, about each class that has a bound. */
-function askAges(turn: AgeContext, bounds: Bounds, peer?: string): void {
-  for (const of of classes) if (bounds[of] !== undefined) ask(turn, of, peer)
+function askAges(context: AgeContext, bounds: Bounds, peer?: string): void {
+  for (const of of classes) if (bounds[of] !== undefined) ask(context, of, peer)
 }
 
-function ask(turn: AgeContext, of: DataClass, peer?: string): void {
-  const names = othersIn(turn).filter(name => peer === undefined || name === peer)
+function ask(context: AgeContext, of: DataClass, peer?: string): void {
+  const names = othersIn(context).filter(name => peer === undefined || name === peer)
   if (names.length === 0) return
-  const [number, age] = withQuestion(turn.ages[of], turn.moment)
-  turn.ages = { ...turn.ages, [of]: age }
-  const asker = sessionOf(turn[of].sync)
-  for (const name of names) send<AgeMessage>(turn, name, { to: 'age', kind: 'ask', of, asker, number })
+  const [number, age] = withQuestion(context.ages[of], context.moment)
+  context.ages = { ...context.ages, [of]: age }
+  const asker = sessionOf(context[of].sync)
+  for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
 }
 
 /** Before a step: what was proven before the wall clock was set back is of an age that nobody knows. So all are asked again. */
-function doubtAges(turn: AgeContext, bounds: Bounds, before: NodeState): void {
-  if (before.life === 0 || !isSetBack(before.aheadMs, turn.moment)) return
-  const { eventual, causal } = turn.ages
-  turn.ages = { eventual: emptyAge(eventual.count), causal: emptyAge(causal.count) }
-  askAges(turn, bounds)
+function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
+  if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
+  const { eventual, causal } = context.ages
+  context.ages = { eventual: emptyAge(eventual.count), causal: emptyAge(causal.count) }
+  askAges(context, bounds)
 }
 
 /** A third of the bound leaves time for an answer, and for one that is lost. Nodes that start together soon ask apart. */
-function askLater(turn: AgeContext, of: DataClass, boundMs: number | undefined): void {
+function askLater(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
   if (boundMs === undefined) return
-  const ageMs = ageIn(turn, of, turn.moment)
+  const ageMs = ageIn(context, of, context.moment)
   const thirdMs = Math.max(1, Math.floor(boundMs / 3))
   const mostMs = ageMs !== undefined && ageMs <= boundMs ? thirdMs : Math.min(thirdMs, againMs)
-  const afterMs = mostMs - (turn.moment.random % (1 + (mostMs >> 2)))
-  setTimer(turn, ['age', of], afterMs)
+  const afterMs = mostMs - (context.moment.random % (1 + (mostMs >> 2)))
+  setTimer(context, ['age', of], afterMs)
 }
 
 /** Another node asks what is here, or answers. */
-function hearAge(turn: AgeContext, from: string, message: AgeMessage): void {
+function receiveAge(context: AgeContext, from: string, message: AgeMessage): void {
   const { of, asker, number } = message
-  const { sync } = turn[of]
+  const { sync } = context[of]
   if (message.kind === 'ask') {
     // What it is known to have need not be named: an idle member answers with a few bytes.
-    const has = subtractContexts(sync.replica.seen, hasIn(syncWith(turn, of, from), from, asker))
-    send<AgeMessage>(turn, from, { to: 'age', kind: 'answer', of, asker, number, epoch: turn.members.epoch, has })
-  } else if (asker !== sessionOf(sync)) note(turn, 'answer to an earlier life dropped')
+    const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
+    send<AgeMessage>(context, from, { to: 'age', kind: 'answer', of, asker, number, epoch: context.members.epoch, has })
+  } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier life dropped')
   // There may be members of whom this node has not heard yet. They have not been asked.
-  else if (message.epoch > turn.members.epoch) askFor(turn, from)
-  else if (othersIn(turn).includes(from))
-    turn.ages = { ...turn.ages, [of]: withAnswer(turn.ages[of], from, message, sync.replica.seen) }
+  else if (message.epoch > context.members.epoch) askFor(context, from)
+  else if (othersIn(context).includes(from))
+    context.ages = { ...context.ages, [of]: withAnswer(context.ages[of], from, message, sync.replica.seen) }
 }
 
 /** After a step: what came in it may be what an answer told of. */
-function followAges(turn: AgeContext, before: NodeState): void {
+function followAges(context: AgeContext, before: NodeState): void {
   for (const of of classes) {
-    const { replica } = turn[of].sync
+    const { replica } = context[of].sync
     if (replica === before[of].sync.replica) continue
-    const age = withGrowth(turn.ages[of], replica.seen)
-    if (age !== turn.ages[of]) turn.ages = { ...turn.ages, [of]: age }
+    const age = withGrowth(context.ages[of], replica.seen)
+    if (age !== context.ages[of]) context.ages = { ...context.ages, [of]: age }
   }
 }
 

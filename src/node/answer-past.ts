@@ -11,28 +11,28 @@ import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { emptyDelta } from '../replica/replica'
-import type { ClassParts } from './class-data'
+import type { ClassSettings } from './class-data'
 import { adopted, editionNumber, editionOf, isAncestor, isSummary, pastOf } from './edition'
 import { noLimits } from './load'
 import { votersOf } from './members'
 import type { DataClass, RetiredAnswer, RetiredAsk } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { hiddenFor, peersOf } from './partial-state'
 import { withoutFields } from './partial-type'
 import { send } from './turn'
 
 /** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
-export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: RetiredAsk): void {
-  const { of, type } = parts
+export function answerPast(context: StepContext, settings: ClassSettings, from: string, asked: RetiredAsk): void {
+  const { of, type } = settings
   const { number, seen, isWhole, via } = asked
   const edition = editionOf(seen)
-  const { seen: own } = turn[of].sync.replica
-  const past = pastSince(turn, parts, edition)
+  const { seen: own } = context[of].sync.replica
+  const past = pastSince(context, settings, edition)
   // Only a member can tell an edition that was given up from one that is still on its way.
-  if (past === undefined || !(isAncestor(edition, past) || turn.members.members.includes(turn.self))) {
-    for (const name of peersOf(turn, of).keys())
-      if (name !== from && !via.includes(name) && isAbove(turn, of, name))
-        send(turn, name, { ...asked, via: [...via, from] })
+  if (past === undefined || !(isAncestor(edition, past) || context.members.members.includes(context.self))) {
+    for (const name of peersOf(context, of).keys())
+      if (name !== from && !via.includes(name) && isAbove(context, of, name))
+        send(context, name, { ...asked, via: [...via, from] })
     return
   }
   // Who has written since is known to both, and counts here from then on.
@@ -48,9 +48,9 @@ export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: R
   })
   const known = pastOf(type, past, seen)
   const bytes =
-    isWhole || !isSince || !isSame ? encode(type, withoutFields(type, known, hiddenFor(turn, from))) : undefined
+    isWhole || !isSince || !isSame ? encode(type, withoutFields(type, known, hiddenFor(context, from))) : undefined
   const needed = isAncestor(edition, past) ? emptyContext() : own
-  send(turn, from, {
+  send(context, from, {
     to: 'retired',
     of,
     kind: 'answer',
@@ -64,21 +64,26 @@ export function answerPast(turn: Turn, parts: ClassParts, from: string, asked: R
 }
 
 /** Whether a peer may know about retired writers what this replica does not: its server, or a member. */
-function isAbove(turn: Turn, of: DataClass, peer: string): boolean {
-  return peersOf(turn, of).get(peer)?.role === 'server' || votersOf(turn.members).includes(peer)
+function isAbove(context: StepContext, of: DataClass, peer: string): boolean {
+  return peersOf(context, of).get(peer)?.role === 'server' || votersOf(context.members).includes(peer)
 }
 
 /** Passes the answer of a server on to the client that has asked, unless this replica has another edition by now. */
-export function passAnswer(turn: Turn, { of, type }: ClassParts, from: string, answer: RetiredAnswer): void {
+export function passAnswer(
+  context: StepContext,
+  { of, type }: ClassSettings,
+  from: string,
+  answer: RetiredAnswer,
+): void {
   const client = answer.via.at(-1) as string
-  const isExpected = isAbove(turn, of, from) && (client === turn.self || peersOf(turn, of).has(client))
-  if (!isExpected || answer.edition !== editionOf(turn[of].sync.replica.seen)) return
-  const hidden = hiddenFor(turn, client)
+  const isExpected = isAbove(context, of, from) && (client === context.self || peersOf(context, of).has(client))
+  if (!isExpected || answer.edition !== editionOf(context[of].sync.replica.seen)) return
+  const hidden = hiddenFor(context, client)
   const past =
     answer.past === undefined || hidden.length === 0
       ? answer.past
       : encode(type, withoutFields(type, decode(type, answer.past), hidden))
-  send(turn, client, { ...answer, past, via: answer.via.slice(0, -1) })
+  send(context, client, { ...answer, past, via: answer.via.slice(0, -1) })
 }
 
 /**
@@ -86,12 +91,16 @@ export function passAnswer(turn: Turn, { of, type }: ClassParts, from: string, a
  *
  * A client does not know which writers its server has retired, only until when the last of them wrote.
  */
-export function inEdition(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>): Delta<AnyCrdt> | string {
-  const { of, type } = parts
-  const { replica } = turn[of].sync
+export function inEdition(
+  context: StepContext,
+  settings: ClassSettings,
+  version: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | string {
+  const { of, type } = settings
+  const { replica } = context[of].sync
   const [here, there] = [editionOf(replica.seen), editionOf(version.seen)]
   if (here === there || countReplicas(replica.seen) === 0 || countReplicas(version.seen) === 0) return version
-  const past = pastSince(turn, parts, there)
+  const past = pastSince(context, settings, there)
   if (past !== undefined && isAncestor(there, past))
     return diff(type, adopted(type, replica, pastOf(type, past, version.seen), version), replica)
   const since = here === '' ? 0 : (getOf(replica.chains, here)?.at(-1)?.stamp ?? 0)
@@ -105,11 +114,11 @@ export function inEdition(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>
  * retires the summary writer of the previous one.
  */
 export function pastSince(
-  turn: Turn,
-  { of, type }: Pick<ClassParts, 'of' | 'type'>,
+  context: StepContext,
+  { of, type }: Pick<ClassSettings, 'of' | 'type'>,
   edition: string,
 ): Delta<AnyCrdt> | undefined {
-  const { sync, retired } = turn[of]
+  const { sync, retired } = context[of]
   let all = emptyDelta<AnyCrdt>(type)
   for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
     const bytes = retired.pasts.get(editionNumber(at))

@@ -14,7 +14,7 @@ import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { isUnsent } from './apart'
 import { readBlobs, readText, withBlobs } from './blobs'
-import { type ClassParts, keepOwn } from './class-data'
+import { type ClassSettings, keepOwn } from './class-data'
 import type { Aside } from './class-state'
 import { adopted, editionOf } from './edition'
 import { noLimits, numbersOf } from './load'
@@ -22,7 +22,7 @@ import type { ReplicatedRequest } from './node-event'
 import type { DataClass, RetiredAnswer } from './node-message'
 import { classes } from './node-message'
 import type { NodeState } from './node-state'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { withoutFields } from './partial-type'
 import { lifeIn, note, persist, send, setTimer } from './turn'
 
@@ -41,56 +41,60 @@ export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
 }
 
 /** Sets a version aside if it has another edition than the replica; returns false if it can be merged as it is. */
-export function setAside(turn: Turn, parts: ClassParts, version: Delta<AnyCrdt>): boolean {
-  const { of, type, isVolatile } = parts
-  const { sync, retired } = turn[of]
+export function setAside(context: StepContext, settings: ClassSettings, version: Delta<AnyCrdt>): boolean {
+  const { of, type, isVolatile } = settings
+  const { sync, retired } = context[of]
   const { seen } = sync.replica
   if (editionOf(seen) === editionOf(version.seen) || countReplicas(seen) * countReplicas(version.seen) === 0)
     return false
-  const { lacks } = turn.partial
-  const number = lifeIn(turn.moment)
+  const { lacks } = context.partial
+  const number = lifeIn(context.moment)
   const record = withBlobs(to => {
     to.head.list(lacks, name => to.head.value(name))
     to.blob(encode(type, version))
   })
-  if (!isVolatile) persist(turn, asideKey(of, number), record)
-  keepAside(turn, of, [...retired.aside, { number, version, lacks }])
-  note(turn, 'version set aside')
-  askAboutAside(turn, of)
+  if (!isVolatile) persist(context, asideKey(of, number), record)
+  keepAside(context, of, [...retired.aside, { number, version, lacks }])
+  note(context, 'version set aside')
+  askAboutAside(context, of)
   return true
 }
 
 /** Reads the versions that an earlier start has set aside. A record that cannot be read stays as it is. */
-export function loadAside(turn: Turn, { of, type }: ClassParts, records: ReadonlyMap<string, Uint8Array>): void {
+export function loadAside(
+  context: StepContext,
+  { of, type }: ClassSettings,
+  records: ReadonlyMap<string, Uint8Array>,
+): void {
   for (const number of numbersOf(asideKey(of, ''), [...records.keys()])) {
     const key = asideKey(of, number)
     try {
       const aside = readBlobs(records.get(key) as Uint8Array, noLimits, from => {
         return { number, lacks: from.head.list(() => readText(from)), version: decode(type, from.blob(), noLimits) }
       })
-      keepAside(turn, of, [...turn[of].retired.aside, aside])
+      keepAside(context, of, [...context[of].retired.aside, aside])
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      turn.damaged = [...turn.damaged, key]
+      context.damaged = [...context.damaged, key]
     }
   }
-  askAboutAside(turn, of)
+  askAboutAside(context, of)
 }
 
 /** Asks this node about the writers of these versions, as a client would. It passes on what it cannot answer. */
-export function askAboutAside(turn: Turn, of: DataClass): void {
-  const { aside } = turn[of].retired
+export function askAboutAside(context: StepContext, of: DataClass): void {
+  const { aside } = context[of].retired
   for (const { number, version } of aside) {
     const seen = joinContexts(version.seen, version.ahead)
-    send(turn, turn.self, { to: 'retired', of, kind: 'ask', number, via: [], seen, isWhole: true })
+    send(context, context.self, { to: 'retired', of, kind: 'ask', number, via: [], seen, isWhole: true })
   }
-  if (aside.length > 0) setTimer(turn, [of, 'aside'], askMs)
+  if (aside.length > 0) setTimer(context, [of, 'aside'], askMs)
 }
 
 /** Merges the version that an answer is about. Its record is deleted with a later answer, once the result is saved. */
-export function takeAside(turn: Turn, parts: ClassParts, answer: RetiredAnswer): void {
-  const { of, type } = parts
-  const { sync, disk, retired } = turn[of]
+export function takeAside(context: StepContext, settings: ClassSettings, answer: RetiredAnswer): void {
+  const { of, type } = settings
+  const { sync, disk, retired } = context[of]
   const { replica } = sync
   const aside = retired.aside.find(({ number }) => number === answer.number)
   if (aside === undefined || answer.past === undefined || !contextLeq(answer.needed, replica.seen)) return
@@ -100,21 +104,21 @@ export function takeAside(turn: Turn, parts: ClassParts, answer: RetiredAnswer):
   const state = (): StructState =>
     type.children.map(([name], at) => ((aside.lacks.includes(name) ? replica : all).state as StructState)[at])
   const whole = aside.lacks.length === 0 ? all : { ...all, state: state() }
-  const delta = diff(type, withoutFields(type, whole, turn.partial.lacks), replica)
+  const delta = diff(type, withoutFields(type, whole, context.partial.lacks), replica)
   const next = merge(type, replica, delta)
-  if (next !== replica) keepOwn(turn, parts, next, delta)
+  if (next !== replica) keepOwn(context, settings, next, delta)
   else if (contextsDisjoint(subtractContexts(replica.seen, disk.saved), aside.version.seen)) {
-    if (!parts.isVolatile) persist(turn, asideKey(of, aside.number), undefined)
+    if (!settings.isVolatile) persist(context, asideKey(of, aside.number), undefined)
     keepAside(
-      turn,
+      context,
       of,
       retired.aside.filter(each => each !== aside),
     )
   }
 }
 
-function keepAside(turn: Turn, of: DataClass, aside: readonly Aside[]): void {
-  turn[of] = { ...turn[of], retired: { ...turn[of].retired, aside } }
+function keepAside(context: StepContext, of: DataClass, aside: readonly Aside[]): void {
+  context[of] = { ...context[of], retired: { ...context[of].retired, aside } }
 }
 
 function asideKey(of: DataClass, number: number | ''): string {

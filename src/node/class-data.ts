@@ -20,12 +20,12 @@ import { load, numbersOf } from './load'
 import { votersOf } from './members'
 import type { NodeReply } from './node-event'
 import type { DataClass } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { withoutFields } from './partial-type'
 import { cancelTimer, note, persist, send, setTimer } from './turn'
 
 /** What a class of data is made of. */
-export interface ClassParts {
+export interface ClassSettings {
   readonly of: DataClass
   readonly type: AnyCrdt
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
@@ -33,8 +33,8 @@ export interface ClassParts {
   /** The same for another type, such as one with fewer fields. */
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machineOf: (type: AnyCrdt, canApply?: SyncOptions<AnyCrdt>['canApply']) => SyncMachine<AnyCrdt, any>
-  /** Whether changes of others are judged here. */
-  readonly isJudging: boolean
+  /** Whether changes of others are filtered here. */
+  readonly isFiltering: boolean
   readonly groupMs: number
   /** Whether nothing is kept: there is no disk. */
   readonly isVolatile: boolean
@@ -49,29 +49,34 @@ export type Told = SyncEvent<AnyCrdt> extends infer Event ? (Event extends unkno
 
 /** Reads what is on disk, in the hands of a writer that is new: even incarnations are eventual, odd ones causal. */
 export function startClass(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   records: ReadonlyMap<string, Uint8Array>,
   damaged: readonly string[],
 ): void {
-  const { of, type } = parts
+  const { of, type } = settings
   const loaded = load(type, of, records, damaged)
-  const writer = writerIn(turn, of, turn.life)
-  const own = replica(type, writer, withoutFields(type, loaded.version, turn.partial.lacks))
+  const writer = writerIn(context, of, context.life)
+  const own = replica(type, writer, withoutFields(type, loaded.version, context.partial.lacks))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
-  turn[of] = { ...classOf(parts.machine.initial as SyncView<AnyCrdt>, disk), retired: storedPasts(of, records) }
-  for (const key of loaded.marks) persist(turn, key, new Uint8Array())
-  for (const key of loaded.useless) persist(turn, key, undefined)
+  context[of] = { ...classOf(settings.machine.initial as SyncView<AnyCrdt>, disk), retired: storedPasts(of, records) }
+  for (const key of loaded.marks) persist(context, key, new Uint8Array())
+  for (const key of loaded.useless) persist(context, key, undefined)
   if (loaded.kept.length > 0) {
-    turn.kept = [...turn.kept, ...loaded.kept]
-    note(turn, `${of} record kept`)
+    context.kept = [...context.kept, ...loaded.kept]
+    note(context, `${of} record kept`)
   }
   if (loaded.damaged.length > 0) {
-    turn.damaged = [...turn.damaged, ...loaded.damaged]
-    note(turn, `${of} record damaged`)
+    context.damaged = [...context.damaged, ...loaded.damaged]
+    note(context, `${of} record damaged`)
   }
-  tell(turn, parts, { kind: 'start', replica: own, members: votersOf(turn.members), epoch: turn.members.epoch })
-  if (loaded.isScattered) write(turn, parts)
+  tell(context, settings, {
+    kind: 'start',
+    replica: own,
+    members: votersOf(context.members),
+    epoch: context.members.epoch,
+  })
+  if (loaded.isScattered) write(context, settings)
 }
 
 function storedPasts(of: DataClass, records: ReadonlyMap<string, Uint8Array>): ClassState<AnyCrdt>['retired'] {
@@ -86,66 +91,66 @@ export function pastKey(of: DataClass, number: number | ''): string {
 }
 
 /** The writer of a class in a life. */
-export function writerIn({ self }: Turn, of: DataClass, life: number): ReplicaId {
+export function writerIn({ self }: StepContext, of: DataClass, life: number): ReplicaId {
   return replicaId(self, 2 * life + (of === 'causal' ? 1 : 0))
 }
 
 /** The state of a class before the start. */
-export function emptyClass({ machine }: ClassParts): Turn['eventual'] {
+export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] {
   return classOf(machine.initial as SyncView<AnyCrdt>, emptyDisk())
 }
 
 /** Lets the sync machine hear something, made for this call, and does what it asks for. */
-export function tell(turn: Turn, parts: ClassParts, told: Told): void {
-  hear(turn, parts, Object.assign(told, turn.moment) as SyncEvent<AnyCrdt>)
+export function tell(context: StepContext, settings: ClassSettings, told: Told): void {
+  hear(context, settings, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
 }
 
 /** The same for an event that has its moment. */
-export function hear(turn: Turn, parts: ClassParts, event: SyncEvent<AnyCrdt>): void {
-  const { of, machine } = parts
-  const { sync, disk } = turn[of]
+export function hear(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
+  const { of, machine } = settings
+  const { sync, disk } = context[of]
   const step = machine.step(sync, event)
-  turn[of] = classWith(turn[of], step.state as SyncView<AnyCrdt>, disk)
+  context[of] = classWith(context[of], step.state as SyncView<AnyCrdt>, disk)
   for (const effect of step.effects) {
-    if (effect.kind === 'joined') keep(turn, parts, effect.delta, effect.bytes)
-    else if (effect.kind === 'rejected') turn.rejected.push({ of, told: effect })
-    else carryOut(turn, of, 'sync', effect)
+    if (effect.kind === 'joined') keep(context, settings, effect.delta, effect.bytes)
+    else if (effect.kind === 'rejected') context.rejected.push({ of, told: effect })
+    else carryOut(context, of, 'sync', effect)
   }
 }
 
 /** Does what a sync machine asks for, but for what concerns the data. `machine` identifies it in its timers. */
 export function carryOut(
-  turn: Turn,
+  context: StepContext,
   of: DataClass,
   machine: MachineName,
   effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' | 'rejected' }>,
 ): void {
   switch (effect.kind) {
     case 'send':
-      if (!('to' in effect.message && isHeldBack(turn[of].retired, effect.to)))
-        send(turn, effect.to, { to: of, sync: effect.message })
+      if (!('to' in effect.message && isHeldBack(context[of].retired, effect.to)))
+        send(context, effect.to, { to: of, sync: effect.message })
       break
     case 'broadcast': {
       const { to, lives, message } = effect
-      if (turn[of].retired.coming === undefined) turn.effects.push({ kind: 'broadcast', of, to, lives, message })
+      if (context[of].retired.coming === undefined) context.effects.push({ kind: 'broadcast', of, to, lives, message })
       else
         to.forEach((peer, i) => {
-          carryOut(turn, of, machine, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
+          carryOut(context, of, machine, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
         })
       break
     }
     case 'timer':
-      setTimer(turn, [of, machine, effect.timer], effect.afterMs)
+      setTimer(context, [of, machine, effect.timer], effect.afterMs)
       break
     case 'cancel':
-      cancelTimer(turn, [of, machine, effect.timer])
+      cancelTimer(context, [of, machine, effect.timer])
       break
     case 'refused':
-      note(turn, 'sync message refused')
-      turn.effects.push({ kind: 'disconnect', peer: effect.from, reason: effect.reason })
+      note(context, 'sync message refused')
+      context.effects.push({ kind: 'disconnect', peer: effect.from, reason: effect.reason })
       break
     case 'note':
-      turn.effects.push(effect)
+      context.effects.push(effect)
   }
 }
 
@@ -186,22 +191,27 @@ function classWith(
 }
 
 /** What is new is written with what comes in the next moments, or behind the write that is under way. */
-function keep(turn: Turn, parts: ClassParts, delta: Delta<AnyCrdt>, bytes: Uint8Array | undefined): void {
-  const { of, groupMs, isVolatile } = parts
-  const { sync, disk } = turn[of]
-  if (turn.partial.copies.size > 0) turn.gained.push({ of, delta })
+function keep(
+  context: StepContext,
+  settings: ClassSettings,
+  delta: Delta<AnyCrdt>,
+  bytes: Uint8Array | undefined,
+): void {
+  const { of, groupMs, isVolatile } = settings
+  const { sync, disk } = context[of]
+  if (context.partial.copies.size > 0) context.gained.push({ of, delta })
   if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
     // Nothing is safer than it is now.
     const { seen } = sync.replica
-    turn[of] = classWith(turn[of], sync, savedAt(disk, seen))
-    const { wallMs, monotonicMs, random } = turn.moment
-    hear(turn, parts, { kind: 'saved', seen, wallMs, monotonicMs, random })
+    context[of] = classWith(context[of], sync, savedAt(disk, seen))
+    const { wallMs, monotonicMs, random } = context.moment
+    hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
     return
   }
   if (disk.gathered === undefined && disk.writing === undefined) {
-    setTimer(turn, [of, 'disk'], groupMs)
+    setTimer(context, [of, 'disk'], groupMs)
   }
-  turn[of] = classWith(turn[of], sync, gather(disk, delta, bytes, isVolatile))
+  context[of] = classWith(context[of], sync, gather(disk, delta, bytes, isVolatile))
 }
 
 /** Why a local change is refused; undefined if it is not. */
@@ -213,64 +223,65 @@ type ProblemOf = (delta: Delta<AnyCrdt>, before: Delta<AnyCrdt>, after: Delta<An
  * @param problemOf why other stores could not be sent it, or this one not hold it; undefined if they can.
  */
 export function changeClass(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   asked: OperationId,
   make: (before: Replica<AnyCrdt>) => readonly [Replica<AnyCrdt>, Delta<AnyCrdt>],
   problemOf: ProblemOf = () => undefined,
 ): void {
-  const before = turn[parts.of].sync.replica
+  const before = context[settings.of].sync.replica
   let made: ReturnType<typeof make>
   try {
     made = make(before)
   } catch (error) {
-    turn.effects.push({ kind: 'reply', operation: asked, outcome: failed(`The change threw: ${String(error)}`) })
+    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(`The change threw: ${String(error)}`) })
     return
   }
   const [next, delta] = made
   const problem = next === before ? undefined : problemOf(delta, before, next)
   if (problem !== undefined) {
-    turn.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
+    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
     return
   }
-  if (next !== before) keepOwn(turn, parts, next, delta)
-  turn.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
+  if (next !== before) keepOwn(context, settings, next, delta)
+  context.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
 }
 
 /** What was exported elsewhere is new here and goes on to others, or is a fork and joined by nobody. */
 export function joinClass(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   asked: OperationId,
   delta: Delta<AnyCrdt>,
   problemOf: ProblemOf,
 ): void {
-  const { replica: before } = turn[parts.of].sync
+  const { replica: before } = context[settings.of].sync
   let outcome: Outcome<NodeReply> = ok({ kind: 'changed', operation: undefined })
   try {
-    const next = merge(parts.type, before, delta)
+    const next = merge(settings.type, before, delta)
     const problem = next === before ? undefined : problemOf(delta, before, next)
     if (problem !== undefined) outcome = failed(problem)
-    else if (next !== before) keepOwn(turn, parts, next, delta)
+    else if (next !== before) keepOwn(context, settings, next, delta)
   } catch (error) {
     outcome = failed(String(error))
   }
-  turn.effects.push({ kind: 'reply', operation: asked, outcome })
+  context.effects.push({ kind: 'reply', operation: asked, outcome })
 }
 
 /** A change that the node itself has made, or takes over as it was sent by `from`, is told and kept. */
 export function keepOwn(
-  turn: Turn,
-  parts: ClassParts,
-  next: Turn['eventual']['sync']['replica'],
+  context: StepContext,
+  settings: ClassSettings,
+  next: StepContext['eventual']['sync']['replica'],
   delta: Delta<AnyCrdt>,
   from?: string,
 ): void {
   const { id, seen } = next
   // Not when what came from outside is joined: no change of this writer has seen that.
-  if (parts.of === 'causal' && highestOf(seen, id) > highestOf(turn.causal.sync.replica.seen, id)) turn.past = seen
-  tell(turn, parts, { kind: 'made', replica: next, delta, from })
-  keep(turn, parts, delta, undefined)
+  if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
+    context.past = seen
+  tell(context, settings, { kind: 'made', replica: next, delta, from })
+  keep(context, settings, delta, undefined)
 }
 
 function changed(id: ReplicaId, before: CausalContext, after: CausalContext): NodeReply {
@@ -279,30 +290,30 @@ function changed(id: ReplicaId, before: CausalContext, after: CausalContext): No
 }
 
 /** Writes what has gathered, unless a write is under way. */
-export function write(turn: Turn, { of, type, isVolatile }: ClassParts): void {
-  const { sync, disk } = turn[of]
+export function write(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
+  const { sync, disk } = context[of]
   const next = nextRecord(type, disk, isVolatile)
   if (next === undefined) return
   const { record, bytes, replaced } = next
-  const token = persist(turn, recordKey(of, record.number, record.isWhole), bytes)
-  turn[of] = classWith(turn[of], sync, writingOf(disk, { token, record, replaced, seen: sync.replica.seen }))
+  const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
+  context[of] = classWith(context[of], sync, writingOf(disk, { token, record, replaced, seen: sync.replica.seen }))
 }
 
 /** All writes up to a token are on disk. */
-export function saved(turn: Turn, parts: ClassParts, token: number): void {
-  const { of } = parts
-  const { sync, disk } = turn[of]
+export function saved(context: StepContext, settings: ClassSettings, token: number): void {
+  const { of } = settings
+  const { sync, disk } = context[of]
   const { writing } = disk
   if (writing === undefined || writing.token > token) return
-  turn[of] = classWith(turn[of], sync, written(disk, writing))
+  context[of] = classWith(context[of], sync, written(disk, writing))
   // Only now: a crash that takes the new record must leave the old ones.
-  for (const { number, isWhole } of writing.replaced) persist(turn, recordKey(of, number, isWhole), undefined)
-  tell(turn, parts, { kind: 'saved', seen: writing.seen })
-  write(turn, parts)
+  for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)
+  tell(context, settings, { kind: 'saved', seen: writing.seen })
+  write(context, settings)
 }
 
 /** The classes of data of a node. */
-export type Classes = { readonly [Of in DataClass]: ClassParts }
+export type Classes = { readonly [Of in DataClass]: ClassSettings }
 
 /** A sync machine of a class: the main one, the one that fetches a snapshot, or that of the partial copy with this number. */
 export type MachineName = 'sync' | 'retake' | number

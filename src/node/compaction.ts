@@ -12,10 +12,10 @@ import { copyReplicaMap } from '../clock/replica-map'
 import type { AnyCrdt, Horizon } from '../crdt/contract'
 import { compact } from '../replica/compact'
 import { isReachable } from '../sync/known'
-import { type ClassParts, keepOwn } from './class-data'
-import type { NodeParts } from './node-parts'
+import { type ClassSettings, keepOwn } from './class-data'
+import type { ReplicatedSettings } from './node-parts'
 import type { NodeState } from './node-state'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { note, setTimer } from './turn'
 
 /** A member that was not heard for so long does not count as the one that compacts. */
@@ -23,23 +23,23 @@ const heardWithinMs = 10_000
 
 /** Compacts, if this node is to do it and enough has become stable since the last time. */
 export function compactClass(
-  turn: Turn,
-  parts: ClassParts,
-  { compactDots: dotsMin, isReliable }: Pick<NodeParts, 'compactDots' | 'isReliable'>,
+  context: StepContext,
+  settings: ClassSettings,
+  { compactDots: dotsMin, isReliable }: Pick<ReplicatedSettings, 'compactDots' | 'isReliable'>,
 ): void {
-  const { of, type } = parts
-  const { members } = turn
-  const { sync, compactedDots } = turn[of]
+  const { of, type } = settings
+  const { members } = context
+  const { sync, compactedDots } = context[of]
   // In a joint epoch a member may be on its way that has nothing yet.
-  if (members.next !== undefined || !isFirst(turn, parts, isReliable)) return
+  if (members.next !== undefined || !isFirst(context, settings, isReliable)) return
   const stable = stableVector(sync.matrix, { epoch: members.epoch, members: members.members as readonly ReplicaId[] })
   const stableDots = countDots(contextOf(stable))
   if (stableDots < compactedDots + dotsMin) return
-  turn[of] = { ...turn[of], compactedDots: stableDots }
+  context[of] = { ...context[of], compactedDots: stableDots }
   const [next, delta] = compact(keepingTombstones(type), sync.replica, stable)
   if (next === sync.replica) return
-  note(turn, 'compacted')
-  keepOwn(turn, parts, next, delta)
+  note(context, 'compacted')
+  keepOwn(context, settings, next, delta)
 }
 
 /** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
@@ -49,25 +49,33 @@ function keepingTombstones(type: AnyCrdt): AnyCrdt {
 }
 
 /** Looks later whether something can be compacted, if a class of data has changed. */
-export function followGrowth(turn: Turn, { compactMs }: Pick<NodeParts, 'compactMs'>, before: NodeState): void {
-  const isSame = turn.eventual.sync.replica === before.eventual.sync.replica
-  if (isSame && turn.causal.sync.replica === before.causal.sync.replica) return
-  compactLater(turn, compactMs)
+export function followGrowth(
+  context: StepContext,
+  { compactMs }: Pick<ReplicatedSettings, 'compactMs'>,
+  before: NodeState,
+): void {
+  const isSame = context.eventual.sync.replica === before.eventual.sync.replica
+  if (isSame && context.causal.sync.replica === before.causal.sync.replica) return
+  compactLater(context, compactMs)
 }
 
 /** Sets the timer, unless it runs. */
-export function compactLater(turn: Turn, compactMs: number): void {
-  if (turn.isCompacting) return
-  turn.isCompacting = true
-  setTimer(turn, ['replicated', 'compact'], compactMs)
+export function compactLater(context: StepContext, compactMs: number): void {
+  if (context.isCompacting) return
+  context.isCompacting = true
+  setTimer(context, ['replicated', 'compact'], compactMs)
 }
 
 /** Whether no member of a smaller name is there. */
-function isFirst({ self, members, moment, ...turn }: Turn, { of }: ClassParts, isReliable: boolean): boolean {
+function isFirst(
+  { self, members, moment, ...context }: StepContext,
+  { of }: ClassSettings,
+  isReliable: boolean,
+): boolean {
   if (!members.members.includes(self)) return false
   return members.members.every(name => {
-    if (isReliable) return name >= self || !isReachable(turn[of].sync, name)
-    const heardMs = turn[of].sync.peers.get(name)?.heardMs
+    if (isReliable) return name >= self || !isReachable(context[of].sync, name)
+    const heardMs = context[of].sync.peers.get(name)?.heardMs
     return name >= self || heardMs === undefined || heardMs < moment.monotonicMs - heardWithinMs
   })
 }

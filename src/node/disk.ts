@@ -10,7 +10,7 @@ import type { AnyCrdt } from '../crdt/contract'
 import { encode, encodeQuickly } from '../replica/encode'
 import { merge } from '../replica/merge'
 import { type Delta, deltaOf } from '../replica/replica'
-import { isLong } from '../sync/far'
+import { isLong } from '../sync/item-size'
 import type { ClassDisk, DiskRecord, Gathered, Writing } from './class-state'
 import type { DataClass } from './node-message'
 

@@ -14,12 +14,12 @@ import { DecodeError } from '../codec/decode-error'
 import type { AnyCrdt } from '../crdt/contract'
 import { emptyDelta, type Replica, replicaOf } from '../replica/replica'
 import { readText } from './blobs'
-import { type Classes, type ClassParts, tell, writerIn } from './class-data'
+import { type Classes, type ClassSettings, tell, writerIn } from './class-data'
 import type { NodeStart } from './node-event'
 import type { DataClass } from './node-message'
 import { classes } from './node-message'
 import type { LeftWriter } from './node-state'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { lifeIn, note, persist } from './turn'
 
 /** The key of the record. Releases that do not know it leave it as it is. */
@@ -29,48 +29,52 @@ export const writersRecord = 'writers'
 const keptMs = 3_600_000
 
 /** Looks for writers at the start. */
-export function findWriters(turn: Turn, { records, uncopiedId, wallMs }: NodeStart): void {
+export function findWriters(context: StepContext, { records, uncopiedId, wallMs }: NodeStart): void {
   if (uncopiedId === undefined) return
-  turn.handover = { uncopiedId, found: undefined }
+  context.handover = { uncopiedId, found: undefined }
   const record = records.get(writersRecord)
   const writers = record === undefined ? [] : decodeWriters(record, uncopiedId, wallMs)
   if (record === undefined || writers.length === 0) return
-  const token = persist(turn, writersRecord, undefined)
-  turn.handover = { uncopiedId, found: { record, writers, token, lacks: turn.partial.lacks } }
+  const token = persist(context, writersRecord, undefined)
+  context.handover = { uncopiedId, found: { record, writers, token, lacks: context.partial.lacks } }
 }
 
 /** Goes on as the writers that were found, if all writes up to this token are on disk and their record is among them. */
-export function takeOver(turn: Turn, parts: Classes, token: number): void {
-  const { uncopiedId, found } = turn.handover ?? {}
+export function takeOver(context: StepContext, settings: Classes, token: number): void {
+  const { uncopiedId, found } = context.handover ?? {}
   if (uncopiedId === undefined || found === undefined || found.token > token) return
-  turn.handover = { uncopiedId, found: undefined }
-  if (turn.partial.lacks !== found.lacks) return
+  context.handover = { uncopiedId, found: undefined }
+  if (context.partial.lacks !== found.lacks) return
   for (const left of found.writers) {
-    const { replica } = turn[left.of].sync
+    const { replica } = context[left.of].sync
     const isUnused = highestOf(replica.seen, replica.id) === 0
-    if (!isUnused || replicaIdParts(left.id).name !== turn.self || !endsWith(replica, left)) continue
-    writeAs(turn, parts[left.of], left.id)
-    note(turn, 'writer taken over')
+    if (!isUnused || replicaIdParts(left.id).name !== context.self || !endsWith(replica, left)) continue
+    writeAs(context, settings[left.of], left.id)
+    note(context, 'writer taken over')
   }
 }
 
 /** Leaves the writers to the next start, once all that they did is on disk or on its way there; nothing before. */
-export function leaveWriters(turn: Turn, parts: Classes): void {
-  const { uncopiedId, found } = turn.handover ?? {}
-  if (uncopiedId === undefined || classes.some(of => turn[of].disk.gathered !== undefined)) return
-  const left = classes.flatMap(of => lastOf(of, turn[of].sync.replica))
-  const record = left.length > 0 ? encodeWriters(uncopiedId, turn.moment.wallMs, left) : found?.record
+export function leaveWriters(context: StepContext, settings: Classes): void {
+  const { uncopiedId, found } = context.handover ?? {}
+  if (uncopiedId === undefined || classes.some(of => context[of].disk.gathered !== undefined)) return
+  const left = classes.flatMap(of => lastOf(of, context[of].sync.replica))
+  const record = left.length > 0 ? encodeWriters(uncopiedId, context.moment.wallMs, left) : found?.record
   if (record === undefined) return
-  persist(turn, writersRecord, record)
-  turn.handover = { uncopiedId, found: undefined }
+  persist(context, writersRecord, record)
+  context.handover = { uncopiedId, found: undefined }
   // A page may be restored after another tab has taken its storage.
-  for (const { of } of left) writeAs(turn, parts[of], writerIn(turn, of, lifeIn(turn.moment)))
+  for (const { of } of left) writeAs(context, settings[of], writerIn(context, of, lifeIn(context.moment)))
 }
 
-function writeAs(turn: Turn, parts: ClassParts, id: ReplicaId): void {
-  const { replica } = turn[parts.of].sync
-  if (parts.of === 'causal') turn.past = emptyContext()
-  tell(turn, parts, { kind: 'made', replica: replicaOf(id, replica, replica.log), delta: emptyDelta(parts.type) })
+function writeAs(context: StepContext, settings: ClassSettings, id: ReplicaId): void {
+  const { replica } = context[settings.of].sync
+  if (settings.of === 'causal') context.past = emptyContext()
+  tell(context, settings, {
+    kind: 'made',
+    replica: replicaOf(id, replica, replica.log),
+    delta: emptyDelta(settings.type),
+  })
 }
 
 function lastOf(of: DataClass, { id, chains }: Replica<AnyCrdt>): readonly LeftWriter[] {

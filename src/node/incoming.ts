@@ -1,5 +1,5 @@
 /**
- * What others want to change here, as it is judged before anything of it is taken in.
+ * What others want to change here, as it is filtered before anything of it is taken in.
  *
  * One question for all guarantees, so that a rule holds however a change arrives: alone, in a whole state, or forwarded by others.
  */
@@ -46,7 +46,7 @@ export function shownBy(fields: readonly string[], look: (field: string) => unkn
  * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only whether the peer may
  * change these fields at all.
  */
-export type Judge = (change: IncomingChange, isOfRights?: boolean) => string | undefined
+export type ChangeFilter = (change: IncomingChange, isOfRights?: boolean) => string | undefined
 
 /** The part of a change that is about one field. */
 export function onlyOf(change: IncomingChange, field: string): IncomingChange {

@@ -8,7 +8,7 @@ import { checked, opened, readFlag, readText, writeText } from './blobs'
 import type { Members } from './members'
 import { membersOf, membersRecord, nobody } from './members'
 import type { NodeStart } from './node-event'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { note, votingWith } from './turn'
 
 /** How many names a list of members may have. */
@@ -47,23 +47,23 @@ export function decodeMembers(bytes: Uint8Array): Members {
 }
 
 /** Decodes a record that others rely on. Returns undefined and reports the record if it is damaged. */
-export function unlessDamaged<Whole>(turn: Turn, record: string, decode: () => Whole): Whole | undefined {
+export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
   try {
     return decode()
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
-    turn.damaged = [...turn.damaged, record]
-    note(turn, 'strong record damaged')
+    context.damaged = [...context.damaged, record]
+    note(context, 'strong record damaged')
     return undefined
   }
 }
 
 /** Reads the members at a start. A damaged record leaves the node without members, until a peer names them. */
-export function loadMembers(turn: Turn, { records, damaged, members: given }: NodeStart): void {
+export function loadMembers(context: StepContext, { records, damaged, members: given }: NodeStart): void {
   const bytes = records.get(membersRecord)
-  if (damaged.includes(membersRecord)) turn.damaged = [membersRecord]
-  if (bytes !== undefined) turn.members = unlessDamaged(turn, membersRecord, () => decodeMembers(bytes)) ?? nobody
-  else if (given.length > 0) turn.members = membersOf(1, given)
-  turn.isRemoved = turn.members.removed.includes(turn.self)
-  if (given.length > 0) turn.voting = votingWith(turn.voting, { given })
+  if (damaged.includes(membersRecord)) context.damaged = [membersRecord]
+  if (bytes !== undefined) context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? nobody
+  else if (given.length > 0) context.members = membersOf(1, given)
+  context.isRemoved = context.members.removed.includes(context.self)
+  if (given.length > 0) context.voting = votingWith(context.voting, { given })
 }

@@ -6,7 +6,7 @@ import type { AnyCrdt } from '../crdt/contract'
 import type { SyncExtensions } from '../sync/extensions'
 import type { SyncOptions } from '../sync/sync'
 import { syncMachine } from '../sync/sync-machine'
-import type { ClassParts } from './class-data'
+import type { ClassSettings } from './class-data'
 import { incomingOf, onlyOf } from './incoming'
 import type { DataClass } from './node-message'
 import type { NodeOptions } from './node-state'
@@ -15,9 +15,9 @@ import type { Groups } from './partial-state'
 import { sizeProblem } from './size'
 
 /** The options with their defaults, and the sync machine of each class. */
-export interface NodeParts {
-  readonly eventual: ClassParts
-  readonly causal: ClassParts
+export interface ReplicatedSettings {
+  readonly eventual: ClassSettings
+  readonly causal: ClassSettings
   readonly groups: Groups
   readonly compactMs: number
   readonly compactDots: number
@@ -31,7 +31,7 @@ export interface NodeParts {
   readonly ownLimits: HeldLimits
 }
 
-export function partsOf(options: NodeOptions, extensions: SyncExtensions): NodeParts {
+export function settingsOf(options: NodeOptions, extensions: SyncExtensions): ReplicatedSettings {
   const {
     eventual,
     causal,
@@ -42,31 +42,32 @@ export function partsOf(options: NodeOptions, extensions: SyncExtensions): NodeP
     retireMs = 60_000,
     retireMin = options.sync?.isReliable === true ? 200 : Number.POSITIVE_INFINITY,
   } = options
-  const { sync: how = {}, judge } = options
+  const { sync: how = {}, changeFilter } = options
   const limits = heldLimits(options.limits)
-  const classOf = (of: DataClass, type: AnyCrdt, delivery: 'arrival' | 'causal'): ClassParts => {
-    const machineOf: ClassParts['machineOf'] = (type, canApply) => {
+  const classOf = (of: DataClass, type: AnyCrdt, delivery: 'arrival' | 'causal'): ClassSettings => {
+    const machineOf: ClassSettings['machineOf'] = (type, canApply) => {
       const rule: SyncOptions<AnyCrdt>['judge'] = (from, { before, after }, delta) => {
         const change = incomingOf(of, from, type, before, after, delta)
-        const reason = judge?.(change)
+        const reason = changeFilter?.(change)
         if (reason === undefined) return undefined
         // Changes of several writers that the sender could have made itself: no field is at fault.
         const { writers } = change
-        if (writers.length > 1 && judge?.({ ...change, writers: [from] }) === undefined) return { reason, data: [] }
+        if (writers.length > 1 && changeFilter?.({ ...change, writers: [from] }) === undefined)
+          return { reason, data: [] }
         // Of several fields mostly one is the reason: the others are kept.
-        const rejected = change.data.filter(name => judge?.(onlyOf(change, name)) !== undefined)
+        const rejected = change.data.filter(name => changeFilter?.(onlyOf(change, name)) !== undefined)
         return { reason, data: rejected.length === 0 ? change.data : rejected }
       }
       const fits: SyncOptions<AnyCrdt>['fits'] = (delta, { before, after }, elsewhere) =>
         sizeProblem(limits, { type, before, after, delta, elsewhere })
       return syncMachine(
-        { ...how, ...(canApply && { canApply }), ...(judge && { judge: rule }), fits, type, delivery },
+        { ...how, ...(canApply && { canApply }), ...(changeFilter && { judge: rule }), fits, type, delivery },
         extensions,
       )
     }
     const isLasting = options.lasting?.includes(of) === true
     const isReliable = how.isReliable === true
-    return { of, type, machine: machineOf(type), machineOf, isJudging: judge !== undefined, groupMs, isVolatile, isReliable, isLasting } // biome-ignore format: one line
+    return { of, type, machine: machineOf(type), machineOf, isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isLasting } // biome-ignore format: one line
   }
   return {
     eventual: classOf('eventual', eventual, 'arrival'),

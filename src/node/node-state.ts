@@ -8,7 +8,7 @@ import type { Limits } from '../codec/format'
 import type { AnyCrdt } from '../crdt/contract'
 import type { SyncOptions } from '../sync/sync'
 import type { ClassState } from './class-state'
-import type { Judge } from './incoming'
+import type { ChangeFilter } from './incoming'
 import type { Members } from './members'
 import type { DataClass, NodeMessage } from './node-message'
 import type { PartialState } from './partial-state'
@@ -41,7 +41,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   /** What the data may take in memory. */
   readonly limits?: StoreLimits
   /** Decides about every change of others, before anything of it is applied; all are allowed if left out. */
-  readonly judge?: Judge
+  readonly changeFilter?: ChangeFilter
 }
 
 /** What of synchronization an application may set. */

@@ -22,10 +22,10 @@ import type {
   RequestEvent,
 } from './node-event'
 import type { NodeMessage } from './node-message'
-import type { NodeParts } from './node-parts'
-import { partsOf } from './node-parts'
+import type { ReplicatedSettings } from './node-parts'
+import { settingsOf } from './node-parts'
 import type { NodeOptions, NodeState } from './node-state'
-import type { Part, Timer, Turn } from './part'
+import type { Part, StepContext, Timer } from './part'
 import { emptyPartial } from './partial-state'
 import type { ReplicatedCode } from './rebase'
 import { permittedEffects, replicatedPart } from './replicated'
@@ -37,7 +37,7 @@ export interface NodeCode extends ReplicatedCode {
   /** The parts that run from the start, after the replicated one. */
   readonly parts: readonly Part[]
   /** A member also votes on fields that its own schema lacks, so other parts are added on first use. */
-  readonly findPart: Turn['findPart']
+  readonly findPart: StepContext['findPart']
 }
 
 /** One node as a machine. */
@@ -55,7 +55,7 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
  * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is changed then.
  */
 export function node(options: NodeOptions, code: NodeCode): (self: Self) => NodeMachine {
-  const settings = { ...partsOf(options, code.sync), rebase: code.rebase, sync: code.sync }
+  const settings = { ...settingsOf(options, code.sync), rebase: code.rebase, sync: code.sync }
   const { findPart } = code
   const first: readonly Part[] = [replicatedPart(settings), ...code.parts]
   const withAdded = memoByIdentity((added: readonly string[]) => [
@@ -68,87 +68,87 @@ export function node(options: NodeOptions, code: NodeCode): (self: Self) => Node
     initial,
     partsIn,
     step(state, event) {
-      const turn = beginStep(id, state, event, partsIn(state), findPart)
-      for (const part of turn.parts) part.beforeEvent?.(turn, state)
-      dispatch(turn, event)
-      while (followUp(turn));
-      for (const part of turn.parts) part.afterEvent?.(turn, state)
-      return { state: stateOf(turn), effects: permittedEffects(turn, settings) }
+      const context = beginStep(id, state, event, partsIn(state), findPart)
+      for (const part of context.parts) part.beforeEvent?.(context, state)
+      dispatch(context, event)
+      while (followUp(context));
+      for (const part of context.parts) part.afterEvent?.(context, state)
+      return { state: stateOf(context), effects: permittedEffects(context, settings) }
     },
   })
 }
 
-function dispatch(turn: Turn, event: NodeEvent): void {
+function dispatch(context: StepContext, event: NodeEvent): void {
   switch (event.kind) {
     case 'start':
-      start(turn, event)
+      start(context, event)
       break
     case 'request':
-      request(turn, event)
+      request(context, event)
       break
     case 'message':
-      for (const part of turn.parts) if (part.refuses?.(turn, event.from, event.message)) return
-      deliver(turn, event.from, event.message)
+      for (const part of context.parts) if (part.refuses?.(context, event.from, event.message)) return
+      deliver(context, event.from, event.message)
       break
     case 'timer': {
       const timer = event.detail as Timer
-      partFor(turn, timer[0])?.timer?.(turn, timer)
+      partFor(context, timer[0])?.timer?.(context, timer)
       break
     }
     case 'persisted':
-      turn.saved = Math.max(turn.saved, event.token)
-      releaseAnswers(turn)
-      for (const part of turn.parts) part.saved?.(turn, event.token)
+      context.saved = Math.max(context.saved, event.token)
+      releaseAnswers(context)
+      for (const part of context.parts) part.saved?.(context, event.token)
       break
     case 'connected':
     case 'disconnected':
     case 'pressed':
-      for (const part of turn.parts) tellOfPeer(turn, part, event)
+      for (const part of context.parts) tellOfPeer(context, part, event)
   }
 }
 
-function tellOfPeer(turn: Turn, part: Part, event: PeerEvent): void {
-  if (event.kind === 'connected') part.connected?.(turn, event)
-  else if (event.kind === 'disconnected') part.disconnected?.(turn, event.peer)
-  else part.pressed?.(turn, event.peer, event.isSlow)
+function tellOfPeer(context: StepContext, part: Part, event: PeerEvent): void {
+  if (event.kind === 'connected') part.connected?.(context, event)
+  else if (event.kind === 'disconnected') part.disconnected?.(context, event.peer)
+  else part.pressed?.(context, event.peer, event.isSlow)
 }
 
-function start(turn: Turn, event: NodeStart): void {
-  turn.life = lifeIn(event)
+function start(context: StepContext, event: NodeStart): void {
+  context.life = lifeIn(event)
   for (const key of [...event.records.keys(), ...event.damaged])
-    if (key.includes('/')) partFor(turn, key.slice(0, key.indexOf('/')))
-  loadMembers(turn, event)
-  for (const part of turn.parts) part.start?.(turn, event)
+    if (key.includes('/')) partFor(context, key.slice(0, key.indexOf('/')))
+  loadMembers(context, event)
+  for (const part of context.parts) part.start?.(context, event)
 }
 
-function request(turn: Turn, event: RequestEvent<NodeRequest>): void {
+function request(context: StepContext, event: RequestEvent<NodeRequest>): void {
   const { kind } = event.request
   if (kind === 'end') {
     const { of } = event.request as CancelRequest
     let outcome: Outcome<NodeReply> | undefined
-    for (const part of turn.parts) outcome ??= part.cancel?.(turn, of)
-    reply(turn, event.operation, outcome ?? unknown(of, 'It is not under way here.'))
-  } else for (const part of turn.parts) if (part.requests?.includes(kind)) part.request?.(turn, event)
+    for (const part of context.parts) outcome ??= part.cancel?.(context, of)
+    reply(context, event.operation, outcome ?? unknown(of, 'It is not under way here.'))
+  } else for (const part of context.parts) if (part.requests?.includes(kind)) part.request?.(context, event)
 }
 
-function deliver(turn: Turn, from: string, message: NodeMessage): void {
-  partFor(turn, message.to)?.message?.(turn, from, message)
+function deliver(context: StepContext, from: string, message: NodeMessage): void {
+  partFor(context, message.to)?.message?.(context, from, message)
 }
 
 /** Does the next piece of work that the step has caused within the node. Returns false if none is left. */
-function followUp(turn: Turn): boolean {
-  if (turn.local.length > 0) {
-    deliver(turn, turn.self, turn.local.shift() as NodeMessage)
+function followUp(context: StepContext): boolean {
+  if (context.local.length > 0) {
+    deliver(context, context.self, context.local.shift() as NodeMessage)
     return true
   }
   // Later parts build on earlier ones, so they finish their work first.
-  for (let at = turn.parts.length - 1; at >= 0; at--) if (turn.parts[at]?.followUp?.(turn)) return true
+  for (let at = context.parts.length - 1; at >= 0; at--) if (context.parts[at]?.followUp?.(context)) return true
   return false
 }
 
 const none: readonly never[] = []
 
-function emptyNode(settings: NodeParts): NodeState {
+function emptyNode(settings: ReplicatedSettings): NodeState {
   return {
     self: '',
     aheadMs: 0,
@@ -178,20 +178,20 @@ function beginStep(
   state: NodeState,
   { wallMs, monotonicMs, random }: Moment,
   parts: readonly Part[],
-  findPart: Turn['findPart'],
-): Turn {
+  findPart: StepContext['findPart'],
+): StepContext {
   const { life, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  const turn: Turn = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
-  return withPartStates(turn, state, parts)
+  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  return withPartStates(context, state, parts)
 }
 
-function stateOf(turn: Turn): NodeState {
-  const { self, moment, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = turn // biome-ignore format: one line
+function stateOf(context: StepContext): NodeState {
+  const { self, moment, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
   const aheadMs = moment.wallMs - moment.monotonicMs
   const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
-  return withPartStates(state, turn, turn.parts)
+  return withPartStates(state, context, context.parts)
 }
 
 type Properties = Record<string, unknown>

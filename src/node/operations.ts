@@ -14,7 +14,7 @@ import { runEffects } from '../quorum/operation'
 import { votersOf } from './members'
 import type { RequestEvent } from './node-event'
 import type { AskName, DeniedMessage } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import type { Groups } from './partial-state'
 import { hiddenFor, holdsHidden } from './partial-state'
 import { cancelTimer, note, reply, send, setTimer, votingWith } from './turn'
@@ -43,31 +43,31 @@ export type RunTimer = readonly [part: string, kind: 'run', attempt: number, nam
 export const operationsMaxDefault = 1000
 
 /** Returns why the node cannot start another operation besides `count` others; undefined if it can. */
-export function admissionProblem(turn: Turn, count: number, operationsMax: number): string | undefined {
-  if (turn.isRemoved) return removed
-  if (votersOf(turn.members).length === 0) return noMembers(turn.self)
+export function admissionProblem(context: StepContext, count: number, operationsMax: number): string | undefined {
+  if (context.isRemoved) return removed
+  if (votersOf(context.members).length === 0) return noMembers(context.self)
   if (count < operationsMax) return undefined
-  note(turn, 'operation refused')
+  note(context, 'operation refused')
   return `${operationsMax} operations are under way. Try again later.`
 }
 
 /** The number of a new run. It has 52 bits, so answers from before a restart match none. */
-export function newAttempt({ moment }: Turn, count: number): number {
+export function newAttempt({ moment }: StepContext, count: number): number {
   return moment.random * 1_048_576 + (count % 1_048_576)
 }
 
 /** Carries out the effects of a run. */
 export function carryOutRun<Ask, Value>(
-  turn: Turn,
+  context: StepContext,
   { id: operation, attempt }: Run,
   effects: readonly OperationEffect<Ask, Value>[],
   { part, slowdown = 1, ask, done }: RunHost<Ask, Value>,
 ): void {
   runEffects(effects, {
     ask: (to, call, what) => ask(to, { operation, attempt, call }, what),
-    setTimer: (name, afterMs) => setTimer(turn, [part, 'run', attempt, name], afterMs * slowdown),
-    cancelTimer: name => cancelTimer(turn, [part, 'run', attempt, name]),
-    note: text => note(turn, text),
+    setTimer: (name, afterMs) => setTimer(context, [part, 'run', attempt, name], afterMs * slowdown),
+    cancelTimer: name => cancelTimer(context, [part, 'run', attempt, name]),
+    note: text => note(context, text),
     done,
   })
 }
@@ -79,22 +79,22 @@ export function withRun<R extends Run>(running: readonly R[], next: R): readonly
 
 /** The run that an answer is for; undefined if it is over. */
 export function answeredRun<R extends Run>(
-  turn: Turn,
+  context: StepContext,
   running: readonly R[],
   { operation, attempt }: AskName,
 ): R | undefined {
   const run = running.find(each => each.attempt === attempt && each.id === operation)
-  if (run === undefined) note(turn, 'late answer dropped')
+  if (run === undefined) note(context, 'late answer dropped')
   return run
 }
 
 /** Aborts the runs of earlier epochs. Their parts resume them among the new members. */
 export function abortOutdated<R extends Run>(
-  turn: Turn,
+  context: StepContext,
   running: readonly R[],
   step: (run: R, event: OperationEvent<never>) => void,
 ): void {
-  for (const run of running) if (run.epoch < turn.members.epoch) step(run, { kind: 'abort', ...turn.moment })
+  for (const run of running) if (run.epoch < context.members.epoch) step(run, { kind: 'abort', ...context.moment })
 }
 
 /** Turns `failed` into `unknown`, for a change that an earlier attempt may have made. */
@@ -105,46 +105,46 @@ export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcom
 }
 
 /** An id for an operation of the node itself, which has a writer of its own. */
-export function ownId(turn: Turn): OperationId {
-  const runs = turn.voting.runs + 1
-  turn.voting = votingWith(turn.voting, { runs })
-  return operationId(`${turn.self} ${turn.life}`, runs)
+export function ownId(context: StepContext): OperationId {
+  const runs = context.voting.runs + 1
+  context.voting = votingWith(context.voting, { runs })
+  return operationId(`${context.self} ${context.life}`, runs)
 }
 
 /** Refuses a request for a field that this node may not read, as the members would. Returns false for any other. */
 export function isHiddenRequest(
-  turn: Turn,
+  context: StepContext,
   groups: Groups,
   key: string,
   { operation, isRetry }: RequestEvent<unknown>,
 ): boolean {
-  if (!holdsHidden(groups, key, turn.partial.rights?.denied ?? [])) return false
+  if (!holdsHidden(groups, key, context.partial.rights?.denied ?? [])) return false
   const reason = `The server does not let this store read ${namesIn(groups, key)}.`
-  reply(turn, operation, isRetry ? unknown(operation, reason) : failed(reason))
+  reply(context, operation, isRetry ? unknown(operation, reason) : failed(reason))
   return true
 }
 
 /** Refuses an ask for a register that a peer does not get. */
 export function isHiddenAsk(
-  turn: Turn,
+  context: StepContext,
   groups: Groups,
   from: string,
   message: Pick<DeniedMessage, 'to' | 'name'> & { readonly key?: string },
 ): boolean {
-  if (message.key === undefined || !holdsHidden(groups, message.key, hiddenFor(turn, from))) return false
-  note(turn, 'ask for a hidden field')
-  deny(turn, from, message.to, message.name, `This store may not read ${namesIn(groups, message.key)}.`)
+  if (message.key === undefined || !holdsHidden(groups, message.key, hiddenFor(context, from))) return false
+  note(context, 'ask for a hidden field')
+  deny(context, from, message.to, message.name, `This store may not read ${namesIn(groups, message.key)}.`)
   return true
 }
 
 const namesIn = (groups: Groups, key: string): string => (groups[key] ?? [key]).join(', ')
 
 /** Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another epoch never counts. */
-export function isOfOtherEpoch(turn: Turn, from: string, epoch: number): boolean {
-  const { members } = turn
+export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
+  const { members } = context
   if (epoch === members.epoch) return false
-  note(turn, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
-  send(turn, from, epoch < members.epoch ? { to: 'members', members } : { to: 'members', epoch: members.epoch })
+  note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
+  send(context, from, epoch < members.epoch ? { to: 'members', members } : { to: 'members', epoch: members.epoch })
   return true
 }
 
@@ -162,12 +162,12 @@ export function rejectedBy(self: string, data: readonly string[], why: string): 
 }
 
 /** Tells a peer that what it asked for is not done, and why. Programs that do not know that message hear a refusal. */
-export function deny(turn: Turn, peer: string, to: 'strong' | 'quorum', name: AskName, reason: string): void {
-  send<DeniedMessage>(turn, peer, { to, kind: 'denied', name, reason })
-  send<Pick<DeniedMessage, 'to' | 'name'> & { kind: 'refusal' }>(turn, peer, { to, kind: 'refusal', name })
+export function deny(context: StepContext, peer: string, to: 'strong' | 'quorum', name: AskName, reason: string): void {
+  send<DeniedMessage>(context, peer, { to, kind: 'denied', name, reason })
+  send<Pick<DeniedMessage, 'to' | 'name'> & { kind: 'refusal' }>(context, peer, { to, kind: 'refusal', name })
 }
 
 /** What was ended since this node was removed says so. */
-export function ofRemoved<T>({ isRemoved }: Turn, outcome: Outcome<T>): Outcome<T> {
+export function ofRemoved<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
   return isRemoved && outcome.kind !== 'ok' ? { ...outcome, reason: removed } : outcome
 }

@@ -31,36 +31,36 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   readonly codec?: MessageCodec<Message>
 
   /** Reads its records. Not called for a part that is added later: that one has none. */
-  start?(turn: Turn & State, event: NodeStart): void
-  request?(turn: Turn & State, event: RequestEvent<Request>): void
+  start?(context: StepContext & State, event: NodeStart): void
+  request?(context: StepContext & State, event: RequestEvent<Request>): void
   /** Cancels an operation and returns its outcome; undefined if this part does not run it. */
-  cancel?(turn: Turn & State, operation: OperationId): Outcome<NodeReply> | undefined
-  message?(turn: Turn & State, from: string, message: Message): void
-  timer?(turn: Turn & State, timer: Timers): void
+  cancel?(context: StepContext & State, operation: OperationId): Outcome<NodeReply> | undefined
+  message?(context: StepContext & State, from: string, message: Message): void
+  timer?(context: StepContext & State, timer: Timers): void
   /** All writes up to this token are on disk. */
-  saved?(turn: Turn & State, token: number): void
-  connected?(turn: Turn & State, event: Extract<PeerEvent, { kind: 'connected' }>): void
-  disconnected?(turn: Turn & State, peer: string): void
+  saved?(context: StepContext & State, token: number): void
+  connected?(context: StepContext & State, event: Extract<PeerEvent, { kind: 'connected' }>): void
+  disconnected?(context: StepContext & State, peer: string): void
   /** A connection has become slow, or has caught up. */
-  pressed?(turn: Turn & State, peer: string, isSlow: boolean): void
+  pressed?(context: StepContext & State, peer: string, isSlow: boolean): void
   /** A sync message has arrived from a peer, which may have restarted. */
-  peerHeard?(turn: Turn & State, peer: string): void
+  peerHeard?(context: StepContext & State, peer: string): void
 
   /** A new epoch has begun. Called at once, before anything else happens in it. */
-  epochChanged?(turn: Turn & State): void
+  epochChanged?(context: StepContext & State): void
   /** Called right after all parts have handled `epochChanged`. */
-  epochEntered?(turn: Turn & State): void
+  epochEntered?(context: StepContext & State): void
   /** The members have changed. Called once the node has no other work in this step. */
-  membersChanged?(turn: Turn & State): void
+  membersChanged?(context: StepContext & State): void
   /** Moves its data to new members, if members keep it. */
   readonly transfers?: Transfers<State>
 
-  beforeEvent?(turn: Turn & State, before: NodeState): void
+  beforeEvent?(context: StepContext & State, before: NodeState): void
   /** Returns true to drop a message of a peer, whichever part it is for. */
-  refuses?(turn: Turn & State, from: string, message: NodeMessage): boolean
+  refuses?(context: StepContext & State, from: string, message: NodeMessage): boolean
   /** Does one piece of work that it has put off in this step. Returns false if there is none. */
-  followUp?(turn: Turn & State): boolean
-  afterEvent?(turn: Turn & State, before: NodeState): void
+  followUp?(context: StepContext & State): boolean
+  afterEvent?(context: StepContext & State, before: NodeState): void
 
   /** The memory that its data takes, for `limits.storeBytesMax`. */
   bytes?(state: State): number
@@ -88,13 +88,13 @@ export interface Transfers<State = unknown> {
   /** The keys of which this member holds data. */
   held(state: State): readonly string[]
   /** Starts to transfer a key, unless that is under way. */
-  start(turn: Turn & State, key: string): void
+  start(context: StepContext & State, key: string): void
 }
 
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
 
 /** A step in progress: the next state, and the effects so far. It is the only mutable thing of a node. */
-export interface Turn extends Mutable<Omit<NodeState, 'aheadMs'>> {
+export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   moment: Moment
   parts: readonly Part[]
   /** Returns a part that the schema does not need; undefined for an unknown name. Throws while its code is not loaded. */

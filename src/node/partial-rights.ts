@@ -17,7 +17,7 @@ import { type Classes, tell } from './class-data'
 import { followWriters, isIn, lacksFor, lacksOf, learn, setLacks, tellLacks, union } from './lacking'
 import type { DataClass, PartialMessage } from './node-message'
 import { classes } from './node-message'
-import type { Taken, Turn } from './part'
+import type { StepContext, Taken } from './part'
 import { endCopies, share, unshare } from './partial'
 import { isSame, type PartialPeer, partialWith, peersOf, type Rights, syncWith } from './partial-state'
 import { endRetake, retake } from './retake'
@@ -33,163 +33,165 @@ export interface Connected extends Pick<Rights, 'peer' | 'role'> {
 }
 
 /** A connection has opened. */
-export function connectPeer(turn: Turn, parts: Classes, { peer, role, hidden, denied }: Connected): void {
-  for (const of of classes) endRetake(turn, parts[of], peer)
-  if (denied !== undefined) followRights(turn, parts, { peer, role, denied: union(denied) })
+export function connectPeer(context: StepContext, settings: Classes, { peer, role, hidden, denied }: Connected): void {
+  for (const of of classes) endRetake(context, settings[of], peer)
+  if (denied !== undefined) followRights(context, settings, { peer, role, denied: union(denied) })
   // What a peer has said in a connection before, it may have said before this one was known here.
-  const lacks = turn.partial.peers.get(peer)?.lacks ?? []
-  introduce(turn, parts, peer, { role, denied: union(hidden), lacks, hidden: [], isSilent: lacks.length > 0 })
+  const lacks = context.partial.peers.get(peer)?.lacks ?? []
+  introduce(context, settings, peer, { role, denied: union(hidden), lacks, hidden: [], isSilent: lacks.length > 0 })
 }
 
 /** Tells a peer what is lacking here, and synchronizes the rest with it: at once if it knows that already. */
-function introduce(turn: Turn, parts: Classes, peer: string, known: PartialPeer): void {
+function introduce(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
   const { denied, lacks } = known
-  const told = lacksFor(turn, parts, peer)
+  const told = lacksFor(context, settings, peer)
   const isSilent = known.isSilent || !told.every(name => denied.includes(name))
-  meet(turn, parts, peer, { ...known, hidden: union(denied, told, lacks), isSilent })
-  if (told.length > 0 || isSilent || turn.partial.writers.size > 0) tellLacks(turn, parts, peer, !isSilent)
+  meet(context, settings, peer, { ...known, hidden: union(denied, told, lacks), isSilent })
+  if (told.length > 0 || isSilent || context.partial.writers.size > 0) tellLacks(context, settings, peer, !isSilent)
 }
 
 /** Other fields are lacking here than before: all peers are told, and share others. */
-function refresh(turn: Turn, parts: Classes, except?: string): void {
-  const { peers } = turn.partial
+function refresh(context: StepContext, settings: Classes, except?: string): void {
+  const { peers } = context.partial
   for (const name of new Set([
-    ...classes.flatMap(of => [...peersOf(turn, of).keys()].filter(name => isReachable(syncWith(turn, of, name), name))),
+    ...classes.flatMap(of =>
+      [...peersOf(context, of).keys()].filter(name => isReachable(syncWith(context, of, name), name)),
+    ),
     ...peers.keys(),
   ])) {
     if (name === except) continue
-    const known = peers.get(name) ?? { role: roleOf(turn, name), denied: [], lacks: [], hidden: [], isSilent: false }
-    if (known.isSilent) tellLacks(turn, parts, name, false)
-    else introduce(turn, parts, name, known)
+    const known = peers.get(name) ?? { role: roleOf(context, name), denied: [], lacks: [], hidden: [], isSilent: false }
+    if (known.isSilent) tellLacks(context, settings, name, false)
+    else introduce(context, settings, name, known)
   }
 }
 
 /** A connection has closed. */
-export function disconnectPeer(turn: Turn, parts: Classes, peer: string): void {
-  const isFetching = classes.some(of => turn[of].retake?.peer === peer && turn[of].retake?.fewer !== undefined)
-  for (const of of classes) endRetake(turn, parts[of], peer)
-  unshare(turn, parts, peer)
-  if (isFetching) refresh(turn, parts, peer)
-  const { peers } = turn.partial
+export function disconnectPeer(context: StepContext, settings: Classes, peer: string): void {
+  const isFetching = classes.some(of => context[of].retake?.peer === peer && context[of].retake?.fewer !== undefined)
+  for (const of of classes) endRetake(context, settings[of], peer)
+  unshare(context, settings, peer)
+  if (isFetching) refresh(context, settings, peer)
+  const { peers } = context.partial
   const known = peers.get(peer)
   const isKept = known !== undefined && known.lacks.length > 0 && peers.size < peersMax
-  remember(turn, peer, isKept ? { ...known, isSilent: true } : undefined)
+  remember(context, peer, isKept ? { ...known, isSilent: true } : undefined)
 }
 
 /** A peer tells what it lacks, of its own accord or as an answer. */
-export function hearPartial(
-  turn: Turn,
-  parts: Classes,
+export function receivePartial(
+  context: StepContext,
+  settings: Classes,
   from: string,
   { isAnswer, lacks, writers }: PartialMessage,
 ): void {
   learn(
-    turn,
-    writers.filter(({ writer }) => isBelieved(turn, from, writer)),
+    context,
+    writers.filter(({ writer }) => isBelieved(context, from, writer)),
   )
-  const before = turn.partial.peers.get(from)
-  const { role, denied } = before ?? { role: roleOf(turn, from), denied: [] }
-  const hidden = union(denied, lacks, lacksFor(turn, parts, from))
-  if (!isAnswer) tellLacks(turn, parts, from, true)
+  const before = context.partial.peers.get(from)
+  const { role, denied } = before ?? { role: roleOf(context, from), denied: [] }
+  const hidden = union(denied, lacks, lacksFor(context, settings, from))
+  if (!isAnswer) tellLacks(context, settings, from, true)
   if (before?.isSilent || !isSame(before?.hidden ?? [], hidden))
-    meet(turn, parts, from, { role, denied, lacks, hidden, isSilent: false })
+    meet(context, settings, from, { role, denied, lacks, hidden, isSilent: false })
 }
 
-function roleOf(turn: Turn, peer: string): PeerRole | undefined {
-  return syncWith(turn, 'eventual', peer).peers.get(peer)?.role
+function roleOf(context: StepContext, peer: string): PeerRole | undefined {
+  return syncWith(context, 'eventual', peer).peers.get(peer)?.role
 }
 
 /** Whether nothing that a peer says of a class of data is heard yet. It is asked again, as the question may be lost. */
-export function isSilent(turn: Turn, parts: Classes, of: DataClass, from: string): boolean {
-  const { retake } = turn[of]
+export function isSilent(context: StepContext, settings: Classes, of: DataClass, from: string): boolean {
+  const { retake } = context[of]
   if (retake?.fewer !== undefined) return retake.peer !== from
-  const { lacks, peers } = turn.partial
+  const { lacks, peers } = context.partial
   if (!(peers.get(from)?.isSilent ?? lacks.length > 0)) return false
-  note(turn, 'peer has not said what it lacks')
-  tellLacks(turn, parts, from, false)
+  note(context, 'peer has not said what it lacks')
+  tellLacks(context, settings, from, false)
   return true
 }
 
 /** The replica of a class was replaced by the copy of a peer, which may have other fields. */
-export function followCopy(turn: Turn, parts: Classes, { of, without }: Taken): void {
-  const { size } = turn.partial.copies
-  if (without !== undefined) setLacks(turn, parts, of, without)
-  endCopies(turn, of)
+export function followCopy(context: StepContext, settings: Classes, { of, without }: Taken): void {
+  const { size } = context.partial.copies
+  if (without !== undefined) setLacks(context, settings, of, without)
+  endCopies(context, of)
   // Else a server that is about to send more fields would hear that they are lacking, and leave them out.
-  if (without !== undefined || turn.partial.copies.size < size) {
-    followWriters(turn, parts)
-    refresh(turn, parts)
+  if (without !== undefined || context.partial.copies.size < size) {
+    followWriters(context, settings)
+    refresh(context, settings)
   }
-  const { rights } = turn.partial
-  if (rights !== undefined && isReachable(syncWith(turn, of, rights.peer), rights.peer))
-    followRights(turn, parts, rights)
+  const { rights } = context.partial
+  if (rights !== undefined && isReachable(syncWith(context, of, rights.peer), rights.peer))
+    followRights(context, settings, rights)
 }
 
-function meet(turn: Turn, parts: Classes, peer: string, known: PartialPeer): void {
+function meet(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
   const { hidden, role } = known
-  remember(turn, peer, hidden.length + turn.partial.lacks.length > 0 ? known : undefined)
-  if (known.isSilent) unshare(turn, parts, peer)
-  else share(turn, parts, { kind: 'connected', peer, ...(role && { role }) }, hidden)
+  remember(context, peer, hidden.length + context.partial.lacks.length > 0 ? known : undefined)
+  if (known.isSilent) unshare(context, settings, peer)
+  else share(context, settings, { kind: 'connected', peer, ...(role && { role }) }, hidden)
 }
 
-function remember(turn: Turn, peer: string, known: PartialPeer | undefined): void {
-  if (known === undefined && !turn.partial.peers.has(peer)) return
-  const peers = new Map(turn.partial.peers)
+function remember(context: StepContext, peer: string, known: PartialPeer | undefined): void {
+  if (known === undefined && !context.partial.peers.has(peer)) return
+  const peers = new Map(context.partial.peers)
   if (known === undefined) peers.delete(peer)
   else peers.set(peer, known)
-  turn.partial = partialWith(turn.partial, { peers })
+  context.partial = partialWith(context.partial, { peers })
 }
 
 /** Nobody speaks for others that are here themselves. Of others, a peer is believed as it is with what it passes on of them. */
-function isBelieved(turn: Turn, from: string, writer: string): boolean {
+function isBelieved(context: StepContext, from: string, writer: string): boolean {
   const name = writer.split('#')[0] as string
-  return name === from || (name !== turn.self && !peersOf(turn, 'eventual').has(name))
+  return name === from || (name !== context.self && !peersOf(context, 'eventual').has(name))
 }
 
 /**
  * A peer decides which fields this node can read. If they are others than before, its copy is taken: what is here has seen changes
  * whose content in these fields it never had, or holds what must not be sent any more.
  */
-function followRights(turn: Turn, parts: Classes, rights: Rights): void {
+function followRights(context: StepContext, settings: Classes, rights: Rights): void {
   const { peer, role, denied } = rights
-  turn.partial = partialWith(turn.partial, { rights })
+  context.partial = partialWith(context.partial, { rights })
   let isChanged = false
   for (const of of classes) {
-    const before = lacksOf(turn, parts, of)
-    const fields = denied.filter(name => isIn(parts, of, name))
-    const { replica } = turn[of].sync
+    const before = lacksOf(context, settings, of)
+    const fields = denied.filter(name => isIn(settings, of, name))
+    const { replica } = context[of].sync
     // A record that only a newer program can read would be lost.
-    const isKept = turn.kept.some(key => key.startsWith(`${of}/`))
-    if (isSame(before, fields) || turn[of].retake !== undefined || isKept) continue
+    const isKept = context.kept.some(key => key.startsWith(`${of}/`))
+    if (isSame(before, fields) || context[of].retake !== undefined || isKept) continue
     isChanged = true
     const more = before.filter(name => !fields.includes(name))
-    if (more.length === 0 && neverHeld(replica, parts[of].type, fields)) {
-      setLacks(turn, parts, of, fields)
+    if (more.length === 0 && neverHeld(replica, settings[of].type, fields)) {
+      setLacks(context, settings, of, fields)
       learn(
-        turn,
-        ownWriters(turn, of).map(writer => ({ writer, without: fields })),
+        context,
+        ownWriters(context, of).map(writer => ({ writer, without: fields })),
       )
       continue
     }
     // What writers did who may have changed these fields is complete there only.
-    const isWhole = (id: string) => more.every(name => turn.partial.writers.get(id)?.includes(name))
+    const isWhole = (id: string) => more.every(name => context.partial.writers.get(id)?.includes(name))
     const awaited = mapReplicas(replica.seen, (runs, id) => (more.length === 0 || isWhole(id) ? undefined : runs))
-    tell(turn, parts[of], { kind: 'connected', peer, role })
-    retake(turn, parts[of], peer, undefined, { fields, awaited })
+    tell(context, settings[of], { kind: 'connected', peer, role })
+    retake(context, settings[of], peer, undefined, { fields, awaited })
   }
   if (!isChanged) return
-  followWriters(turn, parts)
-  refresh(turn, parts, peer)
+  followWriters(context, settings)
+  refresh(context, settings, peer)
 }
 
 /** The writers that this node has used since its start: a page takes a new one each time it is hidden. */
-function ownWriters(turn: Turn, of: DataClass): readonly string[] {
-  const { sync } = turn[of]
+function ownWriters(context: StepContext, of: DataClass): readonly string[] {
+  const { sync } = context[of]
   const made = subtractContexts(
     sync.replica.seen,
     broughtBy(sync, () => true),
   ).ids
-  return made.filter(id => id !== sync.replica.id && replicaIdParts(id).name === turn.self)
+  return made.filter(id => id !== sync.replica.id && replicaIdParts(id).name === context.self)
 }
 
 /** Whether no change of a replica concerns these fields, as far as its log tells. */

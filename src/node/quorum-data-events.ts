@@ -18,7 +18,7 @@ import type { Part } from './part'
 import type { Copy } from './quorum-copy'
 import { copiesOf } from './quorum-copy'
 import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './quorum-data'
-import { askedForCopy, loadCopies, type QuorumDatum, type QuorumParts, understood } from './quorum-data-replica'
+import { askedForCopy, loadCopies, type QuorumDatum, type QuorumSettings, understood } from './quorum-data-replica'
 import type { QuorumContext, QuorumProxyWork, QuorumRequest, QuorumRun, WithQuorum } from './quorum-data-state'
 import { emptyQuorumData } from './quorum-data-state'
 import { proxyWorkFor } from './quorum-proxy'
@@ -33,7 +33,7 @@ import { sizeOfPart } from './size'
  */
 export function quorumPart(
   fields: { readonly [key: string]: Quorum<AnyCrdt> },
-  { sync, limits, judge, groups = {} }: NodeOptions,
+  { sync, limits, changeFilter, groups = {} }: NodeOptions,
   operationsMax: number,
 ): Part<WithQuorum, QuorumMessage, QuorumRequest, RunTimer> {
   const keys = Object.keys(fields)
@@ -45,29 +45,30 @@ export function quorumPart(
     Object.entries(fields).map(([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }]),
   )
   const { fieldBytesMax } = heldLimits(limits)
-  const parts: QuorumParts = { data, operationsMax, limits: sync?.limits ?? {}, fieldBytesMax, judge }
+  const settings: QuorumSettings = { data, operationsMax, limits: sync?.limits ?? {}, fieldBytesMax, changeFilter }
   return {
     name: 'quorum',
     requests: ['quorum'],
     initial: { quorum: emptyQuorumData() },
     codec: quorumCodec,
-    start: (turn, event) => loadCopies(turn, parts, event),
-    request(turn, event) {
-      if (!isHiddenRequest(turn, groups, event.request.key, event)) requestQuorum(turn, parts, event)
+    start: (context, event) => loadCopies(context, settings, event),
+    request(context, event) {
+      if (!isHiddenRequest(context, groups, event.request.key, event)) requestQuorum(context, settings, event)
     },
-    cancel: (turn, id) => endQuorum(turn, parts, id),
-    message(turn, from, message) {
-      if (!isHiddenAsk(turn, groups, from, message)) hearQuorum(turn, parts, from, message)
+    cancel: (context, id) => endQuorum(context, settings, id),
+    message(context, from, message) {
+      if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
     },
-    timer: (turn, timer) => quorumTimer(turn, parts, timer),
-    epochChanged: turn => abortOutdated(turn, turn.quorum.running, (run, event) => step(turn, data, run, event)),
+    timer: (context, timer) => quorumTimer(context, settings, timer),
+    epochChanged: context =>
+      abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
     transfers: {
       keys,
       held: ({ quorum }) => [...keys.filter(key => champGet(quorum.replica.copies, key) !== undefined), ...quorum.lost],
-      start(turn, key) {
-        if (turn.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
+      start(context, key) {
+        if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
         // It does not queue: operations under way may be waiting for the next members.
-        beginBeside(turn, data, { id: ownId(turn), key, work: { kind: 'transfer' } })
+        beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
       },
     },
     bytes: ({ quorum }) => sizeOfPart(quorum.replica.copies),
@@ -75,47 +76,52 @@ export function quorumPart(
 }
 
 /** A message of quorum data came, perhaps from this node itself. */
-function hearQuorum(turn: QuorumContext, parts: QuorumParts, from: string, message: QuorumMessage): void {
+function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
   if (message.kind === 'read' || message.kind === 'write') {
-    const work = proxyWorkFor(turn, parts, from, message)
-    if (work === undefined) askedForCopy(turn, parts, from, message)
-    else if (work !== 'answered') look(turn, parts, message.key, work)
+    const work = proxyWorkFor(context, settings, from, message)
+    if (work === undefined) askedForCopy(context, settings, from, message)
+    else if (work !== 'answered') look(context, settings, message.key, work)
     return
   }
-  const run = answeredRun(turn, turn.quorum.running, message.name)
+  const run = answeredRun(context, context.quorum.running, message.name)
   if (run === undefined) return
-  const came = { from, call: message.name.call, ...turn.moment }
+  const came = { from, call: message.name.call, ...context.moment }
   // What a read brings back to members it need not: they look for themselves.
   const isRepair = run.made === undefined && run.state.phase === 'store'
-  const isDecided = run.work.kind === 'quorum' && !isRepair && votersOf(turn.members).includes(from)
+  const isDecided = run.work.kind === 'quorum' && !isRepair && votersOf(context.members).includes(from)
   if (message.kind === 'denied' && isDecided) {
-    denied(turn, parts, run, message.reason)
+    denied(context, settings, run, message.reason)
     return
   }
-  const answer = understood(turn, from, () => answerOf(parts, run, message))
-  if (answer === undefined) step(turn, parts.data, run, { kind: 'failure', isCertain: true, ...came })
-  else understood(turn, from, () => step(turn, parts.data, run, { kind: 'answer', answer, ...came }))
+  const answer = understood(context, from, () => answerOf(settings, run, message))
+  if (answer === undefined) step(context, settings.data, run, { kind: 'failure', isCertain: true, ...came })
+  else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
 }
 
 /** Reads for a peer. It does one thing at a time to a datum, so whatever else it has asked for it has given up. */
-function look(turn: QuorumContext, { data, operationsMax }: QuorumParts, key: string, work: QuorumProxyWork): void {
-  const { running } = turn.quorum
+function look(
+  context: QuorumContext,
+  { data, operationsMax }: QuorumSettings,
+  key: string,
+  work: QuorumProxyWork,
+): void {
+  const { running } = context.quorum
   const itsOwn = running.find(each => each.key === key && each.work.kind === 'proxy' && each.work.from === work.from)
   if (itsOwn !== undefined && isSameAsk((itsOwn.work as QuorumProxyWork).name, work.name)) return
-  if (itsOwn !== undefined) take(turn, itsOwn)
-  if (running.length < operationsMax) beginBeside(turn, data, { id: ownId(turn), key, work })
+  if (itsOwn !== undefined) take(context, itsOwn)
+  if (running.length < operationsMax) beginBeside(context, data, { id: ownId(context), key, work })
 }
 
 /** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has stored it already. */
-function denied(turn: QuorumContext, { data }: QuorumParts, run: QuorumRun, reason: string): void {
+function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun, reason: string): void {
   const mayHold = run.mayHold || run.state.slots.some(({ state }) => state === 'yes')
-  take(turn, run)
-  finish(turn, data, { ...run, mayHold }, failed(reason))
+  take(context, run)
+  finish(context, data, { ...run, mayHold }, failed(reason))
 }
 
 /** Undefined for a refusal. Throws what a copy throws that does not decode. */
 function answerOf(
-  { data, limits }: QuorumParts,
+  { data, limits }: QuorumSettings,
   { key, epoch }: QuorumRun,
   message: Extract<QuorumMessage, { kind: 'found' | 'nothing' | 'stored' | 'refusal' | 'denied' }>,
 ): QuorumAnswer<Copy> | undefined {
@@ -126,14 +132,14 @@ function answerOf(
 }
 
 /** A timer of a round, perhaps one that is over. */
-function quorumTimer(turn: QuorumContext, { data }: QuorumParts, [, , attempt, timer]: RunTimer): void {
-  const run = turn.quorum.running.find(each => each.attempt === attempt)
+function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , attempt, timer]: RunTimer): void {
+  const run = context.quorum.running.find(each => each.attempt === attempt)
   if (run === undefined) return
   if (timer !== 'pause') {
-    step(turn, data, run, { kind: 'timer', timer, ...turn.moment })
+    step(context, data, run, { kind: 'timer', timer, ...context.moment })
     return
   }
-  take(turn, run)
+  take(context, run)
   // Others have carried it over.
-  if (run.work.kind !== 'transfer' || run.epoch === turn.members.epoch) begin(turn, data, run)
+  if (run.work.kind !== 'transfer' || run.epoch === context.members.epoch) begin(context, data, run)
 }

@@ -14,7 +14,7 @@ import type { Quorum } from '../policy/quorum'
 import { quorumReplica } from '../quorum/quorum-replica'
 import { ForkedReplicaError } from '../replica/chain'
 import { checked, opened } from './blobs'
-import type { Judge } from './incoming'
+import type { ChangeFilter } from './incoming'
 import { votersOf } from './members'
 import type { NodeStart } from './node-event'
 import { isOfOtherEpoch } from './operations'
@@ -30,14 +30,14 @@ export interface QuorumDatum {
 }
 
 /** What quorum data are made of. */
-export interface QuorumParts {
+export interface QuorumSettings {
   readonly data: ReadonlyMap<string, QuorumDatum>
   readonly operationsMax: number
   readonly limits: Limits
   /** How much memory a copy may take. */
   readonly fieldBytesMax: number
   /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
-  readonly judge: Judge | undefined
+  readonly changeFilter: ChangeFilter | undefined
 }
 
 const prefix = 'quorum/'
@@ -47,46 +47,46 @@ const copyMark = 0x53a3
 export type CopyAsk = Extract<QuorumMessage, { kind: 'read' | 'write' }>
 
 /** Another member, or this node itself, asks for a copy or brings one. */
-export function askedForCopy(turn: QuorumContext, parts: QuorumParts, from: string, ask: CopyAsk): void {
+export function askedForCopy(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
-  if (isOfOtherEpoch(turn, from, epoch)) return
-  const { members, quorum, voting, self } = turn
-  const datum = parts.data.get(key)
+  if (isOfOtherEpoch(context, from, epoch)) return
+  const { members, quorum, voting, self } = context
+  const datum = settings.data.get(key)
   const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
   // Not refused: who is refused takes it that no copy of the ask is ever taken. It asks again.
-  if (voting.held.length >= parts.operationsMax) {
-    note(turn, 'ask dropped')
+  if (voting.held.length >= settings.operationsMax) {
+    note(context, 'ask dropped')
     return
   }
   if (datum === undefined || !isServed) {
-    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
     return
   }
   const { copies } = datum
-  const answered = understood(turn, from, () => {
+  const answered = understood(context, from, () => {
     const { answer } = quorumReplica<Copy>({ id: self, epoch, join: copies.join })
     const about = { key, epoch, target: self }
     if (ask.kind === 'read') return answer(quorum.replica, { ...about, kind: 'read' })
-    return answer(quorum.replica, { ...about, kind: 'write', versioned: copies.decode(ask.copy, parts.limits) })
+    return answer(quorum.replica, { ...about, kind: 'write', versioned: copies.decode(ask.copy, settings.limits) })
   })
   const copy = answered && champGet(answered.state.copies, key)
-  const isLarger = answered !== undefined && exceeds(parts.fieldBytesMax, copy, champGet(quorum.replica.copies, key))
-  if (isLarger) note(turn, 'copy too large')
+  const isLarger = answered !== undefined && exceeds(settings.fieldBytesMax, copy, champGet(quorum.replica.copies, key))
+  if (isLarger) note(context, 'copy too large')
   if (answered === undefined || isLarger) {
-    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
     return
   }
   if (answered.state !== quorum.replica) {
     persistVote(
-      turn,
+      context,
       prefix + key,
       checked(copyMark, to => to.blob(copies.encode(copy as Copy))),
     )
-    turn.quorum = { ...turn.quorum, replica: answered.state }
+    context.quorum = { ...context.quorum, replica: answered.state }
   }
-  if (ask.kind === 'write') answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'stored', name })
-  else if (copy === undefined) answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'nothing', name })
-  else answerWhenSaved<QuorumMessage>(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) })
+  if (ask.kind === 'write') answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
+  else if (copy === undefined) answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'nothing', name })
+  else answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) })
 }
 
 /** Whether a copy takes more memory than it may, and more than the one before it. */
@@ -100,13 +100,13 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
  * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of a newer schema is no fault of the peer's; any
  * other that does not decode, or forks what is held, ends the connection.
  */
-export function understood<Whole>(turn: QuorumContext, from: string, make: () => Whole): Whole | undefined {
+export function understood<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
     return make()
   } catch (error) {
     if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
-    note(turn, 'copy refused')
-    if (!isNewer(error)) turn.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+    note(context, 'copy refused')
+    if (!isNewer(error)) context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
     return undefined
   }
 }
@@ -122,27 +122,27 @@ function isNewer(error: unknown): boolean {
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
-export function loadCopies(turn: QuorumContext, { data }: QuorumParts, { records, damaged }: NodeStart): void {
-  turn.damaged = [...turn.damaged, ...damaged.filter(record => record.startsWith(prefix))]
+export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { records, damaged }: NodeStart): void {
+  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(prefix))]
   for (const [key, { copies }] of data) {
     const bytes = records.get(prefix + key)
     if (bytes === undefined) continue
     try {
       const copy = copies.decode(opened(bytes, copyMark, from => from.blob()))
-      const { copies: before, hints } = turn.quorum.replica
-      turn.quorum = { ...turn.quorum, replica: { copies: champSet(before, key, copy), hints } }
+      const { copies: before, hints } = context.quorum.replica
+      context.quorum = { ...context.quorum, replica: { copies: champSet(before, key, copy), hints } }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       invariant(error.code !== 'type', 'schema', () => {
         return `The record ${prefix}${key} on disk is of another type. ${error.message} Open it with the schema that wrote it, or give a changed datum a new name.`
       })
-      lose(turn, key, isNewer(error) ? 'kept' : 'damaged')
+      lose(context, key, isNewer(error) ? 'kept' : 'damaged')
     }
   }
 }
 
-function lose(turn: QuorumContext, key: string, as: 'damaged' | 'kept'): void {
-  turn.quorum = { ...turn.quorum, lost: [...turn.quorum.lost, key] }
-  turn[as] = [...turn[as], prefix + key]
-  note(turn, `quorum record ${as}`)
+function lose(context: QuorumContext, key: string, as: 'damaged' | 'kept'): void {
+  context.quorum = { ...context.quorum, lost: [...context.quorum.lost, key] }
+  context[as] = [...context[as], prefix + key]
+  note(context, `quorum record ${as}`)
 }

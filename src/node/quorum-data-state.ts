@@ -10,7 +10,7 @@ import { noHints } from '../quorum/hints'
 import type { QuorumReplicaState } from '../quorum/quorum-replica'
 import type { QuorumOperation } from '../quorum/quorum-state'
 import type { AskName } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import type { Copy, Made, QuorumRecipe } from './quorum-copy'
 
 /** The quorum data of a node. */
@@ -92,4 +92,4 @@ export interface WithQuorum {
   quorum: QuorumDataState
 }
 
-export type QuorumContext = Turn & WithQuorum
+export type QuorumContext = StepContext & WithQuorum

@@ -25,7 +25,7 @@ import type { Members } from './members'
 import type { NodeReply, RequestEvent } from './node-event'
 import { admissionProblem, carryOutRun, doubted, newAttempt, ofRemoved, removed, withRun } from './operations'
 import type { Copy, Made, QuorumRecipe } from './quorum-copy'
-import type { QuorumDatum, QuorumParts } from './quorum-data-replica'
+import type { QuorumDatum, QuorumSettings } from './quorum-data-replica'
 import type { QuorumAsked, QuorumContext, QuorumRequest, QuorumRun, QuorumWork } from './quorum-data-state'
 import { answerFound } from './quorum-proxy'
 import type { QuorumMessage } from './quorum-wire'
@@ -41,71 +41,76 @@ type Between = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
 
 /** A client asks. One operation a key runs at a time, in the order in which they came. */
 export function requestQuorum(
-  turn: QuorumContext,
-  { data, operationsMax }: QuorumParts,
+  context: QuorumContext,
+  { data, operationsMax }: QuorumSettings,
   { operation: id, request, isRetry = false }: RequestEvent<QuorumRequest>,
 ): void {
-  const { running, waiting } = turn.quorum
+  const { running, waiting } = context.quorum
   if ([...running, ...waiting].some(each => each.id === id)) return
   const { key } = request
   const problem = data.has(key)
-    ? admissionProblem(turn, running.length + waiting.length, operationsMax)
+    ? admissionProblem(context, running.length + waiting.length, operationsMax)
     : `There is no quorum datum ${key}.`
-  if (problem !== undefined) reply(turn, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
+  if (problem !== undefined) reply(context, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
   else {
-    turn.quorum = { ...turn.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
-    pump(turn, data, key)
+    context.quorum = { ...context.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
+    pump(context, data, key)
   }
 }
 
-type Data = QuorumParts['data']
+type Data = QuorumSettings['data']
 
 /** Begins the next operation of a key, if none runs. */
-function pump(turn: QuorumContext, data: Data, key: string): void {
-  const { running, waiting } = turn.quorum
+function pump(context: QuorumContext, data: Data, key: string): void {
+  const { running, waiting } = context.quorum
   if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
   const next = waiting.find(each => each.key === key)
   if (next === undefined) return
-  turn.quorum = { ...turn.quorum, waiting: waiting.filter(each => each !== next) }
-  begin(turn, data, { ...next, made: undefined, mayHold: next.isRetry || turn.quorum.made.has(next.id), misses: 0 })
+  context.quorum = { ...context.quorum, waiting: waiting.filter(each => each !== next) }
+  begin(context, data, {
+    ...next,
+    made: undefined,
+    mayHold: next.isRetry || context.quorum.made.has(next.id),
+    misses: 0,
+  })
 }
 
 /** Begins something that does not wait for what clients have asked for. */
-export function beginBeside(turn: QuorumContext, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
-  begin(turn, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
+export function beginBeside(context: QuorumContext, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
+  begin(context, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
 /** The next round: what there is, or what was made of it to the members. */
-export function begin(turn: QuorumContext, data: Data, between: Between): void {
-  const { members, moment, quorum } = turn
+export function begin(context: QuorumContext, data: Data, between: Between): void {
+  const { members, moment, quorum } = context
   const { id, key, work, made } = between
   const { declared, copies } = data.get(key) as QuorumDatum
-  const problem = turn.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
+  const problem = context.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
   if (problem !== undefined) {
-    finish(turn, data, between, failed(problem))
+    finish(context, data, between, failed(problem))
     return
   }
   const about = { id, key, plan: planAmong(declared, members, work), join: copies.join }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
-  const attempt = newAttempt(turn, quorum.rounds)
+  const attempt = newAttempt(context, quorum.rounds)
   const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
-  turn.quorum = { ...quorum, rounds: quorum.rounds + 1, running: [...quorum.running, run] }
-  step(turn, data, run, { kind: 'begin', ...moment })
+  context.quorum = { ...quorum, rounds: quorum.rounds + 1, running: [...quorum.running, run] }
+  step(context, data, run, { kind: 'begin', ...moment })
 }
 
 /** Lets a round hear something, and does what it asks for. */
-export function step(turn: QuorumContext, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
+export function step(context: QuorumContext, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
   const { copies } = data.get(run.key) as QuorumDatum
   const { state, effects } = run.round.step(run.state, event)
   const { epoch, key } = run
   const next = { ...run, state }
-  turn.quorum = { ...turn.quorum, running: withRun(turn.quorum.running, next) }
-  carryOutRun(turn, run, effects, {
+  context.quorum = { ...context.quorum, running: withRun(context.quorum.running, next) }
+  carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      if (ask.kind === 'read') send<QuorumMessage>(turn, to, { to: 'quorum', kind: 'read', name, epoch, key })
+      if (ask.kind === 'read') send<QuorumMessage>(context, to, { to: 'quorum', kind: 'read', name, epoch, key })
       else
-        send<QuorumMessage>(turn, to, {
+        send<QuorumMessage>(context, to, {
           to: 'quorum',
           kind: 'write',
           name,
@@ -114,33 +119,36 @@ export function step(turn: QuorumContext, data: Data, run: QuorumRun, event: Quo
           copy: copies.encode(ask.versioned),
         })
     },
-    done: outcome => ended(turn, data, next, outcome),
+    done: outcome => ended(context, data, next, outcome),
   })
 }
 
 /** A round is over: the operation is done, goes on, or is given up. */
-function ended(turn: QuorumContext, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
-  const { members, isRemoved } = turn
+function ended(context: QuorumContext, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
+  const { members, isRemoved } = context
   if (outcome.kind === 'ok') {
-    take(turn, run)
-    found(turn, data, run, outcome)
+    take(context, run)
+    found(context, data, run, outcome)
     return
   }
   const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
   if (run.epoch < members.epoch && !isRemoved) {
-    take(turn, run)
+    take(context, run)
     // It was ended because the members are others now. What it has made it stores among them, and nothing else.
     if (run.work.kind !== 'quorum') return
-    note(turn, 'operation goes on in a new epoch')
-    begin(turn, data, next)
+    note(context, 'operation goes on in a new epoch')
+    begin(context, data, next)
   } else if (!isRemoved && isPatient(data, run)) {
     // It keeps its place, so that what was asked later comes later.
-    turn.quorum = { ...turn.quorum, running: withRun(turn.quorum.running, { ...next, misses: run.misses + 1 }) }
-    setTimer(turn, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
-    note(turn, 'no quorum, asked again')
+    context.quorum = {
+      ...context.quorum,
+      running: withRun(context.quorum.running, { ...next, misses: run.misses + 1 }),
+    }
+    setTimer(context, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
+    note(context, 'no quorum, asked again')
   } else {
-    take(turn, run)
-    finish(turn, data, next, ofRemoved(turn, outcome))
+    take(context, run)
+    finish(context, data, next, ofRemoved(context, outcome))
   }
 }
 
@@ -149,13 +157,13 @@ function isPatient(data: Data, { key, work }: QuorumRun): boolean {
 }
 
 /** Takes an operation out of those that run. */
-export function take(turn: QuorumContext, { attempt }: QuorumRun): void {
-  turn.quorum = { ...turn.quorum, running: turn.quorum.running.filter(each => each.attempt !== attempt) }
+export function take(context: QuorumContext, { attempt }: QuorumRun): void {
+  context.quorum = { ...context.quorum, running: context.quorum.running.filter(each => each.attempt !== attempt) }
 }
 
 /** What a quorum holds was read, or what was made is held by one. */
 function found(
-  turn: QuorumContext,
+  context: QuorumContext,
   data: Data,
   run: QuorumRun,
   outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
@@ -164,31 +172,31 @@ function found(
   const { copies } = data.get(key) as QuorumDatum
   const { kind: _, value: copy, ...answers } = outcome
   if (work.kind === 'transfer') {
-    turn.voting = votingWith(turn.voting, { transferred: [...turn.voting.transferred, key] })
+    context.voting = votingWith(context.voting, { transferred: [...context.voting.transferred, key] })
     return
   }
   if (work.kind === 'proxy') {
-    answerFound(turn, copies, work, copy)
+    answerFound(context, copies, work, copy)
     return
   }
   if (made !== undefined || work.recipe === undefined) {
     const value = made === undefined ? copies.shown(copy) : made.shown
-    finish(turn, data, run, ok({ kind: 'shown', value }, answers))
+    finish(context, data, run, ok({ kind: 'shown', value }, answers))
     return
   }
   let next: Made | 'nothing' | 'forgotten'
   try {
-    next = makeOf(turn, data, run, copy, work.recipe)
+    next = makeOf(context, data, run, copy, work.recipe)
   } catch (error) {
-    finish(turn, data, run, failed(`The change threw: ${String(error)}`))
+    finish(context, data, run, failed(`The change threw: ${String(error)}`))
     return
   }
-  if (next === 'nothing') finish(turn, data, run, ok({ kind: 'shown', value: copies.shown(copy) }, answers))
-  else if (next !== 'forgotten') begin(turn, data, { ...run, made: next })
+  if (next === 'nothing') finish(context, data, run, ok({ kind: 'shown', value: copies.shown(copy) }, answers))
+  else if (next !== 'forgotten') begin(context, data, { ...run, made: next })
   else {
-    note(turn, 'change of another life')
+    note(context, 'change of another life')
     finish(
-      turn,
+      context,
       data,
       run,
       unknown(run.id, 'It was begun by another store, or before this one was opened. Read what came of it.'),
@@ -198,13 +206,13 @@ function found(
 
 /** What a change writes: the same as before when it is asked for again, since another change would be one more. */
 function makeOf(
-  turn: QuorumContext,
+  context: QuorumContext,
   data: Data,
   { id, key, isRetry }: QuorumRun,
   copy: Copy | undefined,
   recipe: QuorumRecipe,
 ): Made | 'nothing' | 'forgotten' {
-  const { quorum, moment, self } = turn
+  const { quorum, moment, self } = context
   const { copies } = data.get(key) as QuorumDatum
   const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
   if (before !== undefined) return { copy: before, shown: copies.shownAfter(copy, before), last: undefined }
@@ -222,23 +230,23 @@ function makeOf(
   const latest = new Map(quorum.made).set(id, made.copy)
   if (latest.size > madeMax) latest.delete(latest.keys().next().value as typeof id)
   const last = made.last === undefined ? quorum.last : new Map(quorum.last).set(key, made.last)
-  turn.quorum = { ...turn.quorum, made: latest, last }
+  context.quorum = { ...context.quorum, made: latest, last }
   return made
 }
 
 /** Tells the client, and begins what waits. */
-export function finish(turn: QuorumContext, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
+export function finish(context: QuorumContext, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
   // Without an answer the peer asks again.
   if (between.work.kind === 'proxy') return
   const told = outcomeOf(between, outcome)
-  if (told.kind === 'failed' && turn.quorum.made.has(between.id)) {
+  if (told.kind === 'failed' && context.quorum.made.has(between.id)) {
     // Whoever asks again, since it has not heard that, must not bring it to life.
-    const made = new Map(turn.quorum.made)
+    const made = new Map(context.quorum.made)
     made.delete(between.id)
-    turn.quorum = { ...turn.quorum, made }
+    context.quorum = { ...context.quorum, made }
   }
-  reply(turn, between.id, told)
-  pump(turn, data, between.key)
+  reply(context, between.id, told)
+  pump(context, data, between.key)
 }
 
 /** A change that may be somewhere has not failed. */
@@ -252,25 +260,25 @@ function outcomeOf(
 
 /** Ends an operation that nobody waits for any more; undefined when it is not under way. */
 export function endQuorum(
-  turn: QuorumContext,
-  { data }: QuorumParts,
+  context: QuorumContext,
+  { data }: QuorumSettings,
   id: QuorumAsked['id'],
 ): Outcome<NodeReply> | undefined {
-  const { running, waiting } = turn.quorum
+  const { running, waiting } = context.quorum
   const asked = waiting.find(each => each.id === id)
   const run = running.find(each => each.id === id)
   const given = asked ?? run
   if (given === undefined) return undefined
-  turn.quorum = {
-    ...turn.quorum,
+  context.quorum = {
+    ...context.quorum,
     running: running.filter(each => each !== run),
     waiting: waiting.filter(each => each !== asked),
   }
   // A round of writes that is under way may have reached somebody.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
   const outcome = outcomeOf({ ...given, mayHold }, failed('It found no quorum in time.'))
-  reply(turn, id, outcome)
-  pump(turn, data, given.key)
+  reply(context, id, outcome)
+  pump(context, data, given.key)
   return outcome
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a member does about quorum data for peers that have no vote, where changes are judged.
+ * What a member does about quorum data for peers that have no vote, where changes are filtered.
  *
  * Who may not write may still read, and a read with awaited repair brings members what they lack. They take nothing from such a peer: a
  * member looks itself whether the others hold it. It finds it, since it has told such a peer only what enough members hold.
@@ -10,55 +10,55 @@ import { shownBy } from './incoming'
 import { votersOf } from './members'
 import { deny, rejectedBy } from './operations'
 import type { Copies, Copy } from './quorum-copy'
-import { type CopyAsk, type QuorumParts, understood } from './quorum-data-replica'
+import { type CopyAsk, type QuorumSettings, understood } from './quorum-data-replica'
 import type { QuorumContext, QuorumProxyWork } from './quorum-data-state'
 import type { QuorumMessage } from './quorum-wire'
 import { note, send } from './turn'
 
 /** The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it needs none. */
 export function proxyWorkFor(
-  turn: QuorumContext,
-  { data, judge, limits }: QuorumParts,
+  context: QuorumContext,
+  { data, changeFilter, limits }: QuorumSettings,
   from: string,
   ask: CopyAsk,
 ): QuorumProxyWork | 'answered' | undefined {
-  const { members, self, quorum } = turn
+  const { members, self, quorum } = context
   const { name, key, epoch } = ask
   const [voters, datum] = [votersOf(members), data.get(key)]
-  if (judge === undefined || voters.includes(from) || datum === undefined) return undefined
+  if (changeFilter === undefined || voters.includes(from) || datum === undefined) return undefined
   // It is refused, or asked again.
   if (epoch !== members.epoch || !voters.includes(self) || quorum.lost.includes(key)) return undefined
   const { copies, declared } = datum
   const isAwaited = declared.repair === 'awaited'
   if (ask.kind === 'read') return isAwaited ? { kind: 'proxy', from, name, offered: undefined } : undefined
-  const copy = understood(turn, from, () => copies.decode(ask.copy, limits))
+  const copy = understood(context, from, () => copies.decode(ask.copy, limits))
   const held = champGet(quorum.replica.copies, key)
   if (copy === undefined || holds(copies, held, copy)) return undefined
   if (copies.isMadeUp(held, copy)) {
-    send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'refusal', name })
+    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
     return 'answered'
   }
   const value = shownBy([key], () => copies.shown(held === undefined ? copy : copies.join(held, copy)))
-  const why = judge({ of: 'quorum', from, writers: [from], data: [key], value })
+  const why = changeFilter({ of: 'quorum', from, writers: [from], data: [key], value })
   if (why === undefined) return undefined
   const reason = rejectedBy(self, [key], why)
   if (isAwaited) return { kind: 'proxy', from, name, offered: { copy, reason } }
-  note(turn, 'quorum change rejected')
-  deny(turn, from, 'quorum', name, reason)
+  note(context, 'quorum change rejected')
+  deny(context, from, 'quorum', name, reason)
   return 'answered'
 }
 
 /** Answers a peer after a read for it: what enough members hold, or whether they hold what it has offered. */
 export function answerFound(
-  turn: QuorumContext,
+  context: QuorumContext,
   copies: Copies,
   { from, name, offered }: QuorumProxyWork,
   found: Copy | undefined,
 ): void {
-  if (offered !== undefined && !holds(copies, found, offered.copy)) deny(turn, from, 'quorum', name, offered.reason)
-  else if (offered !== undefined) send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'stored', name })
-  else if (found === undefined) send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'nothing', name })
-  else send<QuorumMessage>(turn, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(found) })
+  if (offered !== undefined && !holds(copies, found, offered.copy)) deny(context, from, 'quorum', name, offered.reason)
+  else if (offered !== undefined) send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
+  else if (found === undefined) send<QuorumMessage>(context, from, { to: 'quorum', kind: 'nothing', name })
+  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(found) })
 }
 
 function holds({ join }: Copies, held: Copy | undefined, offered: Copy): boolean {

@@ -5,18 +5,18 @@
  */
 
 import type { SyncExtensions } from '../sync/extensions'
-import { follow, followAgain, followAny, hearPast, stopFollowing, takeEdition } from './adopt'
-import type { NodeParts } from './node-parts'
+import { follow, followAgain, followAny, receivePast, stopFollowing, takeEdition } from './adopt'
+import type { ReplicatedSettings } from './node-parts'
 import { followGain, permitted, tellCopies, tellCopy } from './partial'
-import { connectPeer, disconnectPeer, followCopy, hearPartial, isSilent } from './partial-rights'
-import { hearForRetake, hearRejection, tellFetching } from './retake'
+import { connectPeer, disconnectPeer, followCopy, isSilent, receivePartial } from './partial-rights'
+import { receiveForRetake, receiveRejection, tellFetching } from './retake'
 import { beginEdition, beginPlanned, followMembers, planEdition, rememberAll } from './retire'
 
 /** The functions that the replicated part calls. */
 export const rebase = {
   // Rejected changes
-  hearRejection,
-  hearForRetake,
+  receiveRejection,
+  receiveForRetake,
   tellFetching,
   // Retired writers
   planEdition,
@@ -28,12 +28,12 @@ export const rebase = {
   followAny,
   followAgain,
   stopFollowing,
-  hearPast,
+  receivePast,
   takeEdition,
   // Hidden fields
   connectPeer,
   disconnectPeer,
-  hearPartial,
+  receivePartial,
   isSilent,
   tellCopy,
   tellCopies,
@@ -49,4 +49,4 @@ export interface ReplicatedCode {
 }
 
 /** The settings of replicated data, with access to this module. */
-export type Replicated = NodeParts & ReplicatedCode
+export type Replicated = ReplicatedSettings & ReplicatedCode

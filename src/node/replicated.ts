@@ -23,8 +23,8 @@ import { votersOf } from './members'
 import type { NodeEffect, NodeStart, PeerEvent, ReplicatedRequest, RequestEvent } from './node-event'
 import type { ClassMessage, DataClass, ReplicatedMessage } from './node-message'
 import { classes } from './node-message'
-import type { NodeParts } from './node-parts'
-import type { Gained, Part, Taken, Turn } from './part'
+import type { ReplicatedSettings } from './node-parts'
+import type { Gained, Part, StepContext, Taken } from './part'
 import { copyFor, partialWith } from './partial-state'
 import type { Replicated } from './rebase'
 import { elsewhere, memoryFor, sizeProblem } from './size'
@@ -38,41 +38,41 @@ type ReplicatedTimer =
 
 /** Makes the part. */
 export function replicatedPart(
-  parts: Replicated,
+  settings: Replicated,
 ): Part<unknown, ReplicatedMessage, ReplicatedRequest, ReplicatedTimer> {
   return {
     name: 'replicated',
     addresses: [...classes, 'partial', 'retired'],
     requests: ['change', 'join', 'offer', 'attest', 'save', 'flush', 'leave'],
-    start: (turn, event) => start(turn, parts, event),
-    request: (turn, event) => request(turn, parts, event),
-    message: (turn, from, message) => receive(turn, parts, from, message),
-    timer: (turn, timer) => timerOut(turn, parts, timer),
-    saved: (turn, token) => savedUpTo(turn, parts, token),
-    connected: (turn, event) => connected(turn, parts, event),
-    disconnected: (turn, peer) => disconnected(turn, parts, peer),
-    pressed(turn, peer, isSlow) {
-      for (const of of classes) tellFor(turn, parts, of, peer, { kind: 'pressed', peer, isSlow })
+    start: (context, event) => start(context, settings, event),
+    request: (context, event) => request(context, settings, event),
+    message: (context, from, message) => receive(context, settings, from, message),
+    timer: (context, timer) => timerOut(context, settings, timer),
+    saved: (context, token) => savedUpTo(context, settings, token),
+    connected: (context, event) => connected(context, settings, event),
+    disconnected: (context, peer) => disconnected(context, settings, peer),
+    pressed(context, peer, isSlow) {
+      for (const of of classes) tellFor(context, settings, of, peer, { kind: 'pressed', peer, isSlow })
     },
-    membersChanged: turn => membersChanged(turn, parts),
-    followUp: turn => followUp(turn, parts),
-    afterEvent(turn, before) {
-      if (turn.members.members.includes(turn.self)) followGrowth(turn, parts, before)
-      if (turn.partial.lacks.length > 0) followWriters(turn, parts)
-      if (turn.eventual.retired.coming !== undefined) followFirst(turn, parts, 'eventual')
-      if (turn.causal.retired.coming !== undefined) followFirst(turn, parts, 'causal')
+    membersChanged: context => membersChanged(context, settings),
+    followUp: context => followUp(context, settings),
+    afterEvent(context, before) {
+      if (context.members.members.includes(context.self)) followGrowth(context, settings, before)
+      if (context.partial.lacks.length > 0) followWriters(context, settings)
+      if (context.eventual.retired.coming !== undefined) followFirst(context, settings, 'eventual')
+      if (context.causal.retired.coming !== undefined) followFirst(context, settings, 'causal')
     },
     handOver: joinsOf,
   }
 }
 
 /** The effects of a step, of all parts, without messages about fields that their receiver may not read. */
-export function permittedEffects(turn: Turn, parts: Replicated): readonly NodeEffect[] {
-  return turn.partial.peers.size === 0 ? turn.effects : parts.rebase().permitted(turn, parts.groups)
+export function permittedEffects(context: StepContext, settings: Replicated): readonly NodeEffect[] {
+  return context.partial.peers.size === 0 ? context.effects : settings.rebase().permitted(context, settings.groups)
 }
 
 /** Returns true if all fields are shared with all peers, and no snapshot is being fetched. */
-function isPlain({ partial: { lacks, writers, peers, copies }, eventual, causal }: Turn): boolean {
+function isPlain({ partial: { lacks, writers, peers, copies }, eventual, causal }: StepContext): boolean {
   return (
     lacks.length + writers.size + peers.size + copies.size === 0 &&
     eventual.retake === undefined &&
@@ -80,68 +80,69 @@ function isPlain({ partial: { lacks, writers, peers, copies }, eventual, causal 
   )
 }
 
-function start(turn: Turn, parts: Replicated, event: NodeStart): void {
+function start(context: StepContext, settings: Replicated, event: NodeStart): void {
   const { records, damaged } = event
-  startPartial(turn, records)
+  startPartial(context, records)
   for (const of of classes) {
-    startClass(turn, parts[of], records, damaged)
-    restoreForMembers(turn, parts, of)
-    loadAside(turn, parts[of], records)
+    startClass(context, settings[of], records, damaged)
+    restoreForMembers(context, settings, of)
+    loadAside(context, settings[of], records)
   }
-  findWriters(turn, event)
+  findWriters(context, event)
 }
 
 function request(
-  turn: Turn,
-  parts: Replicated,
+  context: StepContext,
+  settings: Replicated,
   { operation, request: asked, isRetry }: RequestEvent<ReplicatedRequest>,
 ): void {
-  if (asked.kind === 'join') join(turn, parts, operation, asked)
-  else if (asked.kind === 'leave') leaveWriters(turn, parts)
-  else if (asked.kind === 'save') for (const of of classes) write(turn, parts[of])
-  else if (asked.kind === 'flush') for (const of of classes) tell(turn, parts[of], { kind: 'timer', timer: 'batch' })
+  if (asked.kind === 'join') join(context, settings, operation, asked)
+  else if (asked.kind === 'leave') leaveWriters(context, settings)
+  else if (asked.kind === 'save') for (const of of classes) write(context, settings[of])
+  else if (asked.kind === 'flush')
+    for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
   else if (isRetry === true) {
     // A second change would be another one; whether the first was made is seen from its receipt.
-    note(turn, 'retried change')
-    reply(turn, operation, unknown(operation, 'A local change is not made again. Look for its receipt.'))
-  } else if (turn.life === 0) reply(turn, operation, failed('The node has not started.'))
-  else edit(turn, parts, operation, asked)
+    note(context, 'retried change')
+    reply(context, operation, unknown(operation, 'A local change is not made again. Look for its receipt.'))
+  } else if (context.life === 0) reply(context, operation, failed('The node has not started.'))
+  else edit(context, settings, operation, asked)
 }
 
 type Asked<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
 
-function join(turn: Turn, parts: Replicated, operation: OperationId, asked: Asked<'join'>): void {
-  const delta = asked.isOwn === true ? asked.delta : inEdition(turn, parts[asked.of], asked.delta)
+function join(context: StepContext, settings: Replicated, operation: OperationId, asked: Asked<'join'>): void {
+  const delta = asked.isOwn === true ? asked.delta : inEdition(context, settings[asked.of], asked.delta)
   if (typeof delta === 'string') {
-    reply(turn, operation, failed(delta))
+    reply(context, operation, failed(delta))
     return
   }
-  const version = joinable(turn, parts, { ...asked, delta })
-  if (asked.isOwn === true && asked.isUnsent !== true && setAside(turn, parts[asked.of], version))
-    reply(turn, operation, ok({ kind: 'changed', operation: undefined }))
+  const version = joinable(context, settings, { ...asked, delta })
+  if (asked.isOwn === true && asked.isUnsent !== true && setAside(context, settings[asked.of], version))
+    reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   else
-    joinClass(turn, parts[asked.of], operation, version, (...growth) =>
-      asked.isOwn === true ? undefined : ownProblem(turn, parts, asked.of, ...growth),
+    joinClass(context, settings[asked.of], operation, version, (...growth) =>
+      asked.isOwn === true ? undefined : ownProblem(context, settings, asked.of, ...growth),
     )
 }
 
 function edit(
-  turn: Turn,
-  parts: Replicated,
+  context: StepContext,
+  settings: Replicated,
   operation: OperationId,
   asked: Asked<'change' | 'offer' | 'attest'>,
 ): void {
-  const part = parts[asked.of]
+  const part = settings[asked.of]
   const { type } = part
-  if (asked.kind === 'attest') changeClass(turn, part, operation, before => attest(type, before))
+  if (asked.kind === 'attest') changeClass(context, part, operation, before => attest(type, before))
   else if (asked.kind === 'offer') {
-    const ghost = inEdition(turn, part, asked.ghost)
+    const ghost = inEdition(context, part, asked.ghost)
     if (typeof ghost === 'string') {
-      reply(turn, operation, failed(ghost))
+      reply(context, operation, failed(ghost))
       return
     }
     const make = (before: Replica<AnyCrdt>) => offerAgain(type, before, ghost)
-    changeClass(turn, part, operation, make, (...growth) => ownProblem(turn, parts, asked.of, ...growth))
+    changeClass(context, part, operation, make, (...growth) => ownProblem(context, settings, asked.of, ...growth))
   } else {
     const { recipe, now } = asked
     const make = (before: Replica<AnyCrdt>) =>
@@ -149,148 +150,161 @@ function edit(
         type,
         before,
         recipe as (edit: unknown) => unknown,
-        now === undefined ? {} : { now: stampTime(turn.clock, turn.moment, now) },
+        now === undefined ? {} : { now: stampTime(context.clock, context.moment, now) },
       )
-    changeClass(turn, part, operation, make, (delta, before, after) => {
-      const problem = itemProblem(type, delta.state, parts.messageBytes)
-      return problem ?? ownProblem(turn, parts, asked.of, delta, before, after)
+    changeClass(context, part, operation, make, (delta, before, after) => {
+      const problem = itemProblem(type, delta.state, settings.messageBytes)
+      return problem ?? ownProblem(context, settings, asked.of, delta, before, after)
     })
   }
 }
 
 /** Why a change that is made here does not fit. */
 function ownProblem(
-  turn: Turn,
-  parts: NodeParts,
+  context: StepContext,
+  settings: ReplicatedSettings,
   of: DataClass,
   delta: Delta<AnyCrdt>,
   before: Delta<AnyCrdt>,
   after: Delta<AnyCrdt>,
 ): string | undefined {
-  const { type } = parts[of]
-  const lacking = turn.partial.lacks.length === 0 ? undefined : lackingProblem(turn, parts[of], delta)
+  const { type } = settings[of]
+  const lacking = context.partial.lacks.length === 0 ? undefined : lackingProblem(context, settings[of], delta)
   if (lacking !== undefined) return lacking
-  return sizeProblem(parts.ownLimits, { type, before, after, delta, elsewhere: elsewhere(turn, of) })
+  return sizeProblem(settings.ownLimits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
 }
 
-function receive(turn: Turn, parts: Replicated, from: string, message: ReplicatedMessage): void {
-  if (message.to === 'partial') parts.rebase().hearPartial(turn, parts, from, message)
+function receive(context: StepContext, settings: Replicated, from: string, message: ReplicatedMessage): void {
+  if (message.to === 'partial') settings.rebase().receivePartial(context, settings, from, message)
   else if (message.to === 'retired') {
-    const part = parts[message.of]
-    if (message.kind === 'ask') answerPast(turn, part, from, message)
-    else if (message.via.length > 0) passAnswer(turn, part, from, message)
-    else if (from === turn.self) takeAside(turn, part, message)
-    else parts.rebase().hearPast(turn, part, from, message)
-  } else if (isPlain(turn) || !parts.rebase().isSilent(turn, parts, message.to, from)) {
-    receiveSync(turn, parts, from, message)
-    if (message.to === 'eventual') for (const part of turn.parts) part.peerHeard?.(turn, from)
+    const part = settings[message.of]
+    if (message.kind === 'ask') answerPast(context, part, from, message)
+    else if (message.via.length > 0) passAnswer(context, part, from, message)
+    else if (from === context.self) takeAside(context, part, message)
+    else settings.rebase().receivePast(context, part, from, message)
+  } else if (isPlain(context) || !settings.rebase().isSilent(context, settings, message.to, from)) {
+    receiveSync(context, settings, from, message)
+    if (message.to === 'eventual') for (const part of context.parts) part.peerHeard?.(context, from)
   }
 }
 
 /** For a message without data. */
 const noMemory = { elsewhere: undefined, room: undefined }
 
-function receiveSync(turn: Turn, parts: Replicated, from: string, { to: of, sync: message }: ClassMessage): void {
-  const part = parts[of]
-  const copy = copyFor(turn, of, from)
-  if (isApart(turn, parts, of, from, message)) return
-  if (turn[of].retake !== undefined && parts.rebase().hearForRetake(turn, part, from, message)) {
-    parts.rebase().takeEdition(turn, part)
+function receiveSync(
+  context: StepContext,
+  settings: Replicated,
+  from: string,
+  { to: of, sync: message }: ClassMessage,
+): void {
+  const part = settings[of]
+  const copy = copyFor(context, of, from)
+  if (isApart(context, settings, of, from, message)) return
+  if (context[of].retake !== undefined && settings.rebase().receiveForRetake(context, part, from, message)) {
+    settings.rebase().takeEdition(context, part)
     return
   }
   const hasData = 'bytes' in message
-  const { elsewhere, room } = hasData ? memoryFor(parts.limits, turn, of, part.type) : noMemory
-  const time = hasData ? timeSpan(turn.clock, turn.moment) : undefined
-  const { wallMs, monotonicMs, random } = turn.moment
+  const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type) : noMemory
+  const time = hasData ? timeSpan(context.clock, context.moment) : undefined
+  const { wallMs, monotonicMs, random } = context.moment
   const told = { kind: 'message', from, message, elsewhere, room, time, wallMs, monotonicMs, random } as const
-  if (copy === undefined) hear(turn, part, told)
-  else parts.rebase().tellCopy(turn, parts, copy, told)
+  if (copy === undefined) hear(context, part, told)
+  else settings.rebase().tellCopy(context, settings, copy, told)
 }
 
-function timerOut(turn: Turn, parts: Replicated, timer: ReplicatedTimer): void {
-  if (timer.length === 3) syncTimerOut(turn, parts, ...timer)
-  else if (timer[1] === 'compact') compactAll(turn, parts)
-  else if (timer[1] === 'disk') write(turn, parts[timer[0]])
-  else if (timer[1] === 'aside') askAboutAside(turn, timer[0])
-  else parts.rebase().followAgain(turn, parts[timer[0]])
+function timerOut(context: StepContext, settings: Replicated, timer: ReplicatedTimer): void {
+  if (timer.length === 3) syncTimerOut(context, settings, ...timer)
+  else if (timer[1] === 'compact') compactAll(context, settings)
+  else if (timer[1] === 'disk') write(context, settings[timer[0]])
+  else if (timer[1] === 'aside') askAboutAside(context, timer[0])
+  else settings.rebase().followAgain(context, settings[timer[0]])
 }
 
 /** The machine that set the timer may be gone. */
-function syncTimerOut(turn: Turn, parts: Replicated, of: DataClass, machine: MachineName, timer: string): void {
+function syncTimerOut(
+  context: StepContext,
+  settings: Replicated,
+  of: DataClass,
+  machine: MachineName,
+  timer: string,
+): void {
   const told = { kind: 'timer', timer } as const
-  if (machine === 'sync') tell(turn, parts[of], told)
+  if (machine === 'sync') tell(context, settings[of], told)
   else if (machine !== 'retake') {
-    const copy = turn.partial.copies.get(machine)
-    if (copy !== undefined) parts.rebase().tellCopy(turn, parts, copy, told)
-  } else if (turn[of].retake !== undefined) parts.rebase().tellFetching(turn, parts[of], told)
+    const copy = context.partial.copies.get(machine)
+    if (copy !== undefined) settings.rebase().tellCopy(context, settings, copy, told)
+  } else if (context[of].retake !== undefined) settings.rebase().tellFetching(context, settings[of], told)
 }
 
-function compactAll(turn: Turn, parts: Replicated): void {
-  turn.isCompacting = false
+function compactAll(context: StepContext, settings: Replicated): void {
+  context.isCompacting = false
   for (const of of classes) {
-    compactClass(turn, parts[of], parts)
-    if (countReplicas(turn[of].sync.replica.seen) >= parts.retireMin) parts.rebase().planEdition(turn, parts[of], parts)
+    compactClass(context, settings[of], settings)
+    if (countReplicas(context[of].sync.replica.seen) >= settings.retireMin)
+      settings.rebase().planEdition(context, settings[of], settings)
   }
 }
 
-function savedUpTo(turn: Turn, parts: Replicated, token: number): void {
+function savedUpTo(context: StepContext, settings: Replicated, token: number): void {
   for (const of of classes) {
-    const { disk } = turn[of]
-    saved(turn, parts[of], token)
-    if (turn.partial.copies.size > 0 && turn[of].disk !== disk)
-      parts.rebase().tellCopies(turn, parts, of, { kind: 'saved', seen: turn[of].disk.saved })
+    const { disk } = context[of]
+    saved(context, settings[of], token)
+    if (context.partial.copies.size > 0 && context[of].disk !== disk)
+      settings.rebase().tellCopies(context, settings, of, { kind: 'saved', seen: context[of].disk.saved })
   }
-  for (const of of classes) if (turn[of].retired.planned !== undefined) parts.rebase().beginPlanned(turn, parts[of])
-  takeOver(turn, parts, token)
+  for (const of of classes)
+    if (context[of].retired.planned !== undefined) settings.rebase().beginPlanned(context, settings[of])
+  takeOver(context, settings, token)
 }
 
-function connected(turn: Turn, parts: Replicated, event: Extract<PeerEvent, { kind: 'connected' }>): void {
+function connected(context: StepContext, settings: Replicated, event: Extract<PeerEvent, { kind: 'connected' }>): void {
   const { peer, role, hidden = [], denied = role === 'server' ? hidden : undefined } = event
   // Loaded now, so that the first client of a server does not wait for a timer.
-  if (role === 'client') parts.sync.broadcast()
-  else for (const of of classes) meetEqual(turn, parts, of)
-  if (isPlain(turn) && hidden.length + (denied?.length ?? 0) === 0) {
-    if (denied !== undefined) turn.partial = partialWith(turn.partial, { rights: { peer, role, denied } })
-    for (const of of classes) tell(turn, parts[of], { kind: 'connected', peer, role })
-  } else parts.rebase().connectPeer(turn, parts, { peer, role, hidden, denied })
+  if (role === 'client') settings.sync.broadcast()
+  else for (const of of classes) meetEqual(context, settings, of)
+  if (isPlain(context) && hidden.length + (denied?.length ?? 0) === 0) {
+    if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
+    for (const of of classes) tell(context, settings[of], { kind: 'connected', peer, role })
+  } else settings.rebase().connectPeer(context, settings, { peer, role, hidden, denied })
 }
 
-function disconnected(turn: Turn, parts: Replicated, peer: string): void {
-  if (isPlain(turn)) for (const of of classes) tell(turn, parts[of], { kind: 'disconnected', peer })
-  else parts.rebase().disconnectPeer(turn, parts, peer)
+function disconnected(context: StepContext, settings: Replicated, peer: string): void {
+  if (isPlain(context)) for (const of of classes) tell(context, settings[of], { kind: 'disconnected', peer })
+  else settings.rebase().disconnectPeer(context, settings, peer)
   for (const of of classes) {
-    setApart(turn, of, peer, undefined)
-    if (turn[of].retired.apart.size > 0) parts.rebase().followAny(turn, parts[of])
+    setApart(context, of, peer, undefined)
+    if (context[of].retired.apart.size > 0) settings.rebase().followAny(context, settings[of])
   }
 }
 
-function membersChanged(turn: Turn, parts: Replicated): void {
-  const { epoch } = turn.members
+function membersChanged(context: StepContext, settings: Replicated): void {
+  const { epoch } = context.members
   for (const of of classes) {
-    tell(turn, parts[of], { kind: 'members', members: votersOf(turn.members), epoch })
+    tell(context, settings[of], { kind: 'members', members: votersOf(context.members), epoch })
     // Members get all fields, so partial copies have none.
-    if (turn.partial.copies.size > 0)
-      parts.rebase().tellCopies(turn, parts, of, { kind: 'members', members: [], epoch })
+    if (context.partial.copies.size > 0)
+      settings.rebase().tellCopies(context, settings, of, { kind: 'members', members: [], epoch })
   }
   for (const of of classes) {
-    restoreForMembers(turn, parts, of)
-    if (turn[of].retired.apart.size > 0) parts.rebase().followAny(turn, parts[of])
+    restoreForMembers(context, settings, of)
+    if (context[of].retired.apart.size > 0) settings.rebase().followAny(context, settings[of])
   }
 }
 
 /** Only members restore retired writers, so a client can start offline without that code. */
-function restoreForMembers(turn: Turn, parts: Replicated, of: DataClass): void {
-  const { pasts, owed } = turn[of].retired
-  if (pasts.size > 0 && (owed !== undefined || turn.members.members.includes(turn.self)))
-    parts.rebase().followMembers(turn, parts[of])
+function restoreForMembers(context: StepContext, settings: Replicated, of: DataClass): void {
+  const { pasts, owed } = context[of].retired
+  if (pasts.size > 0 && (owed !== undefined || context.members.members.includes(context.self)))
+    settings.rebase().followMembers(context, settings[of])
 }
 
-function followUp(turn: Turn, parts: Replicated): boolean {
-  if (turn.rejected.length > 0) {
-    const { of, told } = turn.rejected.shift() as Turn['rejected'][number]
-    parts.rebase().hearRejection(turn, parts[of], told)
-  } else if (turn.taken.length > 0) parts.rebase().followCopy(turn, parts, turn.taken.shift() as Taken)
-  else if (turn.gained.length > 0) parts.rebase().followGain(turn, parts, turn.gained.shift() as Gained)
+function followUp(context: StepContext, settings: Replicated): boolean {
+  if (context.rejected.length > 0) {
+    const { of, told } = context.rejected.shift() as StepContext['rejected'][number]
+    settings.rebase().receiveRejection(context, settings[of], told)
+  } else if (context.taken.length > 0) settings.rebase().followCopy(context, settings, context.taken.shift() as Taken)
+  else if (context.gained.length > 0) settings.rebase().followGain(context, settings, context.gained.shift() as Gained)
   else return false
   return true
 }

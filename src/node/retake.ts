@@ -15,12 +15,12 @@ import { broughtBy, changesBeyond, copyOf, isReachable, isStopped, sessionOf } f
 import type { Barred, Copied, Rejected } from '../sync/rejection'
 import type { PeerRole, SyncEvent, SyncView } from '../sync/sync'
 import type { SyncMessage } from '../sync/sync-message'
-import { type ClassParts, carryOut, classOf, keepOwn, type Told, tell, write, writerIn } from './class-data'
+import { type ClassSettings, carryOut, classOf, keepOwn, type Told, tell, write, writerIn } from './class-data'
 import type { Dropped, Fewer, GivenUp, RejectedRow, Retake, Retired } from './class-state'
 import { replaced } from './disk'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import { roleOf } from './partial-state'
 import { withoutFields } from './partial-type'
 import { type Remade, remake, withPresumed } from './remake'
@@ -31,101 +31,113 @@ import { lifeIn, note } from './turn'
 const givenUpMax = 1000
 
 /** A peer has rejected a change. It is given up if the peer has the say: a server, or who judges where nobody is a server. */
-export function hearRejection(turn: Turn, parts: ClassParts, told: Rejected): void {
-  const { of, isJudging } = parts
+export function receiveRejection(context: StepContext, settings: ClassSettings, told: Rejected): void {
+  const { of, isFiltering } = settings
   const { from: peer, reason, origin, again, wallMs } = told
-  const { sync, retake: running } = turn[of]
+  const { sync, retake: running } = context[of]
   if (running !== undefined) return
   // Who has the say tells this node itself, and its copy is the better one.
   if (told.word !== undefined && isReachable(sync, told.word)) return
   const role = sync.peers.get(peer)?.role
   // A record that only a newer program can read would be lost.
-  const isKept = turn.kept.some(key => key.startsWith(`${of}/`))
-  const isYielding = !isKept && (role === 'server' || (role === undefined && !isJudging))
+  const isKept = context.kept.some(key => key.startsWith(`${of}/`))
+  const isYielding = !isKept && (role === 'server' || (role === undefined && !isFiltering))
   const isLost = reason !== '' && !(isYielding && wallMs !== undefined)
-  if (isLost && (origin === 'made' || isOwn(turn, told.dots))) tellLoss(turn, of, told)
+  if (isLost && (origin === 'made' || isOwn(context, told.dots))) tellLoss(context, of, told)
   // Changes are made again with the time of the peer, so none is lost.
   if (isYielding && wallMs !== undefined)
-    turn.clock = { ...turn.clock, fastMs: Math.max(0, turn.moment.wallMs - wallMs) }
-  if (isYielding) retake(turn, parts, peer, { rejected: told, again })
-  else note(turn, 'rejected change kept')
+    context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - wallMs) }
+  if (isYielding) retake(context, settings, peer, { rejected: told, again })
+  else note(context, 'rejected change kept')
 }
 
 /** Tells the application of a change that others do not take, once. */
-function tellLoss(turn: Turn, of: DataClass, { from: peer, dots, data, reason }: Rejected): void {
-  const { told } = turn[of]
+function tellLoss(context: StepContext, of: DataClass, { from: peer, dots, data, reason }: Rejected): void {
+  const { told } = context[of]
   if (told.some(known => sameContexts(known, dots))) return
-  turn[of] = { ...turn[of], told: [...told, dots].slice(-givenUpMax) }
-  turn.effects.push({ kind: 'rejected', peer, of, data, reason })
+  context[of] = { ...context[of], told: [...told, dots].slice(-givenUpMax) }
+  context.effects.push({ kind: 'rejected', peer, of, data, reason })
 }
 
 /** Whether this store, in whichever life, has made one of these changes. */
-function isOwn({ self }: Turn, { ids }: CausalContext): boolean {
+function isOwn({ self }: StepContext, { ids }: CausalContext): boolean {
   return ids.some(id => replicaIdParts(id).name === self)
 }
 
 export const nothing: Dropped = { rejected: undefined, again: /* @__PURE__ */ emptyContext() }
 
 /** Takes the copy of a peer in place of the replica. Pending changes are made again on top of it, but for those that are `dropped`. */
-export function retake(turn: Turn, parts: ClassParts, peer: string, dropped: Dropped = nothing, fewer?: Fewer): void {
-  const { of, type } = parts
-  const { sync } = turn[of]
-  const writer = writerIn(turn, of, lifeIn(turn.moment))
+export function retake(
+  context: StepContext,
+  settings: ClassSettings,
+  peer: string,
+  dropped: Dropped = nothing,
+  fewer?: Fewer,
+): void {
+  const { of, type } = settings
+  const { sync } = context[of]
+  const writer = writerIn(context, of, lifeIn(context.moment))
   // Mostly it is known here what the peer has, and nothing needs to be fetched.
   const lacking = dropped.rejected?.dots ?? emptyContext()
   const isSingle = fewer === undefined && dropped.rejected?.origin !== 'mixed'
   const known = isSingle ? copyOf(type, sync, peer, lacking) : undefined
   if (known !== undefined) {
     const copy = replicaOf(writer, known.copy, emptyDeltaLog())
-    replace(turn, parts, { peer, dropped, fewer, copy, copied: known.copied, peers: sync.peers })
+    replace(context, settings, { peer, dropped, fewer, copy, copied: known.copied, peers: sync.peers })
     return
   }
-  fetchCopy(turn, parts, peer, { dropped, fewer })
+  fetchCopy(context, settings, peer, { dropped, fewer })
 }
 
 /** Begins to fetch the copy of a peer. */
 export function fetchCopy(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   peer: string,
   { dropped = nothing, fewer, edition }: Partial<Pick<Retake<AnyCrdt>, 'dropped' | 'fewer' | 'edition'>>,
 ): void {
-  const { of, type, machine } = parts
-  const role = edition === undefined ? turn[of].sync.peers.get(peer)?.role : edition.role
-  const writer = writerIn(turn, of, lifeIn(turn.moment))
+  const { of, type, machine } = settings
+  const role = edition === undefined ? context[of].sync.peers.get(peer)?.role : edition.role
+  const writer = writerIn(context, of, lifeIn(context.moment))
   // The peer knows one life of this node at a time.
-  tell(turn, parts, { kind: 'disconnected', peer })
+  tell(context, settings, { kind: 'disconnected', peer })
   const sync = machine.initial as SyncView<AnyCrdt>
-  turn[of] = { ...turn[of], retake: { peer, sync, goal: edition?.seen, dropped, fewer, edition } }
-  note(turn, 'copy fetched')
+  context[of] = { ...context[of], retake: { peer, sync, goal: edition?.seen, dropped, fewer, edition } }
+  note(context, 'copy fetched')
   const empty = replica(type, writer)
-  tellFetching(turn, parts, { kind: 'start', replica: empty, members: [], epoch: turn.members.epoch })
-  tellFetching(turn, parts, { kind: 'connected', peer, role })
+  tellFetching(context, settings, { kind: 'start', replica: empty, members: [], epoch: context.members.epoch })
+  tellFetching(context, settings, { kind: 'connected', peer, role })
   if (edition === undefined) return
   // It is not said again to who was said it a moment ago.
-  tellFetching(turn, parts, { kind: 'message', from: peer, message: edition.hello })
+  tellFetching(context, settings, { kind: 'message', from: peer, message: edition.hello })
 }
 
 /** Whether a message of a peer is for the machine that fetches its copy; all others of that peer wait until it is done. */
-export function hearForRetake(turn: Turn, parts: ClassParts, from: string, message: SyncMessage): boolean {
-  const { retake: running } = turn[parts.of]
+export function receiveForRetake(
+  context: StepContext,
+  settings: ClassSettings,
+  from: string,
+  message: SyncMessage,
+): boolean {
+  const { retake: running } = context[settings.of]
   if (running?.peer !== from) return false
   // It is not decided yet what is fetched.
   if (sessionOf(running.sync) === 0) return true
   // Both sides of a new connection send their handshake at once, and neither repeats it.
   const isFirst = message.kind === 'hello' && running.fewer !== undefined && roleOf(running) === 'server'
-  if (isFor(message, sessionOf(running.sync)) || (isFirst && parts.isReliable && message.heard === undefined)) {
-    if (message.kind === 'hello') turn[parts.of] = { ...turn[parts.of], retake: { ...running, goal: message.seen } }
-    tellFetching(turn, parts, { kind: 'message', from, message })
-    finish(turn, parts)
+  if (isFor(message, sessionOf(running.sync)) || (isFirst && settings.isReliable && message.heard === undefined)) {
+    if (message.kind === 'hello')
+      context[settings.of] = { ...context[settings.of], retake: { ...running, goal: message.seen } }
+    tellFetching(context, settings, { kind: 'message', from, message })
+    finish(context, settings)
   } else if (
     message.kind === 'hello' &&
     message.heard === undefined &&
-    turn.self > from &&
+    context.self > from &&
     running.edition === undefined
   ) {
     // It fetches the copy that is here: one of the two must be there to answer.
-    endRetake(turn, parts, from)
+    endRetake(context, settings, from)
     return false
   }
   return true
@@ -137,25 +149,25 @@ function isFor(message: SyncMessage, session: number): boolean {
 }
 
 /** There is no way to the peer any more, or a new one: nothing has happened. */
-export function endRetake(turn: Turn, parts: ClassParts, peer: string): void {
-  const { retake: running } = turn[parts.of]
+export function endRetake(context: StepContext, settings: ClassSettings, peer: string): void {
+  const { retake: running } = context[settings.of]
   if (running?.peer !== peer) return
-  turn[parts.of] = { ...turn[parts.of], retake: undefined }
+  context[settings.of] = { ...context[settings.of], retake: undefined }
   const role = roleOf(running)
-  tell(turn, parts, { kind: 'connected', peer, role })
+  tell(context, settings, { kind: 'connected', peer, role })
   // What others rejected meanwhile was not looked at: they are asked again.
-  for (const [name, known] of turn[parts.of].sync.peers)
-    if (name !== peer && isStopped(turn[parts.of].sync, name))
-      tell(turn, parts, { kind: 'connected', peer: name, role: known.role })
+  for (const [name, known] of context[settings.of].sync.peers)
+    if (name !== peer && isStopped(context[settings.of].sync, name))
+      tell(context, settings, { kind: 'connected', peer: name, role: known.role })
 }
 
 /** Lets the machine that fetches the copy hear something. What it joins is on no disk before all is here. */
-export function tellFetching(turn: Turn, { of, machine }: ClassParts, told: Told): void {
-  const running = turn[of].retake as Retake<AnyCrdt>
-  const step = machine.step(running.sync, Object.assign(told, turn.moment) as SyncEvent<AnyCrdt>)
-  turn[of] = { ...turn[of], retake: { ...running, sync: step.state as SyncView<AnyCrdt> } }
+export function tellFetching(context: StepContext, { of, machine }: ClassSettings, told: Told): void {
+  const running = context[of].retake as Retake<AnyCrdt>
+  const step = machine.step(running.sync, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
+  context[of] = { ...context[of], retake: { ...running, sync: step.state as SyncView<AnyCrdt> } }
   for (const effect of step.effects)
-    if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(turn, of, 'retake', effect)
+    if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(context, of, 'retake', effect)
 }
 
 const cannotRemake = 'Changes from before the last start cannot be made again on the copy of the other store.'
@@ -166,13 +178,13 @@ export function isFetched(running: Retake<AnyCrdt> | undefined): running is Reta
 }
 
 /** Puts the copy in place of the replica, once it has all that the peer said it has. */
-function finish(turn: Turn, parts: ClassParts): void {
-  const { retake: running } = turn[parts.of]
+function finish(context: StepContext, settings: ClassSettings): void {
+  const { retake: running } = context[settings.of]
   if (!isFetched(running) || running.edition !== undefined) return
   const { peer, dropped, fewer, sync } = running
   if (fewer !== undefined && !contextLeq(fewer.awaited, sync.replica.seen)) return
   const { replica: copy, peers } = sync
-  replace(turn, parts, { peer, dropped, fewer, copy, copied: { from: peer, seen: copy.seen }, peers })
+  replace(context, settings, { peer, dropped, fewer, copy, copied: { from: peer, seen: copy.seen }, peers })
 }
 
 /** A copy of a peer that is here, and who is connected besides those that were before. */
@@ -182,9 +194,13 @@ interface Here extends Pick<Retake<AnyCrdt>, 'peer' | 'dropped' | 'fewer'> {
   readonly peers: SyncView<AnyCrdt>['peers']
 }
 
-function replace(turn: Turn, parts: ClassParts, { peer, dropped, fewer, copy, copied, peers }: Here): void {
-  const { of, type } = parts
-  const { sync, givenUp: before } = turn[of]
+function replace(
+  context: StepContext,
+  settings: ClassSettings,
+  { peer, dropped, fewer, copy, copied, peers }: Here,
+): void {
+  const { of, type } = settings
+  const { sync, givenUp: before } = context[of]
   const fields = fewer?.fields ?? []
   // Of a change that only concerned fields which are not here any more, nothing is left.
   const ended: GivenUp[] = []
@@ -199,7 +215,7 @@ function replace(turn: Turn, parts: ClassParts, { peer, dropped, fewer, copy, co
     return []
   })
   if (unreadable.size > 0)
-    turn.effects.push({
+    context.effects.push({
       kind: 'rejected',
       peer,
       of,
@@ -211,13 +227,13 @@ function replace(turn: Turn, parts: ClassParts, { peer, dropped, fewer, copy, co
     pending === undefined &&
     dropped.rejected &&
     dropped.rejected.wallMs === undefined &&
-    isOwn(turn, subtractContexts(sync.replica.seen, copy.seen))
+    isOwn(context, subtractContexts(sync.replica.seen, copy.seen))
   )
-    tellLoss(turn, of, dropped.rejected)
-  const nowMs = stampTime(turn.clock, turn.moment, turn.moment.wallMs)
+    tellLoss(context, of, dropped.rejected)
+  const nowMs = stampTime(context.clock, context.moment, context.moment.wallMs)
   const isThere = (name: string): boolean => name === peer || isReachable(sync, name)
   const [rejected, row] =
-    pending && dropped.rejected ? withPresumed(type, sync, copy, pending, dropped.rejected, turn[of].row) : [dropped.rejected] // biome-ignore format: one line
+    pending && dropped.rejected ? withPresumed(type, sync, copy, pending, dropped.rejected, context[of].row) : [dropped.rejected] // biome-ignore format: one line
   const { made, givenUp, lost } = remake({
     type,
     old: withoutFields(type, sync.replica, fields),
@@ -225,22 +241,22 @@ function replace(turn: Turn, parts: ClassParts, { peer, dropped, fewer, copy, co
     pending,
     dropped: { ...dropped, rejected },
     isPart: fewer !== undefined,
-    lacks: turn.partial.lacks,
+    lacks: context.partial.lacks,
     peer,
     isReachable: isThere,
     // Equals could each leave a change to the other, and nobody would make it again.
     brought: broughtBy(sync, name => isThere(name) && sync.peers.get(name)?.role !== undefined),
     nowMs,
   })
-  if (lost.length > 0) turn.effects.push({ kind: 'rejected', peer, of, data: lost, reason: cannotRemake })
+  if (lost.length > 0) context.effects.push({ kind: 'rejected', peer, of, data: lost, reason: cannotRemake })
   const all = [...before, ...ended, ...givenUp].slice(-givenUpMax)
   // What the peer has cannot be why it rejected the rest of a change.
   const barred = all
     .map(each => ({ ...each, dots: subtractContexts(each.dots, copy.seen) }))
     .filter(({ dots }) => countReplicas(dots) > 0)
-  begin(turn, parts, { copy, copied, barred, givenUp: all, row, peers: new Map([...sync.peers, ...peers]), connect: { peer, role: peers.get(peer)?.role }, made }) // biome-ignore format: one line
-  turn.taken.push({ of, without: fewer?.fields })
-  note(turn, 'copy taken')
+  begin(context, settings, { copy, copied, barred, givenUp: all, row, peers: new Map([...sync.peers, ...peers]), connect: { peer, role: peers.get(peer)?.role }, made }) // biome-ignore format: one line
+  context.taken.push({ of, without: fewer?.fields })
+  note(context, 'copy taken')
 }
 
 /** What a class begins anew with. */
@@ -261,8 +277,8 @@ interface Beginning {
 }
 
 /** Puts another version in place of the replica, on disk as well, and says hello to all peers as a new life. */
-export function begin(turn: Turn, parts: ClassParts, beginning: Beginning): void {
-  const { of, machine } = parts
+export function begin(context: StepContext, settings: ClassSettings, beginning: Beginning): void {
+  const { of, machine } = settings
   const {
     copy,
     copied,
@@ -272,35 +288,36 @@ export function begin(turn: Turn, parts: ClassParts, beginning: Beginning): void
     peers,
     connect,
     made = [],
-    retired = turn[of].retired,
+    retired = context[of].retired,
   } = beginning
-  const { sync, disk, told } = turn[of]
-  const dots = mapReplicas(gone, (runs, id) => (replicaIdParts(id).name === turn.self ? runs : undefined))
+  const { sync, disk, told } = context[of]
+  const dots = mapReplicas(gone, (runs, id) => (replicaIdParts(id).name === context.self ? runs : undefined))
   const done: readonly GivenUp[] =
     countReplicas(dots) === 0 ? [] : [{ dots, peer: '', reason: '', data: [], again: undefined }]
-  if (of === 'causal') turn.past = emptyContext()
-  turn[of] = {
+  if (of === 'causal') context.past = emptyContext()
+  context[of] = {
     ...classOf(machine.initial as SyncView<AnyCrdt>, replaced(disk, copy)),
     givenUp: [...beginning.givenUp, ...done].slice(-givenUpMax),
     row,
     told,
     retired: { ...retired, planned: undefined, apart: new Map() },
   }
-  const { epoch } = turn.members
-  tell(turn, parts, {
+  const { epoch } = context.members
+  tell(context, settings, {
     kind: 'start',
     replica: copy,
-    members: votersOf(turn.members),
+    members: votersOf(context.members),
     epoch,
     saved: emptyContext(),
     barred,
     copied,
   })
   for (const [name, { role }] of peers)
-    if (name !== connect?.peer && isReachable(sync, name)) tell(turn, parts, { kind: 'connected', peer: name, role })
-  if (connect !== undefined) tell(turn, parts, { kind: 'connected', ...connect })
-  for (const { replica: next, delta, from } of made) keepOwn(turn, parts, next, delta, from)
-  write(turn, parts)
+    if (name !== connect?.peer && isReachable(sync, name))
+      tell(context, settings, { kind: 'connected', peer: name, role })
+  if (connect !== undefined) tell(context, settings, { kind: 'connected', ...connect })
+  for (const { replica: next, delta, from } of made) keepOwn(context, settings, next, delta, from)
+  write(context, settings)
   // Another restart in the same step needs a session and a writer of its own.
-  turn.moment = { ...turn.moment, random: (turn.moment.random + 1) >>> 0 }
+  context.moment = { ...context.moment, random: (context.moment.random + 1) >>> 0 }
 }

@@ -12,13 +12,13 @@ import type { AnyCrdt } from '../crdt/contract'
 import { encode } from '../replica/encode'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../replica/replica'
 import { pastSince } from './answer-past'
-import { type ClassParts, pastKey, writerIn } from './class-data'
+import { type ClassSettings, pastKey, writerIn } from './class-data'
 import type { Retired } from './class-state'
 import { compactLater } from './compaction'
 import { editionOf, finishedWriters, isSummary, part, restored, retirePauseMs, summaryWriter, summed } from './edition'
 import { isAlone } from './members'
-import type { NodeParts } from './node-parts'
-import type { Turn } from './part'
+import type { ReplicatedSettings } from './node-parts'
+import type { StepContext } from './part'
 import { peersOf } from './partial-state'
 import { begin, endRetake } from './retake'
 import { lifeIn, note, persist } from './turn'
@@ -30,49 +30,49 @@ const stampsPerMs = 1024
 
 /** Looks for finished writers. If there are enough, saves what has to stay known about them, before the edition starts. */
 export function planEdition(
-  turn: Turn,
-  parts: ClassParts,
-  { retireMs, retireMin, compactMs }: Pick<NodeParts, 'retireMs' | 'retireMin' | 'compactMs'>,
+  context: StepContext,
+  settings: ClassSettings,
+  { retireMs, retireMin, compactMs }: Pick<ReplicatedSettings, 'retireMs' | 'retireMin' | 'compactMs'>,
 ): void {
-  const { of, type } = parts
-  const { sync, retired, retake } = turn[of]
+  const { of, type } = settings
+  const { sync, retired, retake } = context[of]
   const { replica } = sync
-  const { wallMs, monotonicMs } = turn.moment
+  const { wallMs, monotonicMs } = context.moment
   const isTime = retired.planned === undefined && retake === undefined && monotonicMs >= retired.waitsMs
   const least = Math.max(retireMin, countReplicas(replica.seen) * leastShare)
-  if (!isTime || !mayRetire(turn, parts)) return
-  const current = currentWriters(replica, peersOf(turn, of))
+  if (!isTime || !mayRetire(context, settings)) return
+  const current = currentWriters(replica, peersOf(context, of))
   const silentSince = (wallMs - retireMs) * stampsPerMs
   // The last visitors may be followed by nothing that starts the timer.
-  if (!everyReplica(replica.chains, marks => (marks.at(-1)?.stamp ?? 0) < silentSince)) compactLater(turn, compactMs)
+  if (!everyReplica(replica.chains, marks => (marks.at(-1)?.stamp ?? 0) < silentSince)) compactLater(context, compactMs)
   const writers = finishedWriters(type, replica, silentSince, least).filter(id => !current.has(id))
   // One of them stands for others already.
   if (writers.filter(id => !isSummary(id)).length < least) return
-  const number = 2 * lifeIn(turn.moment) + (of === 'causal' ? 1 : 0)
+  const number = 2 * lifeIn(context.moment) + (of === 'causal' ? 1 : 0)
   const { past } = part(type, replica, writers)
   const bytes = encode(type, past)
-  const token = persist(turn, pastKey(of, number), bytes)
+  const token = persist(context, pastKey(of, number), bytes)
   const planned = { token, summary: summaryWriter(number), writers: past.seen, seen: replica.seen }
-  turn[of] = { ...turn[of], retired: { ...retired, pasts: new Map(retired.pasts).set(number, bytes), planned } }
+  context[of] = { ...context[of], retired: { ...retired, pasts: new Map(retired.pasts).set(number, bytes), planned } }
 }
 
 /** Starts the planned edition once the retired part is on disk, and all changes before it: clients delete their copy of them. */
-export function beginPlanned(turn: Turn, parts: ClassParts): void {
-  const { of, type } = parts
-  const { sync, retired, retake, disk } = turn[of]
+export function beginPlanned(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { sync, retired, retake, disk } = context[of]
   const { planned } = retired
-  if (planned === undefined || turn.saved < planned.token || !contextLeq(planned.seen, disk.saved)) return
+  if (planned === undefined || context.saved < planned.token || !contextLeq(planned.seen, disk.saved)) return
   const { writers, summary } = planned
-  turn[of] = { ...turn[of], retired: { ...retired, planned: undefined } }
+  context[of] = { ...context[of], retired: { ...retired, planned: undefined } }
   // Somebody may have come back meanwhile.
   const finished = new Set(finishedWriters(type, sync.replica, Number.POSITIVE_INFINITY))
   const parted = part(type, sync.replica, writers.ids)
   const isSame = writers.ids.every(id => finished.has(id)) && sameContexts(parted.past.seen, writers)
-  if (retake !== undefined || !isSame || !mayRetire(turn, parts)) return
+  if (retake !== undefined || !isSame || !mayRetire(context, settings)) return
   const version = summed(type, parted, summary)
   if (version === undefined) return
-  beginEdition(turn, parts, version, retired, writers)
-  note(turn, 'writers retired')
+  beginEdition(context, settings, version, retired, writers)
+  note(context, 'writers retired')
 }
 
 /** The writers that may still be in use: that of this store, and the latest one of each connected peer. */
@@ -90,46 +90,46 @@ function currentWriters(
 }
 
 /** Retiring writers needs a disk, and no other member or engine. */
-function mayRetire(turn: Turn, { of, isVolatile, isLasting }: ClassParts): boolean {
-  if (isVolatile || isLasting || !isAlone(turn) || turn.kept.length > 0) return false
-  for (const { role } of peersOf(turn, of).values()) if (role !== 'client') return false
+function mayRetire(context: StepContext, { of, isVolatile, isLasting }: ClassSettings): boolean {
+  if (isVolatile || isLasting || !isAlone(context) || context.kept.length > 0) return false
+  for (const { role } of peersOf(context, of).values()) if (role !== 'client') return false
   return true
 }
 
 export function beginEdition(
-  turn: Turn,
-  parts: ClassParts,
+  context: StepContext,
+  settings: ClassSettings,
   version: Delta<AnyCrdt>,
   before: Retired,
   gone?: CausalContext,
 ): void {
-  const { of } = parts
-  const followed = turn[of].retake?.peer
-  if (followed !== undefined) endRetake(turn, parts, followed)
-  const { sync, givenUp, row } = turn[of]
-  const copy = replicaOf(writerIn(turn, of, lifeIn(turn.moment)), version, emptyDeltaLog())
+  const { of } = settings
+  const followed = context[of].retake?.peer
+  if (followed !== undefined) endRetake(context, settings, followed)
+  const { sync, givenUp, row } = context[of]
+  const copy = replicaOf(writerIn(context, of, lifeIn(context.moment)), version, emptyDeltaLog())
   const retired = { ...before, isMet: true, coming: undefined }
-  begin(turn, parts, { copy, givenUp, row, peers: sync.peers, retired, ...(gone && { gone }) })
-  turn.taken.push({ of, without: undefined })
+  begin(context, settings, { copy, givenUp, row, peers: sync.peers, retired, ...(gone && { gone }) })
+  context.taken.push({ of, without: undefined })
 }
 
 /** Restores all retired writers when the single member gets company, and notes what the next members need. */
-export function followMembers(turn: Turn, parts: ClassParts): void {
-  const { of } = parts
-  const { members } = turn.members
-  const isShared = members.includes(turn.self) && !isAlone(turn)
-  if (isShared && editionOf(turn[of].sync.replica.seen) !== '') rememberAll(turn, parts)
-  const owed = isShared && members.length === 1 ? versionOf(turn[of].sync.replica.seen) : undefined
-  turn[of] = { ...turn[of], retired: { ...turn[of].retired, owed } }
+export function followMembers(context: StepContext, settings: ClassSettings): void {
+  const { of } = settings
+  const { members } = context.members
+  const isShared = members.includes(context.self) && !isAlone(context)
+  if (isShared && editionOf(context[of].sync.replica.seen) !== '') rememberAll(context, settings)
+  const owed = isShared && members.length === 1 ? versionOf(context[of].sync.replica.seen) : undefined
+  context[of] = { ...context[of], retired: { ...context[of].retired, owed } }
 }
 
 /** Restores all retired writers, for a peer that would merge two editions or not follow. */
-export function rememberAll(turn: Turn, parts: ClassParts): void {
-  const { of, type } = parts
-  const { sync, retired } = turn[of]
-  const past = pastSince(turn, parts, '')
+export function rememberAll(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { sync, retired } = context[of]
+  const past = pastSince(context, settings, '')
   if (past === undefined) return
   const version = restored(type, deltaOf(sync.replica), past)
-  beginEdition(turn, parts, version, { ...retired, waitsMs: turn.moment.monotonicMs + retirePauseMs })
-  note(turn, 'retired writers back')
+  beginEdition(context, settings, version, { ...retired, waitsMs: context.moment.monotonicMs + retirePauseMs })
+  note(context, 'retired writers back')
 }

@@ -21,7 +21,7 @@ import { bytesOf } from '../sync/item-size'
 import type { Room } from '../sync/room'
 import type { DataClass } from './node-message'
 import type { HeldLimits } from './node-state'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 
 /** A change of one class of data. */
 export interface Growth {
@@ -159,4 +159,4 @@ export function memoryFor(
 export const sizeOfPart: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
 
 /** The data of a node, in a step or between two. */
-type DataOf = Pick<Turn, 'eventual' | 'causal' | 'parts'>
+type DataOf = Pick<StepContext, 'eventual' | 'causal' | 'parts'>

@@ -2,7 +2,7 @@
  * The acceptors of a node: its votes on strong data, and answers that wait for the disk.
  *
  * An answer leaves when all that it tells of is on disk; an ask counts in its epoch alone. Left out: operations (`strong.ts`), and peers
- * that have no vote where changes are judged (`strong-client.ts`).
+ * that have no vote where changes are filtered (`strong-client.ts`).
  */
 
 import { isWellFormed } from '../clock/replica-id'
@@ -16,35 +16,35 @@ import { isOfOtherEpoch } from './operations'
 import { decodeAcceptor, encodeAcceptor } from './strong-codec'
 import type { StrongMessage } from './strong-message'
 import type { StrongAcceptor, StrongContext } from './strong-state'
-import { type StrongParts, type StrongState, strongWith } from './strong-state'
+import { type StrongSettings, type StrongState, strongWith } from './strong-state'
 import { answerWhenSaved, persistVote, send } from './turn'
 
 const { initial: emptyAcceptor, answer: answerOf } = /* @__PURE__ */ acceptor<CasState<RegisterValue>>()
 
 /** Another proposer, or this node itself, asks for a vote. */
 export function askedForVote(
-  turn: StrongContext,
-  { keys, operationsMax }: StrongParts,
+  context: StrongContext,
+  { keys, operationsMax }: StrongSettings,
   from: string,
   { epoch, key, name, ask }: Extract<StrongMessage, { kind: 'ask' }>,
 ): void {
-  const { members, strong } = turn
-  if (isOfOtherEpoch(turn, from, epoch)) return
+  const { members, strong } = context
+  if (isOfOtherEpoch(context, from, epoch)) return
   if (
     !isKept(strong, keys, key) ||
-    !votersOf(members).includes(turn.self) ||
-    turn.voting.held.length >= operationsMax
+    !votersOf(members).includes(context.self) ||
+    context.voting.held.length >= operationsMax
   ) {
-    send<StrongMessage>(turn, from, { to: 'strong', kind: 'refusal', name })
+    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
     return
   }
   const before = strong.acceptors.get(key) ?? emptyAcceptor
   const { state, answer } = answerOf(before, ask)
   if (state !== before) {
-    persistVote(turn, `strong/${key}`, encodeAcceptor(state))
-    turn.strong = strongWith(strong, { acceptors: new Map(strong.acceptors).set(key, state) })
+    persistVote(context, `strong/${key}`, encodeAcceptor(state))
+    context.strong = strongWith(strong, { acceptors: new Map(strong.acceptors).set(key, state) })
   }
-  answerWhenSaved<StrongMessage>(turn, from, { to: 'strong', kind: 'answer', name, answer })
+  answerWhenSaved<StrongMessage>(context, from, { to: 'strong', kind: 'answer', name, answer })
 }
 
 /** How many registers a node keeps for members with another schema. */
@@ -58,16 +58,16 @@ function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: 
 }
 
 /** Reads the acceptors on disk. One whose record is damaged has no vote on its key. */
-export function loadAcceptors(turn: StrongContext, { records, damaged }: NodeStart): void {
+export function loadAcceptors(context: StrongContext, { records, damaged }: NodeStart): void {
   const acceptors = new Map<string, StrongAcceptor>()
   const lost: string[] = []
-  turn.damaged = [...turn.damaged, ...damaged.filter(record => record.startsWith('strong/'))]
+  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith('strong/'))]
   for (const [record, bytes] of records) {
     if (!record.startsWith('strong/')) continue
     const key = record.slice('strong/'.length)
-    const state = unlessDamaged(turn, record, () => decodeAcceptor(bytes))
+    const state = unlessDamaged(context, record, () => decodeAcceptor(bytes))
     if (state === undefined) lost.push(key)
     else acceptors.set(key, state)
   }
-  if (acceptors.size + lost.length > 0) turn.strong = strongWith(turn.strong, { acceptors, lost })
+  if (acceptors.size + lost.length > 0) context.strong = strongWith(context.strong, { acceptors, lost })
 }

@@ -10,68 +10,73 @@
 import { operationIdParts } from '../base/operation-id'
 import { applyOnce, type CasState } from '../quorum/cas-state'
 import type { RegisterValue } from './datum'
-import type { Judge } from './incoming'
+import type { ChangeFilter } from './incoming'
 import { membersKey, votersOf } from './members'
 import { deny, isOfOtherEpoch } from './operations'
-import { isReadOnly, judged, standingOf } from './strong-judge'
+import { filteredChange, isReadOnly, standingOf } from './strong-judge'
 import type { StrongMessage } from './strong-message'
 import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './strong-queue'
 import { passesBack, passesOn } from './strong-relay'
-import type { QueuedClient, StrongContext, StrongParts } from './strong-state'
+import type { QueuedClient, StrongContext, StrongSettings } from './strong-state'
 import { note, send } from './turn'
 
 /** Does what a peer without a vote asks for. False for any other message. */
-export function servesClient(turn: StrongContext, parts: StrongParts, from: string, message: StrongMessage): boolean {
-  const { members, self, strong } = turn
+export function servesClient(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): boolean {
+  const { members, self, strong } = context
   const voters = votersOf(members)
-  if (message.kind === 'refusal' && (dropAsk(turn, from, message.name) || !voters.includes(from))) return true
-  if (passesBack(turn, from, message) || passesOn(turn, parts, from, message)) return true
+  if (message.kind === 'refusal' && (dropAsk(context, from, message.name) || !voters.includes(from))) return true
+  if (passesBack(context, from, message) || passesOn(context, settings, from, message)) return true
   if (message.kind !== 'ask' && message.kind !== 'proxy ask') return false
   if (message.kind === 'ask' && voters.includes(from)) return false
   const { epoch, key, name, ask } = message
-  if (isOfOtherEpoch(turn, from, epoch)) return true
-  const isKnown = key === membersKey || parts.keys.includes(key)
-  if (!isKnown || !voters.includes(self) || strong.running.length + strong.waiting.length >= parts.operationsMax) {
-    send<StrongMessage>(turn, from, { to: 'strong', kind: 'refusal', name })
+  if (isOfOtherEpoch(context, from, epoch)) return true
+  const isKnown = key === membersKey || settings.keys.includes(key)
+  if (!isKnown || !voters.includes(self) || strong.running.length + strong.waiting.length >= settings.operationsMax) {
+    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
     return true
   }
-  if (message.kind === 'ask') send<StrongMessage>(turn, from, { to: 'strong', kind: 'proxy offer', name })
+  if (message.kind === 'ask') send<StrongMessage>(context, from, { to: 'strong', kind: 'proxy offer', name })
   // A program that knows no proxies asks all members, of which only one could give it a turn that it uses.
   const asksAll = message.kind === 'ask'
   const via = voters.includes(from) ? from : undefined
-  const judge = via === undefined ? parts.judge : undefined
-  const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(turn, judge, from, message)
+  const changeFilter = via === undefined ? settings.changeFilter : undefined
+  const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
   // Of peers behind another member nothing is known but what they write as.
   const who = via === undefined ? from : `${via} ${operationIdParts(name.operation).replica}`
-  const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: turn.moment.monotonicMs }
-  if (!enter(turn, key, client, ask.kind)) return true
+  const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: context.moment.monotonicMs }
+  if (!enter(context, key, client, ask.kind)) return true
   if (ask.kind === 'accept') {
     // A peer that has not asked for a turn builds on its last change, which was agreed on.
     const isAgreed = message.kind === 'ask' || name.call === 1
-    make(turn, judge, { key, client, asked: ask.value, isAgreed })
+    make(context, changeFilter, { key, client, asked: ask.value, isAgreed })
   }
-  advance(turn, key)
+  advance(context, key)
   return true
 }
 
 /** Whether a peer that may only read asks for a turn to write. It gets one if it asks again: there may be nothing that it would change. */
 function getsNoTurn(
   { strong }: StrongContext,
-  judge: Judge | undefined,
+  changeFilter: ChangeFilter | undefined,
   from: string,
   { key, name, ask }: Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>,
 ): boolean {
   if (ask.kind !== 'prepare' || name.call > 1) return false
-  return isReadOnly(judge, key, from, strong.acceptors.get(key)?.value?.value)
+  return isReadOnly(changeFilter, key, from, strong.acceptors.get(key)?.value?.value)
 }
 
 /** Takes what peers have made without a turn, now that this member has looked. */
-export function takeEarly(turn: StrongContext, judge: Judge | undefined, key: string): void {
-  const { early, newest } = queueOf(turn, key)
+export function takeEarly(context: StrongContext, changeFilter: ChangeFilter | undefined, key: string): void {
+  const { early, newest } = queueOf(context, key)
   if (early.length === 0 || newest === undefined) return
-  setQueue(turn, key, { early: [] })
+  setQueue(context, key, { early: [] })
   for (const { asked, ...client } of early)
-    make(turn, client.via === undefined ? judge : undefined, { key, client, asked, isAgreed: true })
+    make(context, client.via === undefined ? changeFilter : undefined, { key, client, asked, isAgreed: true })
 }
 
 /** What a peer has made of the state that it was given. */
@@ -84,29 +89,35 @@ interface Made {
 }
 
 /** Takes the state that a peer has made of the newest one, as the next one. */
-function make(turn: StrongContext, judge: Judge | undefined, { key, client, asked, isAgreed }: Made): void {
-  const queue = queueOf(turn, key)
+function make(
+  context: StrongContext,
+  changeFilter: ChangeFilter | undefined,
+  { key, client, asked, isAgreed }: Made,
+): void {
+  const queue = queueOf(context, key)
   const { from, name } = client
   const { newest: found, holder } = queue
   const isTurn = holder?.from === from && holder.name.attempt === name.attempt && holder.name.call === name.call - 1
-  turnTaken(turn, key, from, isTurn)
+  turnTaken(context, key, from, isTurn)
   if (found === undefined && isAgreed) {
-    setQueue(turn, key, { early: [...queue.early, { ...client, asked }] })
+    setQueue(context, key, { early: [...queue.early, { ...client, asked }] })
     return
   }
   const standing = found && standingOf(asked, name.operation, found)
   // Without a turn nobody comes before those who wait for one. What was made in a turn of another member, or in one that is over, may be
   // built on what was never agreed on, and a state does not show that.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
-  const { data = [], reason } = found && standing === 'next' ? judged(turn, judge, { key, from, found, asked }) : {}
+  const { data = [], reason } =
+    found && standing === 'next' ? filteredChange(context, changeFilter, { key, from, found, asked }) : {}
   // Nobody needs a turn to be told that it may only read.
-  const mayPass = isFree || standing === 'made' || (reason !== undefined && isReadOnly(judge, key, from, found?.value))
+  const mayPass =
+    isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found?.value))
   if (found === undefined || standing === 'outdated' || !mayPass) {
-    refuse(turn, key, client)
+    refuse(context, key, client)
     return
   }
   const add = (isRead: boolean, newest = found) =>
-    setQueue(turn, key, {
+    setQueue(context, key, {
       newest,
       made: [...queue.made, { ...client, isRead }],
     })
@@ -115,8 +126,8 @@ function make(turn: StrongContext, judge: Judge | undefined, { key, client, aske
     return
   }
   if (reason !== undefined && data.length > 0) {
-    note(turn, 'strong change rejected')
-    deny(turn, from, 'strong', name, reason)
+    note(context, 'strong change rejected')
+    deny(context, from, 'strong', name, reason)
     return
   }
   // Whoever may not write may still find out that there is nothing to change. It is not remembered.
@@ -129,5 +140,5 @@ function make(turn: StrongContext, judge: Judge | undefined, { key, client, aske
   const change = () => ({ value, result: asked.rows.at(-1)?.result })
   const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })
   if (applied.kind === 'done') add(false, applied.state)
-  else refuse(turn, key, client)
+  else refuse(context, key, client)
 }

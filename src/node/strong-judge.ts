@@ -8,7 +8,7 @@ import { type OperationId, operationIdParts } from '../base/operation-id'
 import { valuesEqual } from '../codec/value'
 import type { CasState } from '../quorum/cas-state'
 import type { RegisterValue } from './datum'
-import { type Judge, shownBy } from './incoming'
+import { type ChangeFilter, shownBy } from './incoming'
 import { membersKey } from './members'
 import { isNextEpoch } from './members-change'
 import { rejectedBy } from './operations'
@@ -50,22 +50,22 @@ export interface Wanted {
 }
 
 /** The data that a peer wants to change, and why it may not; no reason if it may. */
-export function judged(
+export function filteredChange(
   { self, members }: StrongContext,
-  judge: Judge | undefined,
+  changeFilter: ChangeFilter | undefined,
   { key, from, found: { value: found }, asked: { value: asked } }: Wanted,
 ): { readonly data: readonly string[]; readonly reason: string | undefined } {
   const data = changedData(found, asked)
   if (key === membersKey) {
     const isNext = data.length === 0 || isNextEpoch(members, found, asked)
     const why = isNext
-      ? judge?.({ of: 'members', from, writers: [from], data: [], value: {} })
+      ? changeFilter?.({ of: 'members', from, writers: [from], data: [], value: {} })
       : 'They do not follow on the present ones.'
     return { data, reason: why && rejectedBy(self, [], why) }
   }
   // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.
   const names = data.length > 0 ? data : namesIn(key, found)
-  const why = judge?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {} })
+  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {} })
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 
@@ -73,19 +73,21 @@ const namesIn = (key: string, value: RegisterValue | undefined) => Object.keys(v
 
 /** Whether a peer may not write to a register, whatever it writes: each field is forbidden without a look at its value. */
 export function isReadOnly(
-  judge: Judge | undefined,
+  changeFilter: ChangeFilter | undefined,
   key: string,
   from: string,
   value: RegisterValue | undefined,
 ): boolean {
-  if (judge === undefined || key === membersKey) return false
+  if (changeFilter === undefined || key === membersKey) return false
   let hasLooked = false
   const look = (name: string) => {
     hasLooked = true
     return value?.[name]
   }
   const isForbidden = (name: string) =>
-    judge({ of: 'strong', from, writers: [from], data: [name], value: shownBy([name], () => look(name)) }, true) !==
-    undefined
+    changeFilter(
+      { of: 'strong', from, writers: [from], data: [name], value: shownBy([name], () => look(name)) },
+      true,
+    ) !== undefined
   return namesIn(key, value).every(isForbidden) && !hasLooked
 }

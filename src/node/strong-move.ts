@@ -21,87 +21,91 @@ import { enqueue, replyTo } from './strong'
 import { takeEarly } from './strong-client'
 import type { StrongMessage } from './strong-message'
 import { advance, followOwn, roundEnded } from './strong-queue'
-import type { Ended, StrongContext, StrongParts, WaitingOperation } from './strong-state'
+import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './strong-state'
 import { strongWith } from './strong-state'
 import { note, reply, send } from './turn'
 
 /** What came of operations is told to clients, and leads to the next part of a change of members. */
-export function settleEnded(turn: StrongContext, parts: StrongParts, ended: Ended): void {
+export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {
   const { run, outcome } = ended
   const { work } = run
   // What is done in a joint epoch is with its next members, too: so a key that many write is carried over by them.
-  if (outcome.kind === 'ok' && run.epoch === turn.members.epoch) carried(turn, run.key)
+  if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, run.key)
   if (work.kind === 'round') {
-    const members = roundEnded(turn, ended)
-    if (members !== undefined && adopt(turn, members)) {
-      announce(turn)
-      if (members.next !== undefined) startMove(turn, parts, [])
+    const members = roundEnded(context, ended)
+    if (members !== undefined && adopt(context, members)) {
+      announce(context)
+      if (members.next !== undefined) startMove(context, settings, [])
     }
-    takeEarly(turn, parts.judge, run.key)
-    advance(turn, run.key)
+    takeEarly(context, settings.changeFilter, run.key)
+    advance(context, run.key)
     return
   }
-  followOwn(turn, { run, outcome })
+  followOwn(context, { run, outcome })
   if (work.kind === 'read' || work.kind === 'update') {
-    reply(turn, run.id, replyTo(run, outcome))
+    reply(context, run.id, replyTo(run, outcome))
     return
   }
-  const { move } = turn.strong
+  const { move } = context.strong
   if (outcome.kind !== 'ok') {
     if (work.kind === 'members') {
-      reply(turn, run.id, replyTo(run, outcome))
+      reply(context, run.id, replyTo(run, outcome))
       return
     }
-    for (const { id } of move?.clients ?? []) reply(turn, id, unknown(id, outcome.reason))
+    for (const { id } of move?.clients ?? []) reply(context, id, unknown(id, outcome.reason))
     // What is carried over stays so. The rest is tried again when it is looked for.
-    if (move !== undefined) turn.strong = strongWith(turn.strong, { move: { ...move, clients: [] } })
+    if (move !== undefined) context.strong = strongWith(context.strong, { move: { ...move, clients: [] } })
     return
   }
   if (work.kind === 'transfer') return
-  const decided = membersFromJson(outcome.value.result) ?? turn.members
-  const isAdopted = adopt(turn, decided)
-  if (isAdopted) announce(turn)
+  const decided = membersFromJson(outcome.value.result) ?? context.members
+  const isAdopted = adopt(context, decided)
+  if (isAdopted) announce(context)
   if (work.kind === 'settle') return
-  if (turn.members.next !== undefined) startMove(turn, parts, [run])
-  else replyMembers(turn, run)
+  if (context.members.next !== undefined) startMove(context, settings, [run])
+  else replyMembers(context, run)
 }
 
 /** Tells a client what its change has led to; another one may have come before it. */
-function replyMembers(turn: StrongContext, { id, work }: WaitingOperation): void {
-  const { epoch, members } = turn.members
+function replyMembers(context: StrongContext, { id, work }: WaitingOperation): void {
+  const { epoch, members } = context.members
   const isDone =
     work.kind !== 'members' ||
     (work.add.every(name => members.includes(name)) && !work.remove.some(name => members.includes(name)))
   const other = failed('Another change of the members was made. Look at them and ask again.')
-  reply(turn, id, isDone ? ok({ kind: 'members', epoch, members }) : other)
+  reply(context, id, isDone ? ok({ kind: 'members', epoch, members }) : other)
 }
 
 /** Tells all who are concerned, the removed ones included. */
-function announce(turn: StrongContext): void {
-  const { members } = turn
+function announce(context: StrongContext): void {
+  const { members } = context
   for (const to of new Set([...votersOf(members), ...members.removed])) {
-    if (to !== turn.self) send(turn, to, { to: 'members', members })
+    if (to !== context.self) send(context, to, { to: 'members', members })
   }
 }
 
 /** Carries all registers and quorum data over to the next members. */
-export function startMove(turn: StrongContext, parts: StrongParts, clients: readonly WaitingOperation[]): void {
-  const others = transfersIn(turn)
-  const { move, running, waiting } = turn.strong
+export function startMove(
+  context: StrongContext,
+  settings: StrongSettings,
+  clients: readonly WaitingOperation[],
+): void {
+  const others = transfersIn(context)
+  const { move, running, waiting } = context.strong
   const carried = move?.carried ?? []
-  const all = new Set([membersKey, ...parts.keys, ...others.flatMap(({ keys }) => keys), ...heldIn(turn)])
+  const all = new Set([membersKey, ...settings.keys, ...others.flatMap(({ keys }) => keys), ...heldIn(context)])
   const left = [...all].filter(key => !carried.includes(key))
-  const { epoch } = turn.members
-  turn.strong = strongWith(turn.strong, {
+  const { epoch } = context.members
+  context.strong = strongWith(context.strong, {
     move: { epoch, left, carried, clients: [...(move?.clients ?? []), ...clients] },
   })
-  if (left.length === 0) settle(turn)
+  if (left.length === 0) settle(context)
   const isUnderWay = (key: string) =>
     [...running, ...waiting].some(each => each.key === key && each.work.kind === 'transfer')
   for (const key of left) {
     const owner = others.find(({ keys }) => keys.includes(key))
-    if (owner !== undefined) owner.start(turn, key)
-    else if (!isUnderWay(key)) enqueue(turn, { id: ownId(turn), key, work: { kind: 'transfer' }, isRetry: false })
+    if (owner !== undefined) owner.start(context, key)
+    else if (!isUnderWay(key)) enqueue(context, { id: ownId(context), key, work: { kind: 'transfer' }, isRetry: false })
   }
 }
 
@@ -111,37 +115,39 @@ export function startMove(turn: StrongContext, parts: StrongParts, clients: read
  *
  * What was acknowledged is at one of any majority of the old members, so it is not left behind.
  */
-export function isTooEarly(turn: StrongContext, parts: StrongParts, message: StrongMessage): boolean {
-  const { members, strong } = turn
+export function isTooEarly(context: StrongContext, settings: StrongSettings, message: StrongMessage): boolean {
+  const { members, strong } = context
   if (message.kind !== 'ask' || message.key !== membersKey || message.epoch !== members.epoch) return false
   const { ask } = message
   const carried = ask.kind === 'accept' ? carriedBefore(members, ask.value.value) : undefined
   if (carried === undefined) return false
-  if (isOwed(turn, 'eventual') || isOwed(turn, 'causal')) return true
+  if (isOwed(context, 'eventual') || isOwed(context, 'causal')) return true
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
-  if (!heldIn(turn).some(isLeft)) return false
-  note(turn, 'more to carry over')
-  startMove(turn, parts, [])
+  if (!heldIn(context).some(isLeft)) return false
+  note(context, 'more to carry over')
+  startMove(context, settings, [])
   return true
 }
 
 /** Returns whether no majority of the next members has saved the restored writers yet. Without them they cannot serve returning clients. */
-function isOwed(turn: StrongContext, of: DataClass): boolean {
-  const { owed } = turn[of].retired
-  const { next } = turn.members
+function isOwed(context: StrongContext, of: DataClass): boolean {
+  const { owed } = context[of].retired
+  const { next } = context.members
   if (owed === undefined || next === undefined) return false
   const savedAt = (name: string): VersionVector =>
-    name === turn.self ? versionOf(turn[of].disk.saved) : (peersOf(turn, of).get(name)?.saved ?? emptyReplicaMap())
+    name === context.self
+      ? versionOf(context[of].disk.saved)
+      : (peersOf(context, of).get(name)?.saved ?? emptyReplicaMap())
   return next.filter(name => versionLeq(owed, savedAt(name))).length <= next.length / 2
 }
 
 /** All is carried over: the new members are alone from now on. */
-function settle(turn: StrongContext): void {
-  const { running, waiting, move } = turn.strong
-  const { epoch } = turn.members
+function settle(context: StrongContext): void {
+  const { running, waiting, move } = context.strong
+  const { epoch } = context.members
   if ([...running, ...waiting].some(({ work }) => work.kind === 'settle' && work.epoch === epoch)) return
-  enqueue(turn, {
-    id: ownId(turn),
+  enqueue(context, {
+    id: ownId(context),
     key: membersKey,
     work: { kind: 'settle', epoch, carried: move?.carried ?? [] },
     isRetry: false,
@@ -149,26 +155,26 @@ function settle(turn: StrongContext): void {
 }
 
 /** A key is with the next members. */
-export function carried(turn: StrongContext, key: string): void {
-  const { move } = turn.strong
-  if (move?.epoch !== turn.members.epoch || !move.left.includes(key)) return
+export function carried(context: StrongContext, key: string): void {
+  const { move } = context.strong
+  if (move?.epoch !== context.members.epoch || !move.left.includes(key)) return
   const left = move.left.filter(each => each !== key)
-  turn.strong = strongWith(turn.strong, { move: { ...move, left, carried: [...move.carried, key] } })
-  if (left.length === 0) settle(turn)
+  context.strong = strongWith(context.strong, { move: { ...move, left, carried: [...move.carried, key] } })
+  if (left.length === 0) settle(context)
 }
 
 /** A later epoch has begun, whoever made it. */
-export function endMove(turn: StrongContext): void {
-  const { move } = turn.strong
-  turn.strong = strongWith(turn.strong, { move: undefined })
-  for (const client of move?.clients ?? []) replyMembers(turn, client)
+export function endMove(context: StrongContext): void {
+  const { move } = context.strong
+  context.strong = strongWith(context.strong, { move: undefined })
+  for (const client of move?.clients ?? []) replyMembers(context, client)
 }
 
 /** The keys of which this member holds data, whether its schema has them or not. */
-function heldIn(turn: StrongContext): readonly string[] {
-  const { acceptors, lost } = turn.strong
+function heldIn(context: StrongContext): readonly string[] {
+  const { acceptors, lost } = context.strong
   const registers = [...acceptors].filter(([, { value }]) => value !== undefined).map(([key]) => key)
-  return [...registers, ...lost, ...transfersIn(turn).flatMap(each => each.held(turn))]
+  return [...registers, ...lost, ...transfersIn(context).flatMap(each => each.held(context))]
 }
 
 const transfersIn = ({ parts }: StrongContext): readonly Transfers[] => parts.flatMap(part => part.transfers ?? [])

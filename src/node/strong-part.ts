@@ -17,9 +17,9 @@ import { servesClient } from './strong-client'
 import { strongCodec } from './strong-codec'
 import type { StrongMessage, StrongRequest } from './strong-message'
 import { carried, endMove, isTooEarly, settleEnded, startMove } from './strong-move'
-import { hearMember, leaveQueues, lookAtQueue } from './strong-queue'
+import { leaveQueues, lookAtQueue, receiveFromMember } from './strong-queue'
 import { lookAtRelays } from './strong-relay'
-import type { Ended, StrongContext, StrongParts, WithStrong } from './strong-state'
+import type { Ended, StrongContext, StrongSettings, WithStrong } from './strong-state'
 import { strongWith } from './strong-state'
 import { votingWith } from './turn'
 
@@ -32,10 +32,10 @@ type StrongTimer = RunTimer | readonly ['strong', 'queue', key: string] | readon
  * @throws InvariantError `argument` when a key is too long, ill-formed, or that of the members.
  */
 export function agreedPart(
-  parts: StrongParts,
+  settings: StrongSettings,
   groups: Groups,
 ): Part<WithStrong, StrongMessage, StrongRequest, StrongTimer> {
-  const wrong = parts.keys.find(key => key === membersKey || key.length > 256 || !isWellFormed(key))
+  const wrong = settings.keys.find(key => key === membersKey || key.length > 256 || !isWellFormed(key))
   invariant(
     wrong === undefined,
     'argument',
@@ -47,34 +47,34 @@ export function agreedPart(
     initial: { strong: emptyStrong() },
     codec: strongCodec,
     start: loadAcceptors,
-    request(turn, event) {
-      if (event.request.kind === 'members' || !isHiddenRequest(turn, groups, event.request.key, event))
-        requestStrong(turn, parts, event)
+    request(context, event) {
+      if (event.request.kind === 'members' || !isHiddenRequest(context, groups, event.request.key, event))
+        requestStrong(context, settings, event)
     },
     cancel: endStrong,
-    message(turn, from, message) {
-      if (isHiddenAsk(turn, groups, from, message) || servesClient(turn, parts, from, message)) return
-      if (!isTooEarly(turn, parts, message)) hearMember(turn, parts, from, message)
+    message(context, from, message) {
+      if (isHiddenAsk(context, groups, from, message) || servesClient(context, settings, from, message)) return
+      if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
     },
-    timer(turn, timer) {
-      if (timer[1] === 'run') strongTimer(turn, timer)
-      else if (timer[1] === 'queue') lookAtQueue(turn, timer[2])
-      else if (timer[1] === 'relays') lookAtRelays(turn)
-      else startMove(turn, parts, [])
+    timer(context, timer) {
+      if (timer[1] === 'run') strongTimer(context, timer)
+      else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
+      else if (timer[1] === 'relays') lookAtRelays(context)
+      else startMove(context, settings, [])
     },
-    connected(turn, { peer }) {
-      if (hiddenFor(turn, peer).length > 0) leaveQueues(turn, peer)
+    connected(context, { peer }) {
+      if (hiddenFor(context, peer).length > 0) leaveQueues(context, peer)
     },
-    disconnected(turn, peer) {
-      leaveQueues(turn, peer)
-      proxyLost(turn, peer)
+    disconnected(context, peer) {
+      leaveQueues(context, peer)
+      proxyLost(context, peer)
     },
     epochChanged: strongInNewEpoch,
-    epochEntered(turn) {
-      const { move } = turn.strong
-      if (move !== undefined && move.epoch < turn.members.epoch) endMove(turn)
+    epochEntered(context) {
+      const { move } = context.strong
+      if (move !== undefined && move.epoch < context.members.epoch) endMove(context)
     },
-    followUp: turn => followUp(turn, parts),
+    followUp: context => followUp(context, settings),
     bytes({ strong }) {
       let bytes = 0
       for (const acceptor of strong.acceptors.values()) bytes += sizeOfPart(acceptor)
@@ -83,14 +83,14 @@ export function agreedPart(
   }
 }
 
-function followUp(turn: StrongContext, parts: StrongParts): boolean {
-  const { strong, voting } = turn
+function followUp(context: StrongContext, settings: StrongSettings): boolean {
+  const { strong, voting } = context
   if (strong.ended.length > 0) {
-    turn.strong = strongWith(strong, { ended: strong.ended.slice(1) })
-    settleEnded(turn, parts, strong.ended[0] as Ended)
+    context.strong = strongWith(strong, { ended: strong.ended.slice(1) })
+    settleEnded(context, settings, strong.ended[0] as Ended)
   } else if (voting.transferred.length > 0) {
-    turn.voting = votingWith(voting, { transferred: voting.transferred.slice(1) })
-    carried(turn, voting.transferred[0] as string)
+    context.voting = votingWith(voting, { transferred: voting.transferred.slice(1) })
+    carried(context, voting.transferred[0] as string)
   } else return false
   return true
 }

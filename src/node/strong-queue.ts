@@ -16,7 +16,7 @@ import { type Members, membersKey } from './members'
 import { membersFromJson } from './members-change'
 import type { AskName } from './node-message'
 import { ownId } from './operations'
-import { enqueue, hearStrong, isOwnChange, pump } from './strong'
+import { enqueue, isOwnChange, pump, receiveStrong } from './strong'
 import type { StrongAnswer, StrongMessage } from './strong-message'
 import { dropRelays } from './strong-relay'
 import { isSameState } from './strong-round'
@@ -26,7 +26,7 @@ import {
   type Ended,
   type QueuedClient,
   type RoundWork,
-  type StrongParts,
+  type StrongSettings,
   strongWith,
   type WaitingOperation,
 } from './strong-state'
@@ -74,14 +74,17 @@ export function queueOf({ strong }: StrongContext, key: string): ClientQueue {
   return strong.queues.get(key) ?? emptyQueue
 }
 
-export function setQueue(turn: StrongContext, key: string, parts: Partial<ClientQueue>): void {
-  const queues = new Map(turn.strong.queues).set(key, { ...queueOf(turn, key), ...parts })
-  turn.strong = strongWith(turn.strong, { queues })
+export function setQueue(context: StrongContext, key: string, parts: Partial<ClientQueue>): void {
+  const queues = new Map(context.strong.queues).set(key, { ...queueOf(context, key), ...parts })
+  context.strong = strongWith(context.strong, { queues })
 }
 
 /** Whether a round of this register is under way, or another operation of this member. */
-function under(turn: StrongContext, key: string): { readonly round: RoundWork | undefined; readonly isOwn: boolean } {
-  const { running, waiting } = turn.strong
+function under(
+  context: StrongContext,
+  key: string,
+): { readonly round: RoundWork | undefined; readonly isOwn: boolean } {
+  const { running, waiting } = context.strong
   let round: RoundWork | undefined
   let isOwn = false
   for (const each of [...running, ...waiting]) {
@@ -93,10 +96,10 @@ function under(turn: StrongContext, key: string): { readonly round: RoundWork | 
 }
 
 /** Takes in what a peer asks for. False when it was asked for already. */
-export function enter(turn: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
+export function enter(context: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
   const { from, name } = client
-  const before = queueOf(turn, key)
-  const { round } = under(turn, key)
+  const before = queueOf(context, key)
+  const { round } = under(context, key)
   const isEarlier = (each: QueuedClient) =>
     each.from === from && each.name.attempt === name.attempt && each.name.call >= name.call
   const { waiting, holder, made, early, readers } = before
@@ -105,26 +108,26 @@ export function enter(turn: StrongContext, key: string, client: QueuedClient, ki
   if (holder !== undefined && isEarlier(holder)) return false
   // What this member knows is old if it has accepted something else since. Nobody builds on it yet.
   const isIdle = round === undefined && holder === undefined && made.length === 0
-  const held = turn.strong.acceptors.get(key)?.value
+  const held = context.strong.acceptors.get(key)?.value
   if (isIdle && before.newest !== undefined && !(held && isSameState(held, before.newest)))
-    setQueue(turn, key, { base: undefined, newest: undefined })
+    setQueue(context, key, { base: undefined, newest: undefined })
   // A peer does one thing at a time to a register, so whatever else it has asked for it has given up.
   const isOther = (each: QueuedClient) => each.from !== from
   const others = readers.filter(isOther)
-  if (!early.every(isOther)) setQueue(turn, key, { early: early.filter(isOther) })
+  if (!early.every(isOther)) setQueue(context, key, { early: early.filter(isOther) })
   if (kind === 'accept') {
-    setQueue(turn, key, { readers: others, waiting: waiting.filter(isOther) })
+    setQueue(context, key, { readers: others, waiting: waiting.filter(isOther) })
     return true
   }
   if (client.isRead) {
-    setQueue(turn, key, { readers: [...others, client], waiting: waiting.filter(isOther) })
+    setQueue(context, key, { readers: [...others, client], waiting: waiting.filter(isOther) })
     return true
   }
   const place = waiting.findIndex(each => each.from === from)
   // Who asks anew keeps its place.
   const next =
     place >= 0 ? waiting.with(place, client) : before.again.includes(from) ? [client, ...waiting] : [...waiting, client]
-  setQueue(turn, key, {
+  setQueue(context, key, {
     waiting: next,
     readers: others,
     holder: holder?.from === from ? undefined : holder,
@@ -134,34 +137,39 @@ export function enter(turn: StrongContext, key: string, client: QueuedClient, ki
 }
 
 /** A message of strong data that no client sent. Whoever has a state accepted here leads the register. */
-export function hearMember(turn: StrongContext, parts: StrongParts, from: string, message: StrongMessage): void {
-  const key = message.kind === 'ask' && from !== turn.self ? message.key : undefined
-  const before = key === undefined ? undefined : turn.strong.acceptors.get(key)
-  hearStrong(turn, parts, from, message)
-  if (message.kind !== 'ask' || key === undefined || turn.strong.acceptors.get(key) === before) return
+export function receiveFromMember(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): void {
+  const key = message.kind === 'ask' && from !== context.self ? message.key : undefined
+  const before = key === undefined ? undefined : context.strong.acceptors.get(key)
+  receiveStrong(context, settings, from, message)
+  if (message.kind !== 'ask' || key === undefined || context.strong.acceptors.get(key) === before) return
   const { ask, name } = message
   // A round for clients has an id of its member's own.
   const isRound = name.operation.startsWith(`${from} `)
-  followLeader(turn, key, from, ask.kind === 'accept' ? ask.value : undefined, isRound)
+  followLeader(context, key, from, ask.kind === 'accept' ? ask.value : undefined, isRound)
 }
 
 /** Another member has been promised a ballot here, or has had a state accepted. */
 function followLeader(
-  turn: StrongContext,
+  context: StrongContext,
   key: string,
   from: string,
   state: CasState<RegisterValue> | undefined,
   isRound: boolean,
 ): void {
-  if (!turn.strong.queues.has(key)) return
-  const { monotonicMs: lastMs } = turn.moment
-  const { other, newest, base } = queueOf(turn, key)
+  if (!context.strong.queues.has(key)) return
+  const { monotonicMs: lastMs } = context.moment
+  const { other, newest, base } = queueOf(context, key)
   const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
   // A round that is under way finds it out by itself.
-  if (!isKnown && under(turn, key).round === undefined) beginWith(turn, key, undefined)
+  if (!isKnown && under(context, key).round === undefined) beginWith(context, key, undefined)
   if (!isRound) return
   const isSame = other?.name === from && lastMs - other.lastMs < restMs
-  setQueue(turn, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
+  setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
 }
 
 /** How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask comes first. */
@@ -178,14 +186,14 @@ function waitMs(
 }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
-function giveWay(turn: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
-  const now = turn.moment.monotonicMs
-  note(turn, 'another member leads')
-  beginWith(turn, key, undefined)
-  setQueue(turn, key, {
+function giveWay(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
+  const now = context.moment.monotonicMs
+  note(context, 'another member leads')
+  beginWith(context, key, undefined)
+  setQueue(context, key, {
     // The other one may have found their changes, and built on them: the next round tells.
     made,
-    readers: [...readers, ...queueOf(turn, key).readers],
+    readers: [...readers, ...queueOf(context, key).readers],
     other: { name: leader, sinceMs: now, lastMs: now },
   })
 }
@@ -206,63 +214,63 @@ function limitMs({ tookMs, slow }: ClientQueue, { from }: QueuedClient): number 
 }
 
 /** A peer has answered, in its turn or after it. */
-export function turnTaken(turn: StrongContext, key: string, from: string, isTurn: boolean): void {
-  const { holder, tookMs: usualMs, slow } = queueOf(turn, key)
+export function turnTaken(context: StrongContext, key: string, from: string, isTurn: boolean): void {
+  const { holder, tookMs: usualMs, slow } = queueOf(context, key)
   const late = slow.get(from)
   const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
   if (sinceMs === undefined) return
-  const tookMs = turn.moment.monotonicMs - sinceMs
-  if (isTurn) setQueue(turn, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
-  if (late !== undefined) setQueue(turn, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
+  const tookMs = context.moment.monotonicMs - sinceMs
+  if (isTurn) setQueue(context, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
+  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
 }
 
 /** Ends a turn that has lasted too long. */
-function endTurn(turn: StrongContext, key: string, { from, sinceMs }: QueuedClient): void {
-  note(turn, 'turn of a client over')
-  const slow = new Map(queueOf(turn, key).slow)
+function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedClient): void {
+  note(context, 'turn of a client over')
+  const slow = new Map(queueOf(context, key).slow)
   slow.delete(from)
   const [oldest] = slow.keys()
   if (slow.size >= clientsMax && oldest !== undefined) slow.delete(oldest)
-  setQueue(turn, key, { holder: undefined, slow: slow.set(from, { sinceMs, tookMs: undefined }) })
+  setQueue(context, key, { holder: undefined, slow: slow.set(from, { sinceMs, tookMs: undefined }) })
 }
 
 /** Gives the next one its turn, and begins the next round, as far as that is possible now. */
-export function advance(turn: StrongContext, key: string): void {
-  const { round, isOwn } = under(turn, key)
-  let queue = queueOf(turn, key)
-  const first = nextOf(turn, queue)
+export function advance(context: StrongContext, key: string): void {
+  const { round, isOwn } = under(context, key)
+  let queue = queueOf(context, key)
+  const first = nextOf(context, queue)
   // Changes of this member itself come between rounds, so nobody builds on what is before them.
   if (first !== undefined && queue.newest && !queue.holder && !isOwn && queue.made.length < madeMax) {
-    setQueue(turn, key, {
+    setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
-      holder: { ...first, sinceMs: turn.moment.monotonicMs },
+      holder: { ...first, sinceMs: context.moment.monotonicMs },
     })
-    answer(turn, first, promised(queue.newest, first))
-    queue = queueOf(turn, key)
+    answer(context, first, promised(queue.newest, first))
+    queue = queueOf(context, key)
   }
   const { base, newest, made, early, readers, waiting } = queue
   const mustLook = newest === undefined && waiting.length + early.length > 0
   const isWanted = round === undefined && (mustLook || made.length > 0 || readers.length > 0)
-  const laterMs = isWanted ? waitMs(turn, queue) : 0
-  if (laterMs > 0) setTimer(turn, ['strong', 'queue', key], Math.ceil(laterMs))
+  const laterMs = isWanted ? waitMs(context, queue) : 0
+  if (laterMs > 0) setTimer(context, ['strong', 'queue', key], Math.ceil(laterMs))
   else if (isWanted) {
-    setQueue(turn, key, { base: newest, made: [], readers: [] })
+    setQueue(context, key, { base: newest, made: [], readers: [] })
     const work: RoundWork = { kind: 'round', base, next: newest, made, readers }
-    enqueue(turn, { id: ownId(turn), key, work, isRetry: false })
-  } else if (isOwn) pump(turn, key)
+    enqueue(context, { id: ownId(context), key, work, isRetry: false })
+  } else if (isOwn) pump(context, key)
   const isBusy = queue.holder !== undefined || waiting.length + made.length + readers.length > 0 || mustLook
-  if (laterMs > 0) setQueue(turn, key, { isTimed: true })
+  if (laterMs > 0) setQueue(context, key, { isTimed: true })
   else if (isBusy && !queue.isTimed) {
-    setQueue(turn, key, { isTimed: true })
-    setTimer(turn, ['strong', 'queue', key], lookMs)
+    setQueue(context, key, { isTimed: true })
+    setTimer(context, ['strong', 'queue', key], lookMs)
   }
 }
 
 /** A round has ended: all whose change is in what is agreed on are answered. Returns the members if it changed them. */
-export function roundEnded(turn: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
+export function roundEnded(context: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
   const { key } = run
   if (leader !== undefined) {
-    giveWay(turn, key, run.work as RoundWork, leader)
+    giveWay(context, key, run.work as RoundWork, leader)
     return undefined
   }
   const { next, made, readers } = run.work as RoundWork
@@ -270,58 +278,58 @@ export function roundEnded(turn: StrongContext, { run, outcome, leader }: Ended)
   const isKept = agreed !== undefined && next !== undefined && isSameState(agreed, next)
   for (const each of made) {
     const isDone = each.isRead ? isKept : agreed !== undefined && rowOf(agreed, each) !== undefined
-    if (isDone) answer(turn, each, { kind: 'accepted' })
-    else refuse(turn, key, each)
+    if (isDone) answer(context, each, { kind: 'accepted' })
+    else refuse(context, key, each)
   }
   // Without an answer a peer asks another member.
-  if (agreed !== undefined) for (const each of readers) answer(turn, each, promised(agreed, each))
+  if (agreed !== undefined) for (const each of readers) answer(context, each, promised(agreed, each))
   if (!isKept) {
-    if (made.length > 0) note(turn, 'changes of clients made again')
-    beginWith(turn, key, agreed)
-    if (agreed === undefined) setQueue(turn, key, { waiting: [], early: [] })
+    if (made.length > 0) note(context, 'changes of clients made again')
+    beginWith(context, key, agreed)
+    if (agreed === undefined) setQueue(context, key, { waiting: [], early: [] })
   }
   return key === membersKey && made.length > 0 ? membersFromJson(agreed?.value?.members) : undefined
 }
 
 /** Begins with another state than the newest: what was built on that one is made again. */
-function beginWith(turn: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
-  const { made, holder } = queueOf(turn, key)
-  setQueue(turn, key, { base: state, newest: state, made: [], holder: undefined })
-  for (const each of holder === undefined ? made : [...made, holder]) refuse(turn, key, each)
+function beginWith(context: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
+  const { made, holder } = queueOf(context, key)
+  setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
+  for (const each of holder === undefined ? made : [...made, holder]) refuse(context, key, each)
 }
 
 /** This member has changed or read a register itself. */
-export function followOwn(turn: StrongContext, { run, outcome }: Ended): void {
+export function followOwn(context: StrongContext, { run, outcome }: Ended): void {
   const { key } = run
-  if (!turn.strong.queues.has(key)) return
-  const { holder, made } = queueOf(turn, key)
+  if (!context.strong.queues.has(key)) return
+  const { holder, made } = queueOf(context, key)
   const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
-  if (holder === undefined && made.length === 0 && under(turn, key).round === undefined)
-    setQueue(turn, key, { base: agreed, newest: agreed })
-  advance(turn, key)
+  if (holder === undefined && made.length === 0 && under(context, key).round === undefined)
+    setQueue(context, key, { base: agreed, newest: agreed })
+  advance(context, key)
 }
 
 /** Looks whose turn has lasted too long, and tells those who wait that they are not forgotten. */
-export function lookAtQueue(turn: StrongContext, key: string): void {
-  const now = turn.moment.monotonicMs
-  const queue = queueOf(turn, key)
+export function lookAtQueue(context: StrongContext, key: string): void {
+  const now = context.moment.monotonicMs
+  const queue = queueOf(context, key)
   const { holder, seen } = queue
-  setQueue(turn, key, { isTimed: false, seen: holder })
+  setQueue(context, key, { isTimed: false, seen: holder })
   // Where this process was held up itself, what the peer has answered may still wait.
   if (holder !== undefined && holder === seen && now - holder.sinceMs >= limitMs(queue, holder))
-    endTurn(turn, key, holder)
-  advance(turn, key)
-  const { round } = under(turn, key)
-  const { waiting, made, readers, isTimed } = queueOf(turn, key)
+    endTurn(context, key, holder)
+  advance(context, key)
+  const { round } = under(context, key)
+  const { waiting, made, readers, isTimed } = queueOf(context, key)
   const all = [...waiting, ...made, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
-  for (const { from, via, name, sinceMs } of hasMajority(turn, key) ? all : []) {
+  for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
     // Soon for the first time, then once in a while.
     if ((now - sinceMs) % toldMs < lookMs * 1.5)
-      send<StrongMessage>(turn, via ?? from, { to: 'strong', kind: 'queued', name })
+      send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'queued', name })
   }
   if (all.length > 0 && !isTimed) {
-    setQueue(turn, key, { isTimed: true })
-    setTimer(turn, ['strong', 'queue', key], lookMs)
+    setQueue(context, key, { isTimed: true })
+    setTimer(context, ['strong', 'queue', key], lookMs)
   }
 }
 
@@ -331,26 +339,26 @@ function hasMajority({ strong }: StrongContext, key: string): boolean {
 }
 
 /** A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False for anything else. */
-export function dropAsk(turn: StrongContext, from: string, name: AskName): boolean {
+export function dropAsk(context: StrongContext, from: string, name: AskName): boolean {
   const isIt = (each: QueuedClient | undefined) =>
     each !== undefined && (each.via ?? each.from) === from && isSameAsk(each.name, name)
-  for (const [key, { readers, waiting, holder }] of turn.strong.queues) {
+  for (const [key, { readers, waiting, holder }] of context.strong.queues) {
     if (!isIt(holder) && ![...readers, ...waiting].some(isIt)) continue
     const left = (all: readonly QueuedClient[]) => all.filter(each => !isIt(each))
-    setQueue(turn, key, {
+    setQueue(context, key, {
       readers: left(readers),
       waiting: left(waiting),
       holder: isIt(holder) ? undefined : holder,
     })
-    advance(turn, key)
+    advance(context, key)
     return true
   }
   return false
 }
 
 /** A peer has gone, or may not read any more what it has asked for: nobody waits for it. */
-export function leaveQueues(turn: StrongContext, peer: string): void {
-  dropRelays(turn, peer)
+export function leaveQueues(context: StrongContext, peer: string): void {
+  dropRelays(context, peer)
   const isOther = ({ from }: QueuedClient) => from !== peer
   const without = <O extends WaitingOperation>(each: O): O => {
     const { work } = each
@@ -358,31 +366,31 @@ export function leaveQueues(turn: StrongContext, peer: string): void {
       ? { ...each, work: { ...work, readers: work.readers.filter(isOther) } }
       : each
   }
-  const { running, waiting: later } = turn.strong
-  turn.strong = strongWith(turn.strong, { running: running.map(without), waiting: later.map(without) })
-  for (const [key, { waiting, holder, readers, again, slow }] of turn.strong.queues) {
-    if (slow.has(peer)) setQueue(turn, key, { slow: new Map([...slow].filter(([name]) => name !== peer)) })
+  const { running, waiting: later } = context.strong
+  context.strong = strongWith(context.strong, { running: running.map(without), waiting: later.map(without) })
+  for (const [key, { waiting, holder, readers, again, slow }] of context.strong.queues) {
+    if (slow.has(peer)) setQueue(context, key, { slow: new Map([...slow].filter(([name]) => name !== peer)) })
     const hasIt = holder?.from === peer || [...waiting, ...readers].some(each => !isOther(each))
     if (!hasIt && !again.includes(peer)) continue
-    setQueue(turn, key, {
+    setQueue(context, key, {
       waiting: waiting.filter(isOther),
       readers: readers.filter(isOther),
       holder: holder?.from === peer ? undefined : holder,
       again: again.filter(name => name !== peer),
     })
-    advance(turn, key)
+    advance(context, key)
   }
 }
 
 /** Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again. */
-export function refuse(turn: StrongContext, key: string, client: QueuedClient): void {
-  const { again } = queueOf(turn, key)
-  if (!again.includes(client.from)) setQueue(turn, key, { again: [...again.slice(-clientsMax), client.from] })
-  answer(turn, client, { kind: 'refused', ballot: ballotOf(0, '') })
+export function refuse(context: StrongContext, key: string, client: QueuedClient): void {
+  const { again } = queueOf(context, key)
+  if (!again.includes(client.from)) setQueue(context, key, { again: [...again.slice(-clientsMax), client.from] })
+  answer(context, client, { kind: 'refused', ballot: ballotOf(0, '') })
 }
 
-function answer(turn: StrongContext, { from, via, name }: QueuedClient, told: StrongAnswer): void {
-  send<StrongMessage>(turn, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
+function answer(context: StrongContext, { from, via, name }: QueuedClient, told: StrongAnswer): void {
+  send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
 }
 
 /** A state as a peer needs it: of the rows its own, and the newest, by which it is known what it has built on. */

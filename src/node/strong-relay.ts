@@ -2,20 +2,20 @@
  * Passes on what peers without a vote ask, so that those of all members are in one queue: that of the first member that can be reached.
  * Members that all ran rounds for their own clients would void each other's.
  *
- * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where changes are judged,
+ * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where changes are filtered,
  * this member does that before it passes them on: only it knows the rights of its peers, and the others believe it.
  */
 
 import { ballotOf, noBallot } from '../quorum/ballot'
 import { emptyCasState } from '../quorum/cas-state'
 import { isReachable } from '../sync/known'
-import type { Judge } from './incoming'
+import type { ChangeFilter } from './incoming'
 import { votersOf } from './members'
 import { deny } from './operations'
-import { isReadOnly, judged, standingOf } from './strong-judge'
+import { filteredChange, isReadOnly, standingOf } from './strong-judge'
 import type { StrongMessage } from './strong-message'
 import type { StrongContext } from './strong-state'
-import { type Relay, type StrongParts, strongWith } from './strong-state'
+import { type Relay, type StrongSettings, strongWith } from './strong-state'
 import { note, send, setTimer } from './turn'
 
 /** After so long without an answer a member counts as silent, and for how long. */
@@ -32,12 +32,12 @@ const relayOf = ({ operation, attempt }: Asked['name']) => `${operation} ${attem
 
 /** Whether what a peer asks was passed on to another member, or rejected before. */
 export function passesOn(
-  turn: StrongContext,
-  { judge, keys }: StrongParts,
+  context: StrongContext,
+  { changeFilter, keys }: StrongSettings,
   from: string,
   message: StrongMessage,
 ): boolean {
-  const { members, self, strong, moment } = turn
+  const { members, self, strong, moment } = context
   const voters = votersOf(members)
   if (message.kind !== 'proxy ask' || voters.includes(from) || !voters.includes(self)) return false
   if (message.epoch !== members.epoch || !keys.includes(message.key)) return false
@@ -49,37 +49,37 @@ export function passesOn(
   const now = moment.monotonicMs
   const isSilent = before !== undefined && !before.isAnswered && now - before.sinceMs >= silentMs
   const avoided = new Map(isSilent ? [...strong.avoided, [before.to, now + avoidMs]] : strong.avoided)
-  const { sync } = turn.eventual
+  const { sync } = context.eventual
   const to = voters.find(name => name === self || (isReachable(sync, name) && (avoided.get(name) ?? 0) <= now))
   const relays = new Map(strong.relays)
   relays.delete(id)
-  if (isSilent) note(turn, 'client served here, since another member is silent')
+  if (isSilent) note(context, 'client served here, since another member is silent')
   if (to === undefined || to === self) {
-    turn.strong = strongWith(strong, { relays, avoided })
+    context.strong = strongWith(strong, { relays, avoided })
     return false
   }
-  const passed = judge === undefined ? message : permitted(turn, judge, from, message, before)
+  const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
   if (passed !== undefined) {
     const isRead = message.ask.ballot.counter === 0
     relays.set(id, { from, to, name, isRead, isAnswered: false, sinceMs: now, looks: 0, given: before?.given })
     const [oldest] = relays.keys()
     if (relays.size > relaysMax && oldest !== undefined) relays.delete(oldest)
-    send<StrongMessage>(turn, to, passed)
-  } else if (before !== undefined) giveUp(turn, before)
-  turn.strong = strongWith(turn.strong, { relays, avoided })
-  if (passed !== undefined) lookLater(turn)
+    send<StrongMessage>(context, to, passed)
+  } else if (before !== undefined) giveUp(context, before)
+  context.strong = strongWith(context.strong, { relays, avoided })
+  if (passed !== undefined) lookLater(context)
   return true
 }
 
-function lookLater(turn: StrongContext): void {
-  if (turn.strong.isRelayTimed) return
-  turn.strong = strongWith(turn.strong, { isRelayTimed: true })
-  setTimer(turn, ['strong', 'relays'], lookMs)
+function lookLater(context: StrongContext): void {
+  if (context.strong.isRelayTimed) return
+  context.strong = strongWith(context.strong, { isRelayTimed: true })
+  setTimer(context, ['strong', 'relays'], lookMs)
 }
 
 /** Tells peers to ask again when the member that their request was passed on to is silent. */
-export function lookAtRelays(turn: StrongContext): void {
-  const { strong, moment } = turn
+export function lookAtRelays(context: StrongContext): void {
+  const { strong, moment } = context
   const relays = new Map(strong.relays)
   const avoided = new Map(strong.avoided)
   for (const [id, relay] of strong.relays) {
@@ -92,15 +92,15 @@ export function lookAtRelays(turn: StrongContext): void {
     }
     relays.delete(id)
     avoided.set(to, moment.monotonicMs + avoidMs)
-    mustLook(turn, from, name)
+    mustLook(context, from, name)
   }
-  turn.strong = strongWith(strong, { relays, avoided, isRelayTimed: false })
-  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(turn)
+  context.strong = strongWith(strong, { relays, avoided, isRelayTimed: false })
+  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(context)
 }
 
 /** Tells a peer that what it builds on may be old. */
-function mustLook(turn: StrongContext, from: string, name: Asked['name']): void {
-  send<StrongMessage>(turn, from, {
+function mustLook(context: StrongContext, from: string, name: Asked['name']): void {
+  send<StrongMessage>(context, from, {
     to: 'strong',
     kind: 'answer',
     name,
@@ -110,62 +110,62 @@ function mustLook(turn: StrongContext, from: string, name: Asked['name']): void 
 
 /** What is passed on of what a peer asks; undefined if it was answered here, since it may not write that, or must look again. */
 function permitted(
-  turn: StrongContext,
-  judge: Judge,
+  context: StrongContext,
+  changeFilter: ChangeFilter,
   from: string,
   message: Asked,
   before: Relay | undefined,
 ): Asked | undefined {
   const { key, name, ask } = message
-  const held = turn.strong.acceptors.get(key)?.value
+  const held = context.strong.acceptors.get(key)?.value
   if (ask.kind === 'prepare') {
-    const isRead = name.call === 1 && isReadOnly(judge, key, from, held?.value)
+    const isRead = name.call === 1 && isReadOnly(changeFilter, key, from, held?.value)
     return isRead ? { ...message, ask: { ...ask, ballot: noBallot } } : message
   }
   // Without a turn it builds on its last change, which this member mostly has, too.
   const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
   const standing = found && standingOf(ask.value, name.operation, found)
   if (found === undefined || standing === 'outdated') {
-    mustLook(turn, from, name)
+    mustLook(context, from, name)
     return undefined
   }
   if (standing !== 'next') return message
-  const { data, reason } = judged(turn, judge, { key, from, found, asked: ask.value })
+  const { data, reason } = filteredChange(context, changeFilter, { key, from, found, asked: ask.value })
   if (reason === undefined) return message
   // There is nothing that it would change: that is a read.
   if (data.length === 0) return { ...message, ask: { ...ask, value: found } }
-  note(turn, 'strong change rejected')
-  deny(turn, from, 'strong', name, reason)
+  note(context, 'strong change rejected')
+  deny(context, from, 'strong', name, reason)
   return undefined
 }
 
 /** Tells a member that nothing more comes of what was passed on to it. */
-function giveUp(turn: StrongContext, { to, name }: Relay): void {
-  send<StrongMessage>(turn, to, { to: 'strong', kind: 'refusal', name })
+function giveUp(context: StrongContext, { to, name }: Relay): void {
+  send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name })
 }
 
 /** Whether a message was the answer to what was passed on; the peer has it now. */
-export function passesBack(turn: StrongContext, from: string, message: StrongMessage): boolean {
+export function passesBack(context: StrongContext, from: string, message: StrongMessage): boolean {
   if (message.kind === 'ask' || message.kind === 'proxy ask') return false
   const id = relayOf(message.name)
-  const relay = turn.strong.relays.get(id)
+  const relay = context.strong.relays.get(id)
   if (relay === undefined || relay.to !== from) return false
-  const relays = new Map(turn.strong.relays)
+  const relays = new Map(context.strong.relays)
   const answer = message.kind === 'answer' ? message.answer : undefined
   const isGiven = answer?.kind === 'promised'
   const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : relay.given
   if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
-  turn.strong = strongWith(turn.strong, { relays })
-  send<StrongMessage>(turn, relay.from, message)
+  context.strong = strongWith(context.strong, { relays })
+  send<StrongMessage>(context, relay.from, message)
   return true
 }
 
 /** Forgets what was passed on for a peer, or to it. */
-export function dropRelays(turn: StrongContext, peer: string): void {
-  const { relays } = turn.strong
+export function dropRelays(context: StrongContext, peer: string): void {
+  const { relays } = context.strong
   const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
   if (left.length === relays.size) return
-  for (const relay of relays.values()) if (relay.from === peer) giveUp(turn, relay)
-  turn.strong = strongWith(turn.strong, { relays: new Map(left) })
+  for (const relay of relays.values()) if (relay.from === peer) giveUp(context, relay)
+  context.strong = strongWith(context.strong, { relays: new Map(left) })
 }

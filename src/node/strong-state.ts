@@ -8,17 +8,17 @@ import type { AcceptorState } from '../quorum/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../quorum/cas-operation'
 import type { CasState } from '../quorum/cas-state'
 import type { RegisterValue } from './datum'
-import type { Judge } from './incoming'
+import type { ChangeFilter } from './incoming'
 import type { AskName } from './node-message'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 import type { StrongRequest } from './strong-message'
 
 /** What strong data are made of. */
-export interface StrongParts {
+export interface StrongSettings {
   readonly keys: readonly string[]
   readonly operationsMax: number
   /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
-  readonly judge: Judge | undefined
+  readonly changeFilter: ChangeFilter | undefined
 }
 
 /** What an acceptor of strong data must never forget. */
@@ -61,7 +61,7 @@ export interface Relay {
   readonly sinceMs: number
   /** How often the timer has found it without an answer. */
   readonly looks: number
-  /** The state that the peer was given to build on, and for which call. Kept where changes are judged. */
+  /** The state that the peer was given to build on, and for which call. Kept where changes are filtered. */
   readonly given: { readonly call: number; readonly state: CasState<RegisterValue> } | undefined
 }
 
@@ -191,4 +191,4 @@ export interface WithStrong {
   strong: StrongState
 }
 
-export type StrongContext = Turn & WithStrong
+export type StrongContext = StepContext & WithStrong

@@ -8,7 +8,7 @@ import type { Moment } from '../base/protocol'
 import type { NodeReply } from './node-event'
 import type { MembersMessage, NodeMessage, ReplicatedMessage } from './node-message'
 import type { Voting } from './node-state'
-import type { Part, Timer, Turn } from './part'
+import type { Part, StepContext, Timer } from './part'
 
 /** The number of a life that begins now: 51 bits, so two with one number would need an equal draw in an equal millisecond of a 9-minute cycle. */
 export function lifeIn({ monotonicMs, random }: Moment): number {
@@ -17,72 +17,72 @@ export function lifeIn({ monotonicMs, random }: Moment): number {
 
 /** Sends a message; what a node says to itself it hears in the same step. */
 export function send<Message extends NodeMessage = ReplicatedMessage | MembersMessage>(
-  turn: Turn,
+  context: StepContext,
   to: string,
   message: NoInfer<Message>,
 ): void {
-  if (to === turn.self) turn.local.push(message)
-  else turn.effects.push({ kind: 'send', to, message })
+  if (to === context.self) context.local.push(message)
+  else context.effects.push({ kind: 'send', to, message })
 }
 
 /** Writes or deletes a record, and tells the token under which it is answered. */
-export function persist(turn: Turn, key: string, value: Uint8Array | undefined): number {
-  turn.effects.push({ kind: 'persist', token: ++turn.token, key, value })
-  return turn.token
+export function persist(context: StepContext, key: string, value: Uint8Array | undefined): number {
+  context.effects.push({ kind: 'persist', token: ++context.token, key, value })
+  return context.token
 }
 
 /** Tells that something rare was reached. */
-export function note(turn: Turn, text: string): void {
-  turn.effects.push({ kind: 'note', note: text })
+export function note(context: StepContext, text: string): void {
+  context.effects.push({ kind: 'note', note: text })
 }
 
 /** Answers a client. */
-export function reply(turn: Turn, operation: OperationId, outcome: Outcome<NodeReply>): void {
-  turn.effects.push({ kind: 'reply', operation, outcome })
+export function reply(context: StepContext, operation: OperationId, outcome: Outcome<NodeReply>): void {
+  context.effects.push({ kind: 'reply', operation, outcome })
 }
 
 /** Sets a timer, in place of an equal one. Its part gets it back when it runs out. */
-export function setTimer(turn: Turn, timer: Timer, afterMs: number): void {
-  turn.effects.push({ kind: 'timer', timer: timer.join(' '), afterMs, detail: timer })
+export function setTimer(context: StepContext, timer: Timer, afterMs: number): void {
+  context.effects.push({ kind: 'timer', timer: timer.join(' '), afterMs, detail: timer })
 }
 
-export function cancelTimer(turn: Turn, timer: Timer): void {
-  turn.effects.push({ kind: 'cancel', timer: timer.join(' ') })
+export function cancelTimer(context: StepContext, timer: Timer): void {
+  context.effects.push({ kind: 'cancel', timer: timer.join(' ') })
 }
 
 /** Returns the part of a name or address, and adds it to the node if it is not there yet. */
-export function partFor(turn: Turn, name: string): Part | undefined {
-  for (const part of turn.parts) if (part.name === name || part.addresses?.includes(name)) return part
-  const part = turn.findPart(name)
+export function partFor(context: StepContext, name: string): Part | undefined {
+  for (const part of context.parts) if (part.name === name || part.addresses?.includes(name)) return part
+  const part = context.findPart(name)
   if (part === undefined) return undefined
-  Object.assign(turn, part.initial)
-  turn.parts = [...turn.parts, part]
-  turn.added = [...turn.added, name]
+  Object.assign(context, part.initial)
+  context.parts = [...context.parts, part]
+  context.added = [...context.added, name]
   return part
 }
 
 /** Writes a record that answers rely on: `answerWhenSaved` waits for it. */
-export function persistVote(turn: Turn, key: string, value: Uint8Array): void {
-  turn.voting = votingWith(turn.voting, { token: persist(turn, key, value) })
+export function persistVote(context: StepContext, key: string, value: Uint8Array): void {
+  context.voting = votingWith(context.voting, { token: persist(context, key, value) })
 }
 
 /** Sends an answer once all votes are on disk. It may show what an earlier ask has stored, which a crash would take back. */
 export function answerWhenSaved<Message extends NodeMessage = never>(
-  turn: Turn,
+  context: StepContext,
   to: string,
   message: NoInfer<Message>,
 ): void {
-  const { token, held } = turn.voting
-  if (token <= turn.saved) send<Message>(turn, to, message)
-  else turn.voting = votingWith(turn.voting, { held: [...held, { token, to, message }] })
+  const { token, held } = context.voting
+  if (token <= context.saved) send<Message>(context, to, message)
+  else context.voting = votingWith(context.voting, { held: [...held, { token, to, message }] })
 }
 
 /** Sends the answers whose writes are on disk. */
-export function releaseAnswers(turn: Turn): void {
-  const { voting, saved } = turn
+export function releaseAnswers(context: StepContext): void {
+  const { voting, saved } = context
   if (voting.held.length === 0) return
-  turn.voting = votingWith(voting, { held: voting.held.filter(({ token }) => token > saved) })
-  for (const { token, to, message } of voting.held) if (token <= saved) send<NodeMessage>(turn, to, message)
+  context.voting = votingWith(voting, { held: voting.held.filter(({ token }) => token > saved) })
+  for (const { token, to, message } of voting.held) if (token <= saved) send<NodeMessage>(context, to, message)
 }
 
 export function votingWith({ token, held, runs, given, transferred }: Voting, changes: Partial<Voting>): Voting {

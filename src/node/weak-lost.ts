@@ -18,84 +18,84 @@ const overtakeBeats = 0x100000
 export const urgentBeats = 0x400
 
 /** The connection to a writer has ended, or begins anew. One that said goodbye has nothing left to take back. */
-export function loseWriter(turn: WeakContext, data: readonly WeakTimes[], writer: string): void {
-  const lostMs = turn.moment.monotonicMs + reconnectMs
+export function loseWriter(context: WeakContext, data: readonly WeakTimes[], writer: string): void {
+  const lostMs = context.moment.monotonicMs + reconnectMs
   data.forEach(({ isRepeated }, at) => {
-    const slot = slotOf(turn, at, writer)
+    const slot = slotOf(context, at, writer)
     // What lasts as long as its writer is there, and was heard from the writer itself.
     if (!isRepeated || slot?.content === undefined || slot.from !== writer || slot.lostMs !== undefined) return
-    keep(turn, at, writer, { ...slot, lostMs })
-    turn.weak = weakWith(turn.weak, { lostMs: Math.min(turn.weak.lostMs, lostMs) })
+    keep(context, at, writer, { ...slot, lostMs })
+    context.weak = weakWith(context.weak, { lostMs: Math.min(context.weak.lostMs, lostMs) })
   })
 }
 
 /** A writer says itself what is known here: it is there, and is missed here when its connection ends, whoever passed it on before. */
 export function hearItself(
-  turn: WeakContext,
+  context: WeakContext,
   at: number,
   writer: string,
   { stamp, beat, content, untilMs }: WeakSlot,
 ): void {
-  keep(turn, at, writer, { stamp, beat, content, untilMs, from: writer })
+  keep(context, at, writer, { stamp, beat, content, untilMs, from: writer })
 }
 
 /** The connection to a peer has ended, which misses this node now. */
-export function missedBy(turn: WeakContext, peer: string): void {
-  const { data, missing, missingMs } = turn.weak
+export function missedBy(context: WeakContext, peer: string): void {
+  const { data, missing, missingMs } = context.weak
   if (data.every(({ repeatMs }) => repeatMs === never)) return
-  const dueMs = Math.min(missingMs, turn.moment.monotonicMs + reconnectMs / 2)
-  turn.weak = weakWith(turn.weak, { missing: new Set([...missing, peer]), missingMs: dueMs })
+  const dueMs = Math.min(missingMs, context.moment.monotonicMs + reconnectMs / 2)
+  context.weak = weakWith(context.weak, { missing: new Set([...missing, peer]), missingMs: dueMs })
 }
 
 /** A peer is connected again, and is told what this node says. */
-export function foundBy(turn: WeakContext, peer: string): void {
-  const { missing } = turn.weak
+export function foundBy(context: WeakContext, peer: string): void {
+  const { missing } = context.weak
   if (!missing.has(peer)) return
   const left = new Set([...missing].filter(name => name !== peer))
-  turn.weak = weakWith(turn.weak, { missing: left, ...(left.size === 0 && { missingMs: never }) })
+  context.weak = weakWith(context.weak, { missing: left, ...(left.size === 0 && { missingMs: never }) })
 }
 
 /**
  * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others still show it would
  * prove nothing: two peers that have both lost a writer may tell each other of it.
  */
-export function showItself(turn: WeakContext, data: readonly WeakTimes[]): void {
-  const { monotonicMs: nowMs } = turn.moment
-  if (nowMs < turn.weak.missingMs) return
-  turn.weak = weakWith(turn.weak, { missing: new Set(), missingMs: never })
+export function showItself(context: WeakContext, data: readonly WeakTimes[]): void {
+  const { monotonicMs: nowMs } = context.moment
+  if (nowMs < context.weak.missingMs) return
+  context.weak = weakWith(context.weak, { missing: new Set(), missingMs: never })
   data.forEach(({ expireMs }, at) => {
-    const own = slotOf(turn, at, turn.self)
-    if (own === undefined || (turn.weak.data[at] as WeakDatum).repeatMs === never) return
-    turn.weak = slotWith(turn.weak, at, expireMs, turn.self, { ...own, beat: own.beat + urgentBeats })
-    sendBy(turn, nowMs)
+    const own = slotOf(context, at, context.self)
+    if (own === undefined || (context.weak.data[at] as WeakDatum).repeatMs === never) return
+    context.weak = slotWith(context.weak, at, expireMs, context.self, { ...own, beat: own.beat + urgentBeats })
+    sendBy(context, nowMs)
   })
 }
 
 /** Takes back what lost writers have not said again in time. */
-export function giveUpLost(turn: WeakContext, data: readonly WeakTimes[]): void {
-  const { monotonicMs: nowMs } = turn.moment
-  if (nowMs < turn.weak.lostMs) return
+export function giveUpLost(context: WeakContext, data: readonly WeakTimes[]): void {
+  const { monotonicMs: nowMs } = context.moment
+  if (nowMs < context.weak.lostMs) return
   let firstMs = never
   data.forEach(({ expireMs, gatherMs }, at) => {
-    champEach((turn.weak.data[at] as WeakDatum).slots, ({ stamp, beat, untilMs, lostMs = never }, writer) => {
+    champEach((context.weak.data[at] as WeakDatum).slots, ({ stamp, beat, untilMs, lostMs = never }, writer) => {
       if (lostMs > nowMs) {
         firstMs = Math.min(firstMs, lostMs)
         return
       }
       // A hostile writer has said the largest number there is: then it is gone here, and expires elsewhere.
       const overtaking = Math.min(beat + overtakeBeats, Number.MAX_SAFE_INTEGER)
-      const gone = { stamp, beat: overtaking, content: undefined, untilMs, from: turn.self }
-      turn.weak = slotWith(turn.weak, at, expireMs, writer, gone)
-      sendBy(turn, Math.max(nowMs, turn.weak.sentMs + gatherMs))
+      const gone = { stamp, beat: overtaking, content: undefined, untilMs, from: context.self }
+      context.weak = slotWith(context.weak, at, expireMs, writer, gone)
+      sendBy(context, Math.max(nowMs, context.weak.sentMs + gatherMs))
     })
   })
-  turn.weak = weakWith(turn.weak, { lostMs: firstMs })
+  context.weak = weakWith(context.weak, { lostMs: firstMs })
 }
 
 /** Changes what is known of a slot, of which nobody is to be told. */
-function keep(turn: WeakContext, at: number, writer: string, slot: WeakSlot): void {
-  const { slots } = turn.weak.data[at] as WeakDatum
-  turn.weak = datumWith(turn.weak, at, { slots: champSet(slots, writer, slot) })
+function keep(context: WeakContext, at: number, writer: string, slot: WeakSlot): void {
+  const { slots } = context.weak.data[at] as WeakDatum
+  context.weak = datumWith(context.weak, at, { slots: champSet(slots, writer, slot) })
 }
 
 const slotOf = ({ weak }: WeakContext, at: number, writer: string): WeakSlot | undefined =>

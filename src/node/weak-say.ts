@@ -23,46 +23,46 @@ const aheadMsMax = 315_360_000_000
  * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that only goes up.
  */
 export function say(
-  turn: WeakContext,
+  context: WeakContext,
   data: readonly WeakTimes[],
   at: number,
   content: Json | undefined,
   heard = 0,
 ): void {
-  const { monotonicMs: nowMs, random } = turn.moment
+  const { monotonicMs: nowMs, random } = context.moment
   const { expireMs, gatherMs, isRepeated } = data[at] as WeakTimes
   const isHeld = isRepeated && content !== undefined
-  const stamp = nextStamp(turn.weak.data[at] as WeakDatum, timeOf(turn), heard)
-  const said = champGet((turn.weak.data[at] as WeakDatum).slots, turn.self)
+  const stamp = nextStamp(context.weak.data[at] as WeakDatum, timeOf(context), heard)
+  const said = champGet((context.weak.data[at] as WeakDatum).slots, context.self)
   const same = valuesEqual(said?.content, content) ? said?.content : content
   // Who only comes after others in its own name says nothing anew: it stays as old as it is.
   const isOld = heard > 0 && said !== undefined && content !== undefined
   const untilMs = isHeld ? never : isOld ? said.untilMs : nowMs + expireMs
   // A clock that always starts at the same time gives two lives one stamp; then these differ, and one of them is later.
   const beat = random % 0x100000
-  const slot = { stamp, beat, content: same, untilMs, from: turn.self }
-  turn.weak = slotWith(turn.weak, at, expireMs, turn.self, slot)
-  turn.weak = datumWith(turn.weak, at, { repeatMs: isHeld ? nowMs + pauseMs(expireMs, random) : never })
-  sendBy(turn, Math.max(nowMs, turn.weak.sentMs + gatherMs))
+  const slot = { stamp, beat, content: same, untilMs, from: context.self }
+  context.weak = slotWith(context.weak, at, expireMs, context.self, slot)
+  context.weak = datumWith(context.weak, at, { repeatMs: isHeld ? nowMs + pauseMs(expireMs, random) : never })
+  sendBy(context, Math.max(nowMs, context.weak.sentMs + gatherMs))
 }
 
 /** Says again what is due, or nearly so: it goes with the same message. */
-export function repeat(turn: WeakContext, data: readonly WeakTimes[]): void {
-  const { monotonicMs: nowMs, random } = turn.moment
-  if (turn.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
+export function repeat(context: WeakContext, data: readonly WeakTimes[]): void {
+  const { monotonicMs: nowMs, random } = context.moment
+  if (context.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
   data.forEach(({ expireMs }, at) => {
-    const { slots, repeatMs } = turn.weak.data[at] as WeakDatum
-    const own = champGet(slots, turn.self)
+    const { slots, repeatMs } = context.weak.data[at] as WeakDatum
+    const own = champGet(slots, context.self)
     if (own === undefined || nowMs + expireMs / 12 < repeatMs) return
     const { stamp, beat, content, untilMs, from } = own
     // Others have not taken it: the clock was wrong, and is corrected by now.
-    if (isTooFar(stamp, timeOf(turn))) {
-      say(turn, data, at, content)
+    if (isTooFar(stamp, timeOf(context))) {
+      say(context, data, at, content)
       return
     }
-    turn.weak = slotWith(turn.weak, at, expireMs, turn.self, { stamp, beat: beat + 1, content, untilMs, from })
-    turn.weak = datumWith(turn.weak, at, { repeatMs: nowMs + pauseMs(expireMs, random) })
-    sendBy(turn, nowMs)
+    context.weak = slotWith(context.weak, at, expireMs, context.self, { stamp, beat: beat + 1, content, untilMs, from })
+    context.weak = datumWith(context.weak, at, { repeatMs: nowMs + pauseMs(expireMs, random) })
+    sendBy(context, nowMs)
   })
 }
 

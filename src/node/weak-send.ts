@@ -60,17 +60,17 @@ function mayTell(self: string, writer: string, { from }: WeakSlot): boolean {
 }
 
 /** Tells a peer something, in as many messages as it takes. */
-export function write(turn: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
-  const { session } = syncWith(turn, 'eventual', to)
+export function write(context: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
+  const { session } = syncWith(context, 'eventual', to)
   const { spare = [], need = [] } = letter
-  const news = newsFor(hiddenFor(turn, to), letter.news ?? [])
+  const news = newsFor(hiddenFor(context, to), letter.news ?? [])
   if (news.length + spare.length + need.length === 0) return
   const [first = [], ...others] = portionsOf(news)
-  let { number } = turn.weak
-  send<WeakMessage>(turn, to, { to: 'weak', session, by, number: ++number, spare, need, news: first })
+  let { number } = context.weak
+  send<WeakMessage>(context, to, { to: 'weak', session, by, number: ++number, spare, need, news: first })
   for (const part of others)
-    send<WeakMessage>(turn, to, { to: 'weak', session, by, number: ++number, spare: [], need: [], news: part })
-  turn.weak = weakWith(turn.weak, { number })
+    send<WeakMessage>(context, to, { to: 'weak', session, by, number: ++number, spare: [], need: [], news: part })
+  context.weak = weakWith(context.weak, { number })
 }
 
 /** The news without those of hidden fields. */
@@ -95,21 +95,21 @@ interface Fresh {
 }
 
 /** Tells all peers what is new, but for what they have told themselves or hear from the writer. */
-export function sendNews(turn: WeakContext, data: readonly WeakTimes[]): void {
-  const { monotonicMs: nowMs } = turn.moment
-  const fresh = freshOf(turn, data, nowMs)
-  turn.weak = weakWith(turn.weak, {
-    data: turn.weak.data.map(({ slots, changeMs, repeatMs }) => ({ slots, news: emptyChamp(), changeMs, repeatMs })),
+export function sendNews(context: WeakContext, data: readonly WeakTimes[]): void {
+  const { monotonicMs: nowMs } = context.moment
+  const fresh = freshOf(context, data, nowMs)
+  context.weak = weakWith(context.weak, {
+    data: context.weak.data.map(({ slots, changeMs, repeatMs }) => ({ slots, news: emptyChamp(), changeMs, repeatMs })),
     sentMs: nowMs,
     sendMs: never,
   })
   const all = newsOf(fresh)
-  champEach(turn.weak.peers, (peer, name) => {
+  champEach(context.weak.peers, (peer, name) => {
     const others = fresh.filter(({ slot: { writer } }) => writer !== name)
     const left = others.filter(({ slot: { writer }, from }) => from !== name && !peer.spared.has(writer))
     // Who lacks much gets its own back with it: then all get one list, and its bytes are made once.
     const isAll = left.length === others.length && left.length >= ownShareMin * (fresh.length - others.length)
-    if (left.length > 0) write(turn, name, peer, { news: isAll ? all : newsOf(left) })
+    if (left.length > 0) write(context, name, peer, { news: isAll ? all : newsOf(left) })
   })
 }
 
@@ -137,16 +137,16 @@ function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
 }
 
 /** Sees to it that news leaves by then. */
-export function sendBy(turn: WeakContext, dueMs: number): void {
-  if (dueMs < turn.weak.sendMs) turn.weak = weakWith(turn.weak, { sendMs: dueMs })
+export function sendBy(context: WeakContext, dueMs: number): void {
+  if (dueMs < context.weak.sendMs) context.weak = weakWith(context.weak, { sendMs: dueMs })
 }
 
 /** Sets the timer for what comes first. One that runs out too early sets it again. */
-export function wake(turn: WeakContext): void {
-  const { data, lostMs, missingMs, sendMs, wakeMs } = turn.weak
+export function wake(context: WeakContext): void {
+  const { data, lostMs, missingMs, sendMs, wakeMs } = context.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)
   const dueMs = data.reduce((first, { changeMs, repeatMs }) => Math.min(first, changeMs, repeatMs), firstMs)
   if (dueMs >= wakeMs) return
-  turn.weak = weakWith(turn.weak, { wakeMs: dueMs })
-  setTimer(turn, ['weak'], Math.max(0, dueMs - turn.moment.monotonicMs))
+  context.weak = weakWith(context.weak, { wakeMs: dueMs })
+  setTimer(context, ['weak'], Math.max(0, dueMs - context.moment.monotonicMs))
 }

@@ -9,7 +9,7 @@ import type { Json } from '../codec/value'
 import { type Champ, champDelete, champEach, champGet, champSet, emptyChamp, sortedEntries } from '../collections/champ'
 import type { SyncSession } from '../sync/sync-message'
 import type { NodeState } from './node-state'
-import type { Turn } from './part'
+import type { StepContext } from './part'
 
 /** A weak datum as it was declared. */
 export interface WeakTimes {
@@ -173,7 +173,7 @@ export interface WithWeak {
   weak: WeakState
 }
 
-export type WeakContext = Turn & WithWeak
+export type WeakContext = StepContext & WithWeak
 
 /** What one writer says. */
 export interface ShownSlot {

@@ -4,7 +4,7 @@
  * Left out: enforcing them (`rules.ts`), and what this store may do at others (`rights.ts`).
  */
 import { invariant } from '../base/error'
-import type { Judge } from '../node/incoming'
+import type { ChangeFilter } from '../node/incoming'
 import { FewMap } from './few'
 import type { Permissions } from './grant'
 import { type Grant, includes } from './grant'
@@ -35,7 +35,7 @@ export interface Access {
   /** Undefined if everybody is let in. Never throws or rejects. */
   readonly authorize: LinksOptions['authorize']
   /** Undefined if everything is allowed. */
-  readonly judge: Judge | undefined
+  readonly changeFilter: ChangeFilter | undefined
   /** Whether a peer is a client of this store. */
   readonly isClient: (peer: string) => boolean
   /** Notes what a peer may do from now on. What waits of an earlier connection gains nothing by a new one. */
@@ -50,7 +50,7 @@ const goneMax = 1000
 /** A store without `authorize` and `canApply`. It allows everything, and remembers the roles of its peers. */
 export class OpenAccess implements Access {
   readonly authorize: Access['authorize'] = undefined
-  readonly judge: Access['judge'] = undefined
+  readonly changeFilter: Access['changeFilter'] = undefined
   protected readonly peers = new FewMap<string, KnownPeer>()
   private count = 0
 

@@ -14,9 +14,9 @@ import type { WithAges } from '../node/age-state'
 import { agePart } from '../node/age-steps'
 import type { DataClass } from '../node/node-message'
 import type { Bounded } from '../policy/bounded'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { localChange, localReader } from './local-handle'
-import type { LocalPlace } from './plan'
+import type { LocalField } from './plan'
 import type { Clock } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'
 import type { Runtime } from './runtime'
@@ -85,20 +85,23 @@ export const runtime: Runtime<Bounded<AnyCrdt>> = {
   handle: boundedHandle,
 }
 
-function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace<Bounded<T>>): BoundedHandle<T, 'serve'> {
+function boundedHandle<T extends AnyCrdt>(
+  context: StoreContext,
+  place: LocalField<Bounded<T>>,
+): BoundedHandle<T, 'serve'> {
   type Read = BoundedRead<Value<T>, 'serve'>
   const { of, datum } = place
   const { stalenessMs, versions, otherwise, serveMs } = datum
-  const change = localChange<T>(core, place)
-  const readPlain = localReader<T>(core, place)
-  const countMissing = missingCounter(core, of)
+  const change = localChange<T>(context, place)
+  const readPlain = localReader<T>(context, place)
+  const countMissing = missingCounter(context, of)
   let last: Shown | undefined
 
-  const now = (): Now => ({ wallMs: core.clock.wallMs(), monotonicMs: core.clock.monotonicMs() })
+  const now = (): Now => ({ wallMs: context.clock.wallMs(), monotonicMs: context.clock.monotonicMs() })
 
   function look(): Read {
     const at = now()
-    const ageMs = ageOf(core, of, at)
+    const ageMs = ageOf(context, of, at)
     const measured = { ...at, ageMs, missing: countMissing() }
     const isFresh = ageMs !== undefined && ageMs <= stalenessMs && measured.missing <= versions
     const isServed = otherwise === 'serve' && (ageMs ?? Number.MAX_SAFE_INTEGER) <= serveMs
@@ -111,8 +114,8 @@ function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace<Bounded<
     return last.read as Read
   }
 
-  const watched = core.watchers.watch(look)
-  const time = timeKeeper(core.clock, () => core.watchers.tell())
+  const watched = context.watchers.watch(look)
+  const time = timeKeeper(context.clock, () => context.watchers.tell())
 
   return {
     get value() {
@@ -120,14 +123,14 @@ function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace<Bounded<
       return look()
     },
     async fresh({ deadline, signal } = {}) {
-      core.assertOpen()
+      context.assertOpen()
       checkDeadline(deadline)
-      return core.waiters.wait<Value<T>>({
+      return context.waiters.wait<Value<T>>({
         check() {
           const read = look()
           return read.kind === 'fresh' ? ok(read.value) : undefined
         },
-        over: reason => tooStale(core, of, now(), stalenessMs, reason),
+        over: reason => tooStale(context, of, now(), stalenessMs, reason),
         deadline,
         signal,
       })
@@ -145,11 +148,11 @@ function boundedHandle<T extends AnyCrdt>(core: Core, place: LocalPlace<Bounded<
 }
 
 /** How old the data are by what members have said, and by what has come back over the stream of an engine. */
-function ageOf(core: Core, of: DataClass, at: Now): number | undefined {
-  const byMembers = ageIn(core.state<WithAges>(), of, at)
-  if (core.relay === undefined) return byMembers
-  const proven = core.relay.provenAt()
-  const hasMembers = core.state().members.members.length > 0
+function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefined {
+  const byMembers = ageIn(context.state<WithAges>(), of, at)
+  if (context.relay === undefined) return byMembers
+  const proven = context.relay.provenAt()
+  const hasMembers = context.state().members.members.length > 0
   if (proven === undefined || (hasMembers && byMembers === undefined)) return undefined
   return Math.max(byMembers ?? 0, passedMs(proven, at))
 }
@@ -171,27 +174,27 @@ function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasVal
 }
 
 /** Counts anew only when something was heard or changed. */
-function missingCounter(core: Core, of: DataClass): () => number {
+function missingCounter(context: StoreContext, of: DataClass): () => number {
   let last: readonly unknown[] = []
   let missing = 0
   return () => {
-    const { members, ages, [of]: data } = core.state<WithAges>()
+    const { members, ages, [of]: data } = context.state<WithAges>()
     const now = [members, ages[of], data.sync.replica.seen, data.sync.peers]
-    if (now.some((part, i) => part !== last[i])) missing = missingWrites(core.state<WithAges>(), of)
+    if (now.some((part, i) => part !== last[i])) missing = missingWrites(context.state<WithAges>(), of)
     last = now
     return missing
   }
 }
 
-function tooStale(core: Core, of: DataClass, now: Now, boundMs: number, reason: string) {
-  const others = othersIn(core.state())
-  const by = provenBy(core.state<WithAges>(), of, now, boundMs)
+function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: number, reason: string) {
+  const others = othersIn(context.state())
+  const by = provenBy(context.state<WithAges>(), of, now, boundMs)
   const silent = others.filter(name => !by.includes(name))
   const why =
-    core.state().members.members.length === 0
-      ? core.relay === undefined
+    context.state().members.members.length === 0
+      ? context.relay === undefined
         ? 'No members are known.'
-        : `Nothing came back over ${core.relay.status().label}.`
+        : `Nothing came back over ${context.relay.status().label}.`
       : silent.length > 0
         ? `Not all is here that ${silent.join(', ')} had, or there is no answer.`
         : 'Too many writes are missing.'

@@ -1,8 +1,8 @@
 /**
- * The middle of an open store: what handles, receipts and members ask for, whichever life of the node answers.
+ * The middle of an open store: what handles, receipts and members ask for, whichever instance of the node answers.
  *
- * A store has one life after another when it takes a storage over from another holder; what handles hold stays. Left out: how
- * a life begins (`life.ts`).
+ * A store has one instance after another when it takes a storage over from another holder; what handles hold stays. Left out: how
+ * an instance begins (`life.ts`).
  */
 
 import { InvariantError, invariant, show } from '../base/error'
@@ -23,14 +23,14 @@ import type { Waiters } from './waiters'
 import type { Watchers } from './watchers'
 
 /** What the parts of a store share. */
-export interface Core {
+export interface StoreContext {
   readonly plan: Plan
   readonly clock: Clock
   readonly watchers: Watchers
   readonly waiters: Waiters
   /** The state of the node. `Added` is what the caller's part adds to it. */
   readonly state: <Added = unknown>() => NodeState & Added
-  readonly living: () => Living
+  readonly currentNode: () => CurrentNode
   /** The name under which others know this store now. */
   readonly self: () => string
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
@@ -61,23 +61,26 @@ export interface ReplyListener {
 }
 
 /** The same as `open` holds it. */
-export interface LiveCore extends Core, ReplyListener {
+export interface OwnedContext extends StoreContext, ReplyListener {
   /** Nothing is asked for from now on. */
   readonly close: () => void
 }
 
-/** What a core is made from. */
-export interface CoreParts
-  extends Pick<Core, 'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor'> {
-  readonly lives: { readonly current: () => Living }
+/** What a context is made from. */
+export interface ContextOptions
+  extends Pick<
+    StoreContext,
+    'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor'
+  > {
+  readonly supervisor: { readonly current: () => CurrentNode }
 }
 
-/** Makes the core of a store over whatever life goes on. */
-export function coreOf(parts: CoreParts): LiveCore {
-  return new StoreCore(parts)
+/** Makes the context of a store over whatever instance goes on. */
+export function storeContext(parts: ContextOptions): OwnedContext {
+  return new OpenContext(parts)
 }
 
-class StoreCore implements LiveCore {
+class OpenContext implements OwnedContext {
   readonly plan: Plan
   readonly clock: Clock
   readonly watchers: Watchers
@@ -85,12 +88,12 @@ class StoreCore implements LiveCore {
   readonly rights: Rights
   readonly strong: EngineStrong | undefined
   readonly relay: EngineRelay | undefined
-  private readonly lives: CoreParts['lives']
+  private readonly supervisor: ContextOptions['supervisor']
   readonly isWaitedFor: boolean
   questions: ReplyListener | undefined = undefined
   private isClosed = false
 
-  constructor(parts: CoreParts) {
+  constructor(parts: ContextOptions) {
     this.plan = parts.plan
     this.clock = parts.clock
     this.watchers = parts.watchers
@@ -98,20 +101,20 @@ class StoreCore implements LiveCore {
     this.rights = parts.rights
     this.strong = parts.strong
     this.relay = parts.relay
-    this.lives = parts.lives
+    this.supervisor = parts.supervisor
     this.isWaitedFor = parts.isWaitedFor
   }
 
-  living(): Living {
-    return this.lives.current()
+  currentNode(): CurrentNode {
+    return this.supervisor.current()
   }
 
   state<Added>(): NodeState & Added {
-    return this.lives.current().shell.state() as NodeState & Added
+    return this.supervisor.current().shell.state() as NodeState & Added
   }
 
   self(): string {
-    return this.lives.current().name
+    return this.supervisor.current().name
   }
 
   assertOpen(): void {
@@ -119,7 +122,7 @@ class StoreCore implements LiveCore {
   }
 
   refusal(): string {
-    const reason = this.lives.current().refusal()
+    const reason = this.supervisor.current().refusal()
     return reason === undefined ? '' : ` The last connection was refused: ${sentence(reason)}`
   }
 
@@ -127,14 +130,14 @@ class StoreCore implements LiveCore {
     this.assertOpen()
     const guarded = guard(this.rights.guarded(recipe))
     const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now: this.clock.wallMs() }
-    const operation = operationOf(this.lives.current().shell.request(request), guarded.thrown())
+    const operation = operationOf(this.supervisor.current().shell.request(request), guarded.thrown())
     this.watchers.tellSync()
     return operation
   }
 
   take(request: NodeRequest): void {
     this.assertOpen()
-    operationOf(this.lives.current().shell.request(request), undefined)
+    operationOf(this.supervisor.current().shell.request(request), undefined)
   }
 
   replied(operation: OperationId, outcome: Outcome<NodeReply>): void {
@@ -178,11 +181,11 @@ function operationOf(
   return outcome.value.kind === 'changed' ? outcome.value.operation : undefined
 }
 
-/** The life that goes on now. */
-export interface Living {
+/** The instance that goes on now. */
+export interface CurrentNode {
   readonly name: string
   readonly shell: Shell
-  /** The peers to which there is a way. */
+  /** The peers to which there is a connection. */
   readonly connected: FewSet<string>
   readonly refusal: () => string | undefined
 }

@@ -1,5 +1,5 @@
 /**
- * The writes of a life: gathered while one is under way, one at a time, until one fails.
+ * The writes of an instance: gathered while one is under way, one at a time, until one fails.
  *
  * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved. Left out:
  * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`lives.ts`).

@@ -39,7 +39,7 @@ export interface EngineRelay extends Pick<EngineStream, 'hasDot'> {
 /** What it needs. */
 export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
   /** `self`: the name of the store. */
-  readonly core: TakingParts['core'] & { readonly self: () => string }
+  readonly context: TakingParts['context'] & { readonly self: () => string }
   readonly engine: RelayEngine
   readonly store: string
   readonly plan: Plan
@@ -67,12 +67,12 @@ const nothing: StreamContent = { eventual: undefined, causal: undefined }
 
 /** Follows the stream of a store, and writes to it. */
 export function engineRelay(parts: EngineRelayParts): EngineRelay {
-  const { engine, plan, clock, random, limits, options, core, settled } = parts
+  const { engine, plan, clock, random, limits, options, context, settled } = parts
   const stream = engineName(parts.store, 'stream')
   /** Tells own messages from others; the name of the store follows. */
   const self = `${random()}-${random()} `
   const writers = streamWriters()
-  const held = engineStream(plan, of => core.state()[of].sync, writers)
+  const held = engineStream(plan, of => context.state()[of].sync, writers)
   const takeIn = taking({ ...parts, label: engine.label })
   const begun = assembly()
   const duty = snapshotDuty(options)
@@ -238,7 +238,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
 
   /** Whether a message is in the stream; else why that is not known. */
   async function publish(number: number, body: Uint8Array): Promise<string | undefined> {
-    const messages = cut(`${self}${core.self()}`, number, body, engine.messageBytesMax)
+    const messages = cut(`${self}${context.self()}`, number, body, engine.messageBytesMax)
     for (const each of messages) {
       const outcome = await engine.publish(stream, each, { deadlineMs: messageMs })
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason

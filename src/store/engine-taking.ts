@@ -1,12 +1,12 @@
 /**
- * Taking in what a stream says: judged like changes of peers, then joined.
+ * Taking in what a stream says: filtered like changes of peers, then joined.
  */
 
 import { InvariantError } from '../base/error'
 import { highestOf, subtractContexts } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import type { AnyCrdt } from '../crdt/contract'
-import { incomingOf, type Judge } from '../node/incoming'
+import { type ChangeFilter, incomingOf } from '../node/incoming'
 import type { ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
@@ -25,10 +25,10 @@ export interface Taker {
 
 /** What taking in needs. */
 export interface TakingParts {
-  readonly core: Taker
+  readonly context: Taker
   readonly label: string
   readonly plan: Pick<Plan, DataClass>
-  readonly judge: Judge | undefined
+  readonly changeFilter: ChangeFilter | undefined
   readonly refused: (reason: string) => void
 }
 
@@ -36,17 +36,17 @@ export interface TakingParts {
  * Gives what joins the content of a message. What is refused is told, and nothing later of its writer is taken in, where it is clear
  * who that is. Throws only when the store is closed.
  */
-export function taking({ core, label, plan, judge, refused }: TakingParts): (content: StreamContent) => void {
+export function taking({ context, label, plan, changeFilter, refused }: TakingParts): (content: StreamContent) => void {
   const forbidden = new Set<ReplicaId>()
 
   function reasonAgainst(of: DataClass, delta: Delta<AnyCrdt>, news: readonly ReplicaId[]): string | undefined {
-    const { id, seen } = core.state()[of].sync.replica
+    const { id, seen } = context.state()[of].sync.replica
     if (highestOf(delta.seen, id) > highestOf(seen, id))
       return `It holds changes of ${id}, who has not made them: it is forged, or two stores use one name.`
     const known = news.find(writer => forbidden.has(writer))
     if (known !== undefined) return `Changes of ${known} are rejected${andLater}.`
-    const { replica } = core.state()[of].sync
-    const reason = judge?.(incomingOf(of, label, plan[of], replica, merge(plan[of], deltaOf(replica), delta)))
+    const { replica } = context.state()[of].sync
+    const reason = changeFilter?.(incomingOf(of, label, plan[of], replica, merge(plan[of], deltaOf(replica), delta)))
     if (reason === undefined) return undefined
     // The log keeps it, so what builds on it would follow.
     const guilty = news.length === 1 ? news : []
@@ -55,7 +55,7 @@ export function taking({ core, label, plan, judge, refused }: TakingParts): (con
   }
 
   function take(of: DataClass, delta: Delta<AnyCrdt>): void {
-    const news = subtractContexts(delta.seen, core.state()[of].sync.replica.seen).ids
+    const news = subtractContexts(delta.seen, context.state()[of].sync.replica.seen).ids
     if (news.length === 0) return
     const reason = reasonAgainst(of, delta, news)
     if (reason !== undefined) {
@@ -63,7 +63,7 @@ export function taking({ core, label, plan, judge, refused }: TakingParts): (con
       return
     }
     try {
-      core.take({ kind: 'join', of, delta })
+      context.take({ kind: 'join', of, delta })
     } catch (error) {
       if (!(error instanceof InvariantError) || error.code === 'closed') throw error
       refused(error.message)

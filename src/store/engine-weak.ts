@@ -8,13 +8,13 @@
 
 import { InvariantError } from '../base/error'
 import { champGet } from '../collections/champ'
-import type { Judge } from '../node/incoming'
+import type { ChangeFilter } from '../node/incoming'
 import type { SaidSlot, WeakRequest } from '../node/weak-codec'
 import { decodeNews, encodeNews } from '../node/weak-codec'
 import { liveNews } from '../node/weak-send'
 import type { WeakDatum, WeakSlot, WeakTimes, WithWeak } from '../node/weak-state'
 import { isLater } from '../node/weak-state'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import type { CacheEngine } from './engine-adapter'
 import { engineName } from './engine-adapter'
 import type { Plan } from './plan'
@@ -36,8 +36,8 @@ export interface EngineWeakParts {
   readonly store: string
   readonly plan: Plan
   readonly clock: Clock
-  readonly core: Pick<Core, 'state' | 'take'>
-  readonly judge: Judge | undefined
+  readonly context: Pick<StoreContext, 'state' | 'take'>
+  readonly changeFilter: ChangeFilter | undefined
 }
 
 /** How long the cache may take; it is only the next update that waits for it. */
@@ -57,7 +57,7 @@ interface Datum extends WeakTimes {
 }
 
 /** Keeps weak data in a cache, too. */
-export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWeakParts): EngineWeak {
+export function engineWeak({ engine, store, plan, clock, context, changeFilter }: EngineWeakParts): EngineWeak {
   const data = fieldsWith(plan, 'weak').map(({ name, at, datum }): Datum => {
     const place = { ...datum, name, at }
     const slots = engineSlots(place.name, place.expireMs, engine.valueBytesMax)
@@ -69,14 +69,14 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
 
   function hear({ name, slots }: Datum, value: Uint8Array | undefined): void {
     if (isOver) return
-    const { self } = core.state<WithWeak>()
+    const { self } = context.state<WithWeak>()
     const news = slots.read(value, clock.monotonicMs()).filter(({ writer, content }) => {
       const change = { of: 'weak', from: engine.label, writers: [writer], data: [name] } as const
-      return writer === self || !judge?.({ ...change, value: { [name]: content } })
+      return writer === self || !changeFilter?.({ ...change, value: { [name]: content } })
     })
     if (news.length === 0) return
     try {
-      core.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots: news }] })
+      context.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots: news }] })
     } catch (error) {
       // A store that is being closed may still have something to send, and hears no more.
       if (!(error instanceof InvariantError) || error.code !== 'closed') throw error
@@ -91,12 +91,12 @@ export function engineWeak({ engine, store, plan, clock, core, judge }: EngineWe
   }
 
   function ownSlot({ at }: Datum): WeakSlot | undefined {
-    const { weak, self } = core.state<WithWeak>()
+    const { weak, self } = context.state<WithWeak>()
     return champGet((weak.data[at] as WeakDatum).slots, self)
   }
 
   function ownOf({ name }: Datum): readonly SaidSlot[] {
-    const state = core.state<WithWeak>()
+    const state = context.state<WithWeak>()
     const isOwn = (datum: string, writer: string) => datum === name && writer === state.self
     return liveNews(state, data, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
   }

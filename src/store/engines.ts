@@ -2,7 +2,7 @@
  * The engines of a store: each in charge of the data that it can keep, ended together.
  */
 
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { type EngineRelay, engineRelay } from './engine-relay'
 import { type EngineStrong, engineStrong } from './engine-strong'
 import { engineWeak } from './engine-weak'
@@ -10,7 +10,7 @@ import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { fieldsWith } from './plan'
 import type { Clock } from './platform'
-import { judgeOf } from './rules'
+import { changeFilterOf } from './rules'
 import type { EnginesStatus } from './status'
 import type { Waiters } from './waiters'
 
@@ -36,7 +36,7 @@ export interface EnginesParts {
   readonly clock: Clock
   readonly random: () => number
   readonly waiters: Waiters
-  readonly core: Pick<Core, 'state' | 'self' | 'take'>
+  readonly context: Pick<StoreContext, 'state' | 'self' | 'take'>
   readonly onError: (error: unknown) => void
   /** The content of an engine was not taken in. */
   readonly refused: (from: string, reason: string) => void
@@ -46,10 +46,10 @@ export interface EnginesParts {
 /** Puts the engines of a store in charge. */
 export function enginesOf({ options, waiters, onError, refused, settled, ...parts }: EnginesParts): StoreEngines {
   const { engine = {}, store = 'meldkit', limits = {}, stream = {} } = options
-  const { core, plan } = parts
-  const writer = () => `${core.self()}:${core.state().life}`
+  const { context, plan } = parts
+  const writer = () => `${context.self()}:${context.state().life}`
   const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
-  const judge = options.canApply && judgeOf(options.canApply, onError)
+  const changeFilter = options.canApply && changeFilterOf(options.canApply, onError)
   // As members are asked three times while a bound lasts.
   const provenMs = Math.floor(Math.min(...fieldsWith(plan, 'bounded').map(({ datum }) => datum.stalenessMs)) / 3)
   const relay =
@@ -61,11 +61,11 @@ export function enginesOf({ options, waiters, onError, refused, settled, ...part
       store,
       limits,
       options: stream,
-      judge,
+      changeFilter,
       refused: reason => refused(engine.relay?.label ?? '', reason),
       settled,
     })
-  const weak = engine.cache && engineWeak({ ...parts, engine: engine.cache, store, judge })
+  const weak = engine.cache && engineWeak({ ...parts, engine: engine.cache, store, changeFilter })
   return {
     strong,
     relay,

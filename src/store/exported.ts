@@ -20,17 +20,17 @@ import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 
 const header = [0x4d, 0x58]
 /** With the version and the length of the first part. */
 const headerSize = 7
 
 /** The bytes of all data of a store. Equal content gives equal bytes. */
-export function exported(core: Core): Uint8Array {
-  const { eventual, causal, partial } = core.state()
-  const first = encode(core.plan.eventual, eventual.sync.replica)
-  const second = encode(core.plan.causal, causal.sync.replica)
+export function exported(context: StoreContext): Uint8Array {
+  const { eventual, causal, partial } = context.state()
+  const first = encode(context.plan.eventual, eventual.sync.replica)
+  const second = encode(context.plan.causal, causal.sync.replica)
   if (partial.lacks.length === 0) return joined([...header, 1], [first.length], [first, second])
   const third = encodePartial(partial)
   return joined([...header, 2], [first.length, second.length], [first, second, third])
@@ -53,21 +53,21 @@ function joined(start: readonly number[], lengths: readonly number[], parts: rea
  * Joins exported bytes, or makes what only they hold anew. Throws before anything is changed: `DecodeError` for what is no export,
  * another error for a fork, and for fields that this store can only read.
  */
-export function imported(core: Core, bytes: Uint8Array, limits: StoreLimits, how: 'join' | 'offer'): void {
-  core.assertOpen()
+export function imported(context: StoreContext, bytes: Uint8Array, limits: StoreLimits, how: 'join' | 'offer'): void {
+  context.assertOpen()
   const [first, second, third] = partsOf(bytes)
-  const { plan } = core
+  const { plan } = context
   const { lacks: without = [] } = readRecord(third)
-  checkFields(core, without)
+  checkFields(context, without)
   const eventual: Delta<AnyCrdt> = decode(plan.eventual, first, limits)
   const causal: Delta<AnyCrdt> = decode(plan.causal, second, limits)
   // A fork in the second part, and what does not fit, is found before the first is joined.
-  const { chains, seen } = core.state().causal.sync.replica
+  const { chains, seen } = context.state().causal.sync.replica
   if (how === 'join') {
     joinChains(chains, causal.chains, joinContexts(seen, causal.seen))
     const problem = joinProblem(
       heldLimits(limits),
-      { ...core.state(), parts: core.living().shell.parts() },
+      { ...context.state(), parts: context.currentNode().shell.parts() },
       plan,
       causal,
       eventual,
@@ -75,14 +75,14 @@ export function imported(core: Core, bytes: Uint8Array, limits: StoreLimits, how
     invariant(problem === undefined, 'argument', () => problem as string)
   }
   const parts = [['eventual', eventual] as const, ['causal', causal] as const]
-  for (const [of, delta] of parts) checkRights(core, of, delta, how)
+  for (const [of, delta] of parts) checkRights(context, of, delta, how)
   for (const [of, delta] of parts)
-    core.take(how === 'join' ? { kind: 'join', of, delta, without } : { kind: 'offer', of, ghost: delta })
+    context.take(how === 'join' ? { kind: 'join', of, delta, without } : { kind: 'offer', of, ghost: delta })
 }
 
 /** A store that has more fields than an export would take them for emptied. */
-function checkFields(core: Core, without: readonly string[]): void {
-  const { eventual, causal, partial } = core.state()
+function checkFields(context: StoreContext, without: readonly string[]): void {
+  const { eventual, causal, partial } = context.state()
   const isEmpty = countReplicas(eventual.sync.replica.seen) + countReplicas(causal.sync.replica.seen) === 0
   invariant(isEmpty || without.every(name => partial.lacks.includes(name)), 'permission', () => {
     return `Import: this export is of a store that could not read ${without.join(', ')}, which would be emptied here. Import it into an empty store, or connect the store that it is of.`
@@ -90,11 +90,12 @@ function checkFields(core: Core, without: readonly string[]): void {
 }
 
 /** What it would change is only known from trying. */
-function checkRights(core: Core, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
-  if (core.rights.readOnly().length === 0) return
-  const { replica } = core.state()[of].sync
-  const after = how === 'join' ? merge(core.plan[of], replica, delta) : offerAgain(core.plan[of], replica, delta)[0]
-  core.rights.check(incomingOf(of, core.self(), core.plan[of], replica, after).data)
+function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
+  if (context.rights.readOnly().length === 0) return
+  const { replica } = context.state()[of].sync
+  const after =
+    how === 'join' ? merge(context.plan[of], replica, delta) : offerAgain(context.plan[of], replica, delta)[0]
+  context.rights.check(incomingOf(of, context.self(), context.plan[of], replica, after).data)
 }
 
 function partsOf(bytes: Uint8Array): readonly [Uint8Array, Uint8Array, Uint8Array | undefined] {

@@ -1,7 +1,7 @@
 /**
- * One life of a store's node: under one name, with one storage, until it ends or another takes its place.
+ * One instance of a store's node: under one name, with one storage, until it ends or another takes its place.
  *
- * Left out: when a life ends (`lives.ts`), and what its state means to an application.
+ * Left out: when an instance ends (`lives.ts`), and what its state means to an application.
  */
 
 import { invariant } from '../base/error'
@@ -27,24 +27,24 @@ import type { StoreOptions } from './options'
 import { repeats } from './outbound-queue'
 import { membersFor } from './own-name'
 import type { PageEvents } from './page-events'
-import { type Ended, type MeetingLife, peerEvents } from './peer-events'
+import { type Ended, type PeerHost, peerEvents } from './peer-events'
 import type { Plan } from './plan'
 import { afterTurn, type Clock } from './platform'
 import type { Refusals } from './refusals'
 import type { Rights } from './rights'
 import { type Shell, type ShellOptions, shell } from './shell'
 import { repeating } from './timers'
-import { type Ways, waysBy } from './ways'
+import { type LinkCache, linkCache } from './ways'
 
-/** A running life. */
-export interface Life {
+/** A running instance. */
+export interface NodeInstance {
   readonly name: string
   readonly shell: Shell
   readonly disk: Disk
   readonly network: Network
-  /** The peers to which there is a way. */
+  /** The peers to which there is a connection. */
   readonly connected: FewSet<string>
-  /** How the last way to a peer ended, of those to which there is none now. */
+  /** How the last connection to a peer ended, of those to which there is none now. */
   readonly ended: (peer: string) => Ended | undefined
   /** When a connected peer has sent something last, by the monotonic clock. */
   readonly heardMs: (peer: string) => number | undefined
@@ -54,12 +54,12 @@ export interface Life {
   readonly isSlow: (peer: string) => boolean
   /** Changes what a connected peer may do; false ends its connections. */
   readonly permit: (peer: string, permissions: Permissions | boolean) => void
-  /** Sends nothing more: the next life says the rest. */
-  readonly hush: () => void
+  /** Sends nothing more: the next instance says the rest. */
+  readonly mute: () => void
 }
 
-/** What a life needs. */
-export interface LifeParts {
+/** What an instance needs. */
+export interface InstanceHost {
   readonly plan: Plan
   readonly options: StoreOptions
   readonly clock: Clock
@@ -68,9 +68,9 @@ export interface LifeParts {
   readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
   readonly settled: () => void
   readonly onError: (error: unknown) => void
-  /** Which connections are refused, in all lives. */
+  /** Which connections are refused, in all instances. */
   readonly refusals: Refusals
-  /** What this store may change at others, in all lives. */
+  /** What this store may change at others, in all instances. */
   readonly rights: Rights
   readonly rejected: ShellOptions['rejected']
 }
@@ -83,24 +83,24 @@ const protocol = 1
 /**
  * Starts a node under a name, with what is in a storage or with nothing. Its connections begin with `network.start`.
  *
- * @param host is told when nothing that this life makes is saved any more.
+ * @param host is told when nothing that this instance makes is saved any more.
  */
-export function startLife(
-  parts: LifeParts,
+export function startInstance(
+  parts: InstanceHost,
   name: string,
   session: StorageSession | undefined,
   host: Pick<DiskHost, 'failed'>,
-): Life {
-  const life = new NodeLife(parts, name, session, host)
+): NodeInstance {
+  const instance = new RunningNode(parts, name, session, host)
   const { options, plan } = parts
-  life.shell.start({ members: membersFor(plan, options, name), epoch: 0, ...recordsOf(session) }, life.disk)
-  return life
+  instance.shell.start({ members: membersFor(plan, options, name), epoch: 0, ...recordsOf(session) }, instance.disk)
+  return instance
 }
 
-type Way = ReturnType<Links['to']>
+type PeerLink = ReturnType<Links['to']>
 
-/** A life, and what its shell, its links and its rules need. */
-class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
+/** An instance, and what its shell, its links and its rules need. */
+class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
   readonly connected = new FewSet<string>()
   readonly clock: Clock
   readonly random: () => number
@@ -110,7 +110,7 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   readonly disk: Disk
   readonly network: Network
   private readonly links: Links
-  private readonly reached: Ways<Way>
+  private readonly reached: LinkCache<PeerLink>
   private readonly repeated = repeats()
   private readonly rounds: ((message: NodeMessage) => void) | undefined
   /** Counts the connections of each peer that the node has not processed yet. Until then it would use older permissions. */
@@ -120,7 +120,7 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   private over: FewMap<string, Ended> | undefined = undefined
 
   constructor(
-    private readonly parts: LifeParts,
+    private readonly parts: InstanceHost,
     readonly name: string,
     session: StorageSession | undefined,
     private readonly host: Pick<DiskHost, 'failed'>,
@@ -129,9 +129,9 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
     this.random = parts.random
     const { observer, authorize, canApply } = parts.options
     this.rounds = observer && features.observer.get().roundsOf(observer.round)
-    this.reached = waysBy<Way>(this)
+    this.reached = linkCache<PeerLink>(this)
     this.access = authorize || canApply ? features.rules.get().accessOf(this) : new OpenAccess(this)
-    const { node, codecs } = nodeMaker(parts.plan, parts.options, session === undefined, this.access.judge)
+    const { node, codecs } = nodeMaker(parts.plan, parts.options, session === undefined, this.access.changeFilter)
     this.node = node({ id: name })
     this.shell = shell(this)
     this.links = nodeLinks(linksOptions(parts, name, this, codecs, peerEvents(parts, this)))
@@ -163,7 +163,7 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
     return this.unmet?.has(peer) ?? false
   }
 
-  wayTo(peer: string): Way {
+  linkTo(peer: string): PeerLink {
     return this.connected.has(peer) && !this.isUnmet(peer) ? this.links.to(peer) : undefined
   }
 
@@ -181,7 +181,7 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
     this.reached.forget()
   }
 
-  /** There is a way to a peer. */
+  /** There is a connection to a peer. */
   came(peer: string): void {
     this.connected.add(peer)
     this.over?.delete(peer)
@@ -213,7 +213,7 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
     this.access.permit(this.links, peer, permissions)
   }
 
-  hush(): void {
+  mute(): void {
     this.connected.clear()
     this.reached.forget()
   }
@@ -228,10 +228,10 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
   }
 
   send(to: string, message: NodeMessage): void {
-    const way = this.wayTo(to)
-    if (way === undefined) return
+    const link = this.linkTo(to)
+    if (link === undefined) return
     const { options } = this.parts
-    const bytes = way.codec().encode(message)
+    const bytes = link.codec().encode(message)
     const { messageBytesMax = linkLimits.messageBytesMax } = options.connections ?? {}
     if (bytes.length > messageBytesMax) {
       // It would end the connection each time, and everything else with it.
@@ -239,20 +239,20 @@ class NodeLife implements Life, MeetingLife, ShellOptions, AccessParts {
       this.hasToldLong = true
       return
     }
-    if (!this.repeated.isDue(to, message, bytes.length, way)) return
+    if (!this.repeated.isDue(to, message, bytes.length, link)) return
     options.observer?.transferred?.('sent', bytes.length)
     this.rounds?.(message)
-    way.send(bytes)
+    link.send(bytes)
   }
 
   broadcast({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): void {
     const { observer } = this.parts.options
     for (let i = 0; i < to.length; i++) {
-      const way = this.reached.to(to[i] as string, i)
-      if (way === undefined) continue
-      const bytes = way.codec().changes(of, message, lives[i] as number)
+      const link = this.reached.to(to[i] as string, i)
+      if (link === undefined) continue
+      const bytes = link.codec().changes(of, message, lives[i] as number)
       observer?.transferred?.('sent', bytes.length)
-      way.send(bytes)
+      link.send(bytes)
     }
   }
 
@@ -287,9 +287,9 @@ const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string 
   `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores do not get it. Split this text, list or entry into several.`
 
 function linksOptions(
-  { options, clock, random, onError }: LifeParts,
+  { options, clock, random, onError }: InstanceHost,
   name: string,
-  { shell, access: { authorize } }: MeetingLife,
+  { shell, access: { authorize } }: PeerHost,
   codecs: Codecs,
   events: LinkEvents,
 ): LinksOptions {
@@ -338,7 +338,7 @@ function given(credentials: () => string, onError: (error: unknown) => void): st
 }
 
 /** Writes what has gathered, until nothing is left or the disk does not take it. */
-export async function saved({ shell, disk }: Life): Promise<void> {
+export async function saved({ shell, disk }: NodeInstance): Promise<void> {
   do {
     shell.write()
     await disk.written()
@@ -346,6 +346,6 @@ export async function saved({ shell, disk }: Life): Promise<void> {
 }
 
 /** The requests that repeat what `quit` withdraws, such as presence. */
-export function resumeRequests({ shell }: Life): readonly NodeRequest[] {
+export function resumeRequests({ shell }: NodeInstance): readonly NodeRequest[] {
   return shell.parts().flatMap(part => part.resume?.(shell.state()) ?? [])
 }

@@ -123,7 +123,7 @@ class NodeLinks implements Links, LinkContext {
   readonly codec: LinkContext['codec']
   private readonly authorize: LinksOptions['authorize']
   private readonly events: LinkEvents
-  private readonly inputs: InputTurns
+  private readonly inputs: InputScheduler
   private readonly all = new FewSet<Link>()
   private readonly strangers: Strangers
   /** Open links by the peer's name, the newest last. */
@@ -140,7 +140,7 @@ class NodeLinks implements Links, LinkContext {
     this.codec = codec ?? (isShort => connectionCodec(isShort, lastShort(), () => undefined))
     this.authorize = authorize
     this.events = events
-    this.inputs = inputTurns(this.limits.turnBytesMax, timers.soon)
+    this.inputs = inputScheduler(this.limits.turnBytesMax, timers.soon)
     this.strangers = strangers(this.limits.handshakesMax)
   }
 
@@ -329,15 +329,16 @@ function admittedOf(answer: Admission | undefined): Admitted {
 }
 
 /** The connections that have something to take in. */
-interface InputTurns {
+interface InputScheduler {
   readonly waiting: (link: Link) => void
   readonly forget: (link: Link) => void
 }
 
 /** Lets links take their input in, in turns: so much between two turns of the event loop, shared by all that have some. */
-const inputTurns = (bytesMax: number, soon: (run: () => void) => void): InputTurns => new SharedTurns(bytesMax, soon)
+const inputScheduler = (bytesMax: number, soon: (run: () => void) => void): InputScheduler =>
+  new FairScheduler(bytesMax, soon)
 
-class SharedTurns implements InputTurns {
+class FairScheduler implements InputScheduler {
   /** In the order in which they get their turn. */
   private readonly queue = new FewSet<Link>()
   private left: number

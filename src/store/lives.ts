@@ -1,9 +1,9 @@
 /**
- * The lives of a store's node: the first when it is opened, others when a storage becomes free that somebody else held, or works
+ * The instances of a store's node: the first when it is opened, others when a storage becomes free that somebody else held, or works
  * again after it failed.
  *
  * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
- * many. What a life has is joined into the next, beside what the storage holds.
+ * many. What an instance has is joined into the next, beside what the storage holds.
  */
 import { invariant, show } from '../base/error'
 import { countDots, emptyContext, joinContexts, subtractContexts } from '../clock/causal-context'
@@ -13,9 +13,9 @@ import { changesSince } from '../replica/diff'
 import type { StorageSession, WaitingForLock } from './adapter'
 import { StorageError } from './adapter'
 import { withCode } from './lazy'
-import { type Life, type LifeParts, resumeRequests, saved, startLife } from './life'
+import { type InstanceHost, type NodeInstance, resumeRequests, saved, startInstance } from './life'
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
-import { type PageLife, pageLife } from './page-life'
+import { type PageLifecycle, pageLifecycle } from './page-life'
 import type { Plan } from './plan'
 import { afterTurn, type Clock, soon } from './platform'
 import type { StorageStatus } from './status'
@@ -26,9 +26,9 @@ const diskMsMax = 10_000
 const retryMsMin = 100
 const retryMsMax = 30_000
 
-/** The life that goes on, and what was before and comes after. */
-export interface Lives {
-  readonly current: () => Life
+/** The instance that goes on, and what was before and comes after. */
+export interface Supervisor {
+  readonly current: () => NodeInstance
   /** Takes the storage, or a place in the queue for it, and connects. */
   readonly begin: () => Promise<void>
   /** Saves what can be saved and ends everything. */
@@ -36,22 +36,22 @@ export interface Lives {
   readonly storage: () => StorageStatus
 }
 
-/** What the lives of a store need of it. */
-export interface LivesParts extends LifeParts {
-  /** A life is over: what it was asked for it will not answer. */
+/** What the instances of a store need of it. */
+export interface SupervisorHost extends InstanceHost {
+  /** An instance is over: what it was asked for it will not answer. */
   readonly ended: (reason: string) => void
 }
 
-export function lives(parts: LivesParts): Lives {
-  return new StoreLives(parts)
+export function supervisor(parts: SupervisorHost): Supervisor {
+  return new NodeSupervisor(parts)
 }
 
-class StoreLives implements Lives {
+class NodeSupervisor implements Supervisor {
   /** The name of this store once it is known: without `replica` the storage may have one. */
   private own: string | undefined
-  private life: Life | undefined = undefined
+  private instance: NodeInstance | undefined = undefined
   private waiting: WaitingForLock | undefined = undefined
-  /** A change of lives that is under way. */
+  /** A change of instances that is under way. */
   private changing = Promise.resolve()
   private retryMs = retryMsMin
   private cancelRetry = nothing
@@ -60,24 +60,24 @@ class StoreLives implements Lives {
   private isOver = false
   /** Why a storage was given back that had become free. */
   private refused: string | undefined = undefined
-  private readonly page: PageLife
+  private readonly page: PageLifecycle
 
-  constructor(private readonly parts: LivesParts) {
+  constructor(private readonly parts: SupervisorHost) {
     this.own = parts.options.replica
-    this.page = pageLife({
+    this.page = pageLifecycle({
       page: parts.page,
-      life: () => this.life,
-      inTurn: run => this.inTurn(run),
+      instance: () => this.instance,
+      enqueue: run => this.enqueue(run),
       stopWaiting: () => this.stopWaiting(),
       goOn: () => this.goOn(),
     })
   }
 
-  current(): Life {
-    return this.life as Life
+  current(): NodeInstance {
+    return this.instance as NodeInstance
   }
 
-  /** The first change of lives: a storage that becomes free, or fails, meanwhile is looked at after it. */
+  /** The first change of instances: a storage that becomes free, or fails, meanwhile is looked at after it. */
   async begin(): Promise<void> {
     const begun = this.changing.then(async () => {
       await this.startOrClose(await this.take())
@@ -101,8 +101,8 @@ class StoreLives implements Lives {
     this.waiting?.cancel()
     // A storage that is opened again may never answer.
     await atMost(clock, this.changing)
-    if (this.life === undefined) return
-    const { network, shell } = this.life
+    if (this.instance === undefined) return
+    const { network, shell } = this.instance
     shell.quit()
     const loading = shell.loading()
     if (loading !== undefined) await atMost(clock, loading)
@@ -127,20 +127,20 @@ class StoreLives implements Lives {
     if (storage === undefined) return { kind: 'memory' }
     const { label } = storage
     if (this.waiting !== undefined) return { kind: 'waiting', label }
-    const reason = this.refused ?? this.life?.disk.problem()
+    const reason = this.refused ?? this.instance?.disk.problem()
     return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
   }
 
-  /** A write failed. The life goes on in memory until the storage takes writes again. */
+  /** A write failed. The instance goes on in memory until the storage takes writes again. */
   failed(): void {
     this.parts.settled()
     if (this.isEnding || this.page.isAway()) return
     this.cancelRetry()
-    this.cancelRetry = this.parts.clock.after(this.retryMs, () => this.inTurn(() => this.regain()), false)
+    this.cancelRetry = this.parts.clock.after(this.retryMs, () => this.enqueue(() => this.regain()), false)
     this.retryMs = Math.min(this.retryMs * 2, retryMsMax)
   }
 
-  private inTurn(run: () => Promise<void>): void {
+  private enqueue(run: () => Promise<void>): void {
     this.changing = this.changing.then(run).catch(this.parts.onError)
   }
 
@@ -148,8 +148,8 @@ class StoreLives implements Lives {
     const before = this.current()
     this.stopWaiting()
     if (this.parts.options.storage !== undefined) await this.regain()
-    // Without a storage, or while it cannot be had, the same life goes on.
-    if (before === this.life) await this.connect(before, retryMsMin)
+    // Without a storage, or while it cannot be had, the same instance goes on.
+    if (before === this.instance) await this.connect(before, retryMsMin)
   }
 
   private stopWaiting(): void {
@@ -157,7 +157,7 @@ class StoreLives implements Lives {
     this.waiting = undefined
   }
 
-  /** The name of the next life: another one while somebody else holds the storage. */
+  /** The name of the next instance: another one while somebody else holds the storage. */
   private nameOf(session: StorageSession | undefined): string {
     const { plan, options, random } = this.parts
     const { replica, members = [] } = options
@@ -168,23 +168,23 @@ class StoreLives implements Lives {
     return this.own
   }
 
-  /** A life with a storage, or without one, in place of the life before. */
+  /** An instance with a storage, or without one, in place of the instance before. */
   private start(session: StorageSession | undefined): void {
-    const { parts, life } = this
+    const { parts, instance } = this
     const name = this.nameOf(session)
-    const next = startLife(parts, name, session, this)
+    const next = startInstance(parts, name, session, this)
     // Not before: of a storage that this schema does not fit nothing is changed.
     if (session !== undefined && this.own !== undefined) keepName(session, this.own)
-    const said = life === undefined ? [] : resumeRequests(life)
-    // Under another name it would seem to be there twice. The next life tells others in one message that the one has gone and the other come.
-    if (life !== undefined && life.name !== name) {
-      life.hush()
-      life.shell.quit()
+    const said = instance === undefined ? [] : resumeRequests(instance)
+    // Under another name it would seem to be there twice. The next instance tells others in one message that the one has gone and the other come.
+    if (instance !== undefined && instance.name !== name) {
+      instance.mute()
+      instance.shell.quit()
     }
     const nowMs = parts.clock.monotonicMs()
-    const known = life?.shell.parts().flatMap(part => part.handOver?.(life.shell.state(), nowMs) ?? [])
-    life?.shell.stop()
-    this.life = next
+    const known = instance?.shell.parts().flatMap(part => part.handOver?.(instance.shell.state(), nowMs) ?? [])
+    instance?.shell.stop()
+    this.instance = next
     if (known === undefined) return
     for (const request of [...known, ...said]) next.shell.request(request)
     parts.ended('The store began anew with its storage. Ask again under the same operation.')
@@ -216,22 +216,22 @@ class StoreLives implements Lives {
     await this.connect(this.current(), retryMsMin)
   }
 
-  /** Begins the transports of a later life. What cannot begin now is tried again: meanwhile the store works alone. */
-  private async connect(next: Life, againMs: number): Promise<void> {
-    if (this.isEnding || this.page.isAway() || next !== this.life) return
+  /** Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone. */
+  private async connect(next: NodeInstance, againMs: number): Promise<void> {
+    if (this.isEnding || this.page.isAway() || next !== this.instance) return
     try {
       await next.network.start()
     } catch (error) {
       // Once is enough.
       if (againMs === retryMsMin) this.parts.onError(error)
-      const again = () => this.inTurn(() => this.connect(next, Math.min(againMs * 2, retryMsMax)))
+      const again = () => this.enqueue(() => this.connect(next, Math.min(againMs * 2, retryMsMax)))
       this.cancelConnect = this.parts.clock.after(againMs, again, false)
     }
   }
 
   /** Takes the storage, or a place in the queue for it. */
   private async take(): Promise<StorageSession | undefined> {
-    const opened = await this.parts.options.storage?.open(session => this.inTurn(() => this.freed(session)))
+    const opened = await this.parts.options.storage?.open(session => this.enqueue(() => this.freed(session)))
     if (opened === undefined || 'records' in opened) return opened
     this.waiting = opened
     return undefined

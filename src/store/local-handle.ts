@@ -10,10 +10,10 @@ import type { StructState } from '../crdt/struct'
 import { weakerReads } from '../development/weaker-reads'
 import type { Guarantee } from '../policy/guarantees'
 import { why } from '../replica/why'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { checkFunction } from './core'
 import { madeWhenRead } from './made-when-read'
-import type { LocalPlace } from './plan'
+import type { LocalField } from './plan'
 import type { Receipt } from './receipt'
 import { receiptFor } from './receipts'
 import type { Runtime } from './runtime'
@@ -32,47 +32,50 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
 }
 
 /** Eventual and causal fields need only a handle: every node has their part. */
-export const localRuntime: Runtime = { handle: (core, field: LocalPlace) => handlesOf(field)(core) }
+export const localRuntime: Runtime = { handle: (context, field: LocalField) => handlesOf(field)(context) }
 
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns what makes the handle of an eventual or causal datum in each store that has it. */
-function localHandles<T extends AnyCrdt>(place: LocalPlace): (core: Core) => LocalHandle<T> {
+function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreContext) => LocalHandle<T> {
   const { name, of, datum } = place
-  return madeWhenRead<Core, LocalHandle<T>>(
-    core => {
+  return madeWhenRead<StoreContext, LocalHandle<T>>(
+    context => {
       weakerReads.read?.(name, datum.guarantee)
-      return shownIn(core, place)
+      return shownIn(context, place)
     },
     {
-      change: core => localChange(core, place),
-      subscribe: core => core.watchers.watch(localReader<T>(core, place)).subscribe,
+      change: context => localChange(context, place),
+      subscribe: context => context.watchers.watch(localReader<T>(context, place)).subscribe,
       why:
-        core =>
+        context =>
         (path: readonly Scalar[] = []): Explanation =>
-          why(core.plan[of], core.state()[of].sync.replica, [name, ...path]),
+          why(context.plan[of], context.state()[of].sync.replica, [name, ...path]),
     },
   )
 }
 
 /** Changes a datum. */
-export function localChange<T extends AnyCrdt>(core: Core, { name, of }: LocalPlace): LocalHandle<T>['change'] {
+export function localChange<T extends AnyCrdt>(
+  context: StoreContext,
+  { name, of }: LocalField,
+): LocalHandle<T>['change'] {
   return recipe => {
     checkFunction(`${name}.change`, recipe)
     const field = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
     const changed = named(
       () => name,
-      () => core.change(of, field as (edit: never) => unknown),
+      () => context.change(of, field as (edit: never) => unknown),
     )
-    return receiptFor(core, changed)
+    return receiptFor(context, changed)
   }
 }
 
 /** Reads what a datum shows now. */
-export function localReader<T extends AnyCrdt>(core: Core, place: LocalPlace): () => Value<T> {
-  return () => shownIn(core, place)
+export function localReader<T extends AnyCrdt>(context: StoreContext, place: LocalField): () => Value<T> {
+  return () => shownIn(context, place)
 }
 
-function shownIn<T extends AnyCrdt>(core: Core, { of, at, type }: LocalPlace): Value<T> {
-  return type.view((core.state()[of].sync.replica.state as StructState)[at]) as Value<T>
+function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at, type }: LocalField): Value<T> {
+  return type.view((context.state()[of].sync.replica.state as StructState)[at]) as Value<T>
 }

@@ -3,7 +3,7 @@
  */
 
 import type { Self } from '../base/protocol'
-import type { Judge } from '../node/incoming'
+import type { ChangeFilter } from '../node/incoming'
 import { membershipPart } from '../node/membership'
 import type { NodeMachine } from '../node/node'
 import { node } from '../node/node'
@@ -21,7 +21,7 @@ import type { Plan } from './plan'
 import { fieldsWith, keysOf } from './plan'
 import { runtimes } from './runtimes'
 
-/** What a node is made with besides the plan and the judge. */
+/** What a node is made with besides the plan and the change filter. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
   readonly isVolatile: boolean
   readonly fitting: number
@@ -29,7 +29,7 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
   readonly isStreamed: boolean
 }
 
-/** Nodes without a judge differ in their names alone: what they are made of is there once for each plan. */
+/** Nodes without a change filter differ in their names alone: what they are made of is there once for each plan. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
 
 /** Makes nodes, and encodes their messages. */
@@ -39,21 +39,26 @@ export interface NodeMaker {
 }
 
 /** The code of the plan's guarantees must be loaded. */
-export function nodeMaker(plan: Plan, options: StoreOptions, isVolatile: boolean, judge: Judge | undefined): NodeMaker {
+export function nodeMaker(
+  plan: Plan,
+  options: StoreOptions,
+  isVolatile: boolean,
+  changeFilter: ChangeFilter | undefined,
+): NodeMaker {
   const { sync, limits, connections } = options
   // The rest is for what stands around the data.
   const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
   const isStreamed = options.engine?.relay !== undefined
   const how: NodeLimits = { isVolatile, fitting, isStreamed, ...(sync && { sync }), ...(limits && { limits }) }
-  if (judge !== undefined) return makerOf(plan, how, judge)
+  if (changeFilter !== undefined) return makerOf(plan, how, changeFilter)
   const last = makers.get(plan)
   const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how, undefined) }
   makers.set(plan, known)
   return known.make
 }
 
-function makerOf(plan: Plan, how: NodeLimits, judge: Judge | undefined): NodeMaker {
-  const options = nodeOptions(plan, how, judge)
+function makerOf(plan: Plan, how: NodeLimits, changeFilter: ChangeFilter | undefined): NodeMaker {
+  const options = nodeOptions(plan, how, changeFilter)
   const made = new Map<string, Part>()
   function findPart(name: string): Part | undefined {
     const known = made.get(name)
@@ -64,7 +69,7 @@ function makerOf(plan: Plan, how: NodeLimits, judge: Judge | undefined): NodeMak
     return part
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
-  const parts = [membershipPart(options.sync?.isReliable === true, judge), ...own]
+  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter), ...own]
   return { node: node(options, { ...replicatedCode, parts, findPart }), codecs: name => findPart(name)?.codec }
 }
 
@@ -81,7 +86,7 @@ const replicatedCode: ReplicatedCode = {
 function nodeOptions(
   plan: Plan,
   { isVolatile, fitting, isStreamed, sync, limits }: NodeLimits,
-  judge: Judge | undefined,
+  changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
   const namesOf = (key: string) => grouped.filter(field => field.key === key).map(({ name }) => name)
@@ -99,6 +104,6 @@ function nodeOptions(
       ...sync,
       ...(limits && { limits }),
     },
-    ...(judge && { judge }),
+    ...(changeFilter && { changeFilter }),
   }
 }

@@ -11,7 +11,7 @@ import type { Guarantee, Guaranteed } from '../policy/guarantees'
 import type { Schema } from '../policy/schema'
 import { classOf } from '../policy/schema'
 import { showUncalled } from './options'
-import type { Field, LocalPlace, Plan } from './plan'
+import type { Field, LocalField, Plan } from './plan'
 import { runtimes } from './runtimes'
 
 /** The verbs of a store, and the name that would make a promise of it. */
@@ -38,7 +38,7 @@ function newPlan(schema: Schema): Plan {
   const classes = { eventual: structOf('eventual'), causal: structOf('causal') }
   const local = (['eventual', 'causal'] as const).flatMap(of =>
     classes[of].children.map(
-      ([name, type], at): LocalPlace => ({ name, key: name, of, at, type, datum: schema[name] as Guaranteed }),
+      ([name, type], at): LocalField => ({ name, key: name, of, at, type, datum: schema[name] as Guaranteed }),
     ),
   )
   const guarantees = (Object.keys(runtimes) as Guarantee[]).filter(each =>

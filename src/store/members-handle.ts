@@ -5,14 +5,14 @@
 import type { Outcome } from '../base/outcome'
 import { mapOutcome } from '../base/outcome'
 import type { MembersRequest } from '../node/node-event'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { checkNames } from './options'
 import { askMembers } from './questions'
 import type { AskOptions } from './receipt'
 
 /** Adds and removes members; with two empty lists it only reads them. */
 export async function changeMembers(
-  core: Core,
+  context: StoreContext,
   add: readonly string[],
   remove: readonly string[],
   options: AskOptions = {},
@@ -20,9 +20,9 @@ export async function changeMembers(
   checkNames(add)
   checkNames(remove)
   const request: MembersRequest = { kind: 'members', add, remove }
-  const missing = (): string | undefined => (options.operation === undefined ? whoIsAway(core, add) : undefined)
+  const missing = (): string | undefined => (options.operation === undefined ? whoIsAway(context, add) : undefined)
   const outcome = await askMembers(
-    core,
+    context,
     { request, isRead: add.length + remove.length === 0, otherwise: 'fail', missing },
     options,
   )
@@ -33,9 +33,9 @@ export async function changeMembers(
 }
 
 /** Strong data would wait for a new member that is not connected, perhaps for ever if its name is misspelt. */
-function whoIsAway(core: Core, added: readonly string[]): string | undefined {
-  const { name: self, connected } = core.living()
-  const { members, removed } = core.state().members
+function whoIsAway(context: StoreContext, added: readonly string[]): string | undefined {
+  const { name: self, connected } = context.currentNode()
+  const { members, removed } = context.state().members
   const away = added.find(name => ![self, ...members, ...removed, ...connected].includes(name))
   return away && `The store ${away} is not connected to this one. Look at its name, and open it before you add it.`
 }

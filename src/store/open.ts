@@ -9,13 +9,13 @@ import type { Outcome } from '../base/outcome'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { Schema } from '../policy/schema'
 import type { CheckedSchema } from './checked-schema'
-import { coreOf, type LiveCore } from './core'
+import { type OwnedContext, storeContext } from './core'
 import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
 import type { Permissions } from './grant'
 import type { Lazy } from './lazy'
-import { type Lives, type LivesParts, lives } from './lives'
+import { type Supervisor, type SupervisorHost, supervisor } from './lives'
 import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
@@ -85,7 +85,7 @@ export async function open<const S>(
   for (const name of plan.guarantees)
     runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const parts = new OpenStore(plan, options, onError)
-  await parts.lives.begin()
+  await parts.supervisor.begin()
   parts.engines.begin()
   const store = storeOf(parts)
   return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
@@ -107,20 +107,20 @@ function codeFor(
 const reportQuietly = /* @__PURE__ */ quietly(reportError)
 
 /** The parts of an open store, and what they tell each other. */
-class OpenStore implements VerbParts, LivesParts, RefusalsHost {
+class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   readonly clock: Clock
   readonly random: () => number
   readonly page: PageEvents
   readonly refusals: Refusals
   readonly rights: Rights
   readonly engines: StoreEngines
-  readonly lives: Lives
-  readonly core: LiveCore
+  readonly supervisor: Supervisor
+  readonly context: OwnedContext
   read: VerbParts['read'] = undefined
   private readonly caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */
   private reported: Report | undefined = undefined
-  private told: LivesParts['rejected'] | undefined = undefined
+  private told: SupervisorHost['rejected'] | undefined = undefined
   private closing: Promise<void> | undefined = undefined
 
   constructor(
@@ -134,13 +134,13 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
     this.page = page
     this.refusals = refusals(this)
     this.rights = rightsOf(plan, this)
-    this.lives = lives(this)
+    this.supervisor = supervisor(this)
     const waiting = waiters(clock)
     this.engines = options.engine === undefined ? noEngines : this.enginesWith(waiting)
     const { strong, relay, caughtUpWith } = this.engines
-    this.core = coreOf({
+    this.context = storeContext({
       ...{ plan, clock, watchers: watchers(onError), waiters: waiting, rights: this.rights, strong, relay },
-      lives: this.lives,
+      supervisor: this.supervisor,
       isWaitedFor: peers.length > 0,
     })
     this.caughtUp = firstSync(peers.length === 0 && relay === undefined, caughtUpWith, plan.causal.children.length > 0)
@@ -164,23 +164,23 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
   }
 
   settled(): void {
-    const { engines, core } = this
+    const { engines, context } = this
     engines.look()
     this.firstSync()
     this.reported?.settle()
-    core.waiters.settle()
-    core.watchers.tell()
+    context.waiters.settle()
+    context.watchers.tell()
   }
 
   replied(operation: OperationId, outcome: Outcome<NodeReply>): void {
-    this.core.replied(operation, outcome)
+    this.context.replied(operation, outcome)
   }
 
   ended(reason: string): void {
-    this.core.ended(reason)
+    this.context.ended(reason)
   }
 
-  rejected(rejection: Parameters<LivesParts['rejected']>[0]): void {
+  rejected(rejection: Parameters<SupervisorHost['rejected']>[0]): void {
     this.told ??= rejections(this.options, this.onError, logWarning)
     this.told(rejection)
   }
@@ -190,11 +190,11 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
   }
 
   firstSync(): FirstSync {
-    return this.caughtUp.look(this.core.state())
+    return this.caughtUp.look(this.context.state())
   }
 
   permit(peer: string, permissions: Permissions | boolean): void {
-    this.lives.current().permit(peer, permissions)
+    this.supervisor.current().permit(peer, permissions)
   }
 
   status(): StoreStatus {
@@ -203,10 +203,10 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
   }
 
   close(): Promise<void> {
-    const { core, engines, lives } = this
-    core.close()
-    this.closing ??= Promise.all([lives.end(), engines.relay?.end()])
-      .finally(() => core.waiters.end('The store was closed.'))
+    const { context, engines, supervisor } = this
+    context.close()
+    this.closing ??= Promise.all([supervisor.end(), engines.relay?.end()])
+      .finally(() => context.waiters.end('The store was closed.'))
       .then(engines.close, engines.close)
     return this.closing
   }
@@ -216,28 +216,28 @@ class OpenStore implements VerbParts, LivesParts, RefusalsHost {
       ...{ plan: this.plan, options: this.options, clock: this.clock, random: this.random, onError: this.onError },
       waiters,
       refused: (from, reason) => this.refusals.refuse(from, reason),
-      core: {
-        state: <Added>() => this.core.state<Added>(),
-        self: () => this.core.self(),
-        take: request => this.core.take<NodeRequest>(request),
+      context: {
+        state: <Added>() => this.context.state<Added>(),
+        self: () => this.context.self(),
+        take: request => this.context.take<NodeRequest>(request),
       },
       settled: () => this.settled(),
     })
   }
 
   private newReport(): Report {
-    const { clock, plan, core, lives, refusals, rights, engines } = this
+    const { clock, plan, context, supervisor, refusals, rights, engines } = this
     return report({
       clock,
       local: plan.local,
-      self: () => core.self(),
-      state: () => core.state(),
-      storage: () => lives.storage(),
+      self: () => context.self(),
+      state: () => context.state(),
+      storage: () => supervisor.storage(),
       firstSync: () => this.firstSync(),
-      connected: () => lives.current().connected,
-      isSlow: peer => lives.current().isSlow(peer),
-      ended: peer => lives.current().ended(peer),
-      heardMs: peer => lives.current().heardMs(peer),
+      connected: () => supervisor.current().connected,
+      isSlow: peer => supervisor.current().isSlow(peer),
+      ended: peer => supervisor.current().ended(peer),
+      heardMs: peer => supervisor.current().heardMs(peer),
       refused: () => refusals.now(),
       readOnly: () => rights.readOnly(),
       engines: engines.status,

@@ -7,16 +7,16 @@
  */
 
 import type { NodeRequest } from '../node/node-event'
-import { type Life, resumeRequests, saved } from './life'
+import { type NodeInstance, resumeRequests, saved } from './life'
 import { noPage, type PageEvents } from './page-events'
 
-/** What this needs of the store's lives. */
-export interface PageLifeParts {
+/** What this needs of the store's instances. */
+export interface PageLifecycleHost {
   readonly page: PageEvents
-  /** The life that goes on; undefined before the first. */
-  readonly life: () => Life | undefined
-  /** Runs it once the change of lives is over that is under way. */
-  readonly inTurn: (run: () => Promise<void>) => void
+  /** The instance that goes on; undefined before the first. */
+  readonly instance: () => NodeInstance | undefined
+  /** Runs it once the change of instances is over that is under way. */
+  readonly enqueue: (run: () => Promise<void>) => void
   /** Waits no longer for a storage that another tab holds. */
   readonly stopWaiting: () => void
   /** Takes the storage again, and connects. */
@@ -24,16 +24,16 @@ export interface PageLifeParts {
 }
 
 /** Follows the page of a store. */
-export interface PageLife {
+export interface PageLifecycle {
   /** Whether the page is hidden, perhaps for good: nothing is opened then. */
   readonly isAway: () => boolean
   readonly stop: () => void
 }
 
 /** Nothing happens to a store without a page. */
-const staying: PageLife = { isAway: () => false, stop() {} }
+const staying: PageLifecycle = { isAway: () => false, stop() {} }
 
-export function pageLife({ page, life, inTurn, stopWaiting, goOn }: PageLifeParts): PageLife {
+export function pageLifecycle({ page, instance, enqueue, stopWaiting, goOn }: PageLifecycleHost): PageLifecycle {
   if (page === noPage) return staying
   let isAway = false
   let said: readonly NodeRequest[] = []
@@ -41,19 +41,19 @@ export function pageLife({ page, life, inTurn, stopWaiting, goOn }: PageLifePart
   function leave(): void {
     if (isAway) return
     isAway = true
-    const leaving = life()
+    const leaving = instance()
     // At once: there may be no later.
     said = leaving === undefined ? [] : resumeRequests(leaving)
     leaving?.shell.quit()
     void leaving?.network.pause()
     // The last write counts as done when it is asked for, which others must not be told.
-    leaving?.hush()
+    leaving?.mute()
     closeNow()
-    inTurn(letGo)
+    enqueue(letGo)
   }
 
   async function letGo(): Promise<void> {
-    const leaving = life()
+    const leaving = instance()
     if (!isAway || leaving === undefined) return
     stopWaiting()
     await leaving.network.pause()
@@ -65,15 +65,15 @@ export function pageLife({ page, life, inTurn, stopWaiting, goOn }: PageLifePart
   function closeNow(): void {
     if (!isAway) return
     stopWaiting()
-    const last = life()
+    const last = instance()
     last?.disk.closeNow(() => last.shell.write())
   }
 
   function comeBack(): void {
     if (!isAway) return
     isAway = false
-    for (const request of said) life()?.shell.request(request)
-    inTurn(goOn)
+    for (const request of said) instance()?.shell.request(request)
+    enqueue(goOn)
   }
 
   const unsubscribe = page.subscribe(event => {

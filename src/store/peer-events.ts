@@ -20,28 +20,28 @@ import type { Refusals } from './refusals'
 import type { Rights } from './rights'
 import type { OutsideEvent, Shell } from './shell'
 
-/** The end of the last way to a peer. */
+/** The end of the last connection to a peer. */
 export interface Ended {
   readonly reason: string
   /** When it was heard last, by the monotonic clock. */
   readonly heardMs: number
 }
 
-/** A life whose peers come and go. */
-export interface MeetingLife {
+/** An instance whose peers come and go. */
+export interface PeerHost {
   readonly access: Access
   /** The node will be told of a connection to a peer. */
   readonly expect: (peer: string) => void
   readonly disconnect: (peer: string, reason: string) => void
   readonly shell: Shell
-  /** There is a way to a peer. */
+  /** There is a connection to a peer. */
   readonly came: (peer: string) => void
   /** There is none any more. */
   readonly went: (peer: string, end: Ended) => void
   readonly refused: (peer: string, reason: string) => void
 }
 
-/** What all lives of a store share. */
+/** What all instances of a store share. */
 interface PeerEventParts {
   readonly plan: Plan
   readonly options: StoreOptions
@@ -63,8 +63,8 @@ function known(bytes: Uint8Array, limits: Limits, codec: ConnectionCodec): NodeM
   }
 }
 
-/** Hands a life what comes from its links. */
-export const peerEvents = (parts: PeerEventParts, life: MeetingLife): LinkEvents => new PeerEvents(parts, life)
+/** Hands an instance what comes from its links. */
+export const peerEvents = (parts: PeerEventParts, instance: PeerHost): LinkEvents => new PeerEvents(parts, instance)
 
 class PeerEvents implements LinkEvents {
   readonly failed: (error: unknown) => void
@@ -74,7 +74,7 @@ class PeerEvents implements LinkEvents {
 
   constructor(
     private readonly parts: PeerEventParts,
-    private readonly life: MeetingLife,
+    private readonly instance: PeerHost,
   ) {
     this.failed = parts.onError
     const { limits } = parts.options
@@ -82,7 +82,7 @@ class PeerEvents implements LinkEvents {
   }
 
   refused(peer: string, reason: string): void {
-    this.life.refused(peer, reason)
+    this.instance.refused(peer, reason)
   }
 
   opened(connection: Connection): void {
@@ -94,41 +94,41 @@ class PeerEvents implements LinkEvents {
   }
 
   connected(peer: LinkedPeer): void {
-    this.life.came(peer.name)
-    this.life.access.follow(peer, true)
+    this.instance.came(peer.name)
+    this.instance.access.follow(peer, true)
     this.parts.rights.follow(peer)
     this.meet(peer)
   }
 
   permitted(peer: LinkedPeer): void {
-    this.life.access.follow(peer, false)
+    this.instance.access.follow(peer, false)
     this.parts.rights.follow(peer)
     if ((this.hiddenFrom?.get(peer.name) ?? '') === hiddenOf(peer, this.parts.plan).join('\n')) return
     // The two synchronize other fields from now on.
-    this.life.shell.push({ kind: 'disconnected', peer: peer.name })
+    this.instance.shell.push({ kind: 'disconnected', peer: peer.name })
     this.meet(peer)
   }
 
   pressed(peer: string, isSlow: boolean): void {
-    this.life.shell.push({ kind: 'pressed', peer, isSlow })
+    this.instance.shell.push({ kind: 'pressed', peer, isSlow })
   }
 
   disconnected(peer: string, reason: string, heardMs: number): void {
     this.hiddenFrom?.delete(peer)
-    this.life.went(peer, { reason, heardMs })
-    this.life.shell.push({ kind: 'disconnected', peer })
+    this.instance.went(peer, { reason, heardMs })
+    this.instance.shell.push({ kind: 'disconnected', peer })
   }
 
   message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
     this.parts.options.observer?.transferred?.('received', bytes.length)
     try {
       const event = this.eventOf(from, bytes, codec)
-      if (event !== undefined) this.life.shell.push(event)
+      if (event !== undefined) this.instance.shell.push(event)
     } catch (error) {
       if (!(error instanceof NotLoadedError)) throw error
       // The message keeps its place in the queue. The transport may reuse its buffer.
       const kept = new Uint8Array(bytes)
-      this.life.shell.push(() => this.lateEventOf(from, kept, codec))
+      this.instance.shell.push(() => this.lateEventOf(from, kept, codec))
     }
   }
 
@@ -143,7 +143,7 @@ class PeerEvents implements LinkEvents {
       return this.eventOf(from, bytes, codec)
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.life.disconnect(from, `input was refused: ${error.message}`)
+      this.instance.disconnect(from, `input was refused: ${error.message}`)
       return undefined
     }
   }
@@ -157,9 +157,9 @@ class PeerEvents implements LinkEvents {
       this.hiddenFrom ??= new FewMap()
       this.hiddenFrom.set(name, hidden.join('\n'))
     }
-    this.life.expect(name)
+    this.instance.expect(name)
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
-    this.life.shell.push({ kind: 'connected', peer: name, ...about })
+    this.instance.shell.push({ kind: 'connected', peer: name, ...about })
   }
 }
 

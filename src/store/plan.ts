@@ -19,7 +19,7 @@ export interface Field<Declaration = Guaranteed> {
 }
 
 /** A field in a class of replicated data. Session and bounded fields are in one, too. */
-export interface LocalPlace<Declaration = Guaranteed> extends Field<Declaration> {
+export interface LocalField<Declaration = Guaranteed> extends Field<Declaration> {
   readonly of: DataClass
 }
 
@@ -30,7 +30,7 @@ export interface Plan {
   /** The guarantees that it uses. */
   readonly guarantees: readonly Guarantee[]
   readonly fields: readonly Field[]
-  readonly local: readonly LocalPlace[]
+  readonly local: readonly LocalField[]
   /** The fields that members keep, which the permission `strong` covers. */
   readonly agreed: readonly Field[]
   /** All others, which the permission `write` covers. */

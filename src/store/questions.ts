@@ -9,7 +9,7 @@ import { type OperationId, operationId } from '../base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../base/outcome'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../policy/guarantee'
-import type { Core, Living, ReplyListener } from './core'
+import type { CurrentNode, ReplyListener, StoreContext } from './core'
 import { FewMap } from './few'
 import { soon } from './platform'
 import type { AskOptions } from './receipt'
@@ -31,20 +31,24 @@ export interface Question {
 }
 
 /** Asks the node, once it knows the members, and waits for the outcome. */
-export async function askMembers(core: Core, question: Question, options: AskOptions): Promise<Outcome<NodeReply>> {
-  core.assertOpen()
+export async function askMembers(
+  context: StoreContext,
+  question: Question,
+  options: AskOptions,
+): Promise<Outcome<NodeReply>> {
+  context.assertOpen()
   checkDeadline(options.deadline)
-  core.questions ??= questions(core)
-  return (core.questions as Questions).ask(question, options)
+  context.questions ??= questions(context)
+  return (context.questions as Questions).ask(question, options)
 }
 
 interface Questions extends ReplyListener {
   readonly ask: (question: Question, options: AskOptions) => Promise<Outcome<NodeReply>>
 }
 
-function questions(store: Core): Questions {
+function questions(store: StoreContext): Questions {
   const { clock, waiters, rights, isWaitedFor } = store
-  const living = (): Living => store.living()
+  const currentNode = (): CurrentNode => store.currentNode()
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
 
@@ -69,10 +73,10 @@ function questions(store: Core): Questions {
     }
     store.assertOpen()
     const deadline = leftMs()
-    const { name, shell } = living()
+    const { name, shell } = currentNode()
     // After an unknown outcome there is another writer, so that its row in the register stays for who resumes it.
     const operation = options.operation ?? operationId(`${name}:${shell.state().life + unknowns}`, ++asked)
-    const again = () => living().shell.ask(operation, request, true)
+    const again = () => currentNode().shell.ask(operation, request, true)
     const slot: Slot = { outcome: undefined, isRead, again: isQueued ? again : undefined }
     slots.set(operation, [...(slots.get(operation) ?? []), slot])
     shell.ask(operation, request, options.operation !== undefined)
@@ -97,10 +101,10 @@ function questions(store: Core): Questions {
   function end(operation: OperationId): Outcome<NodeReply> | undefined {
     const request = { kind: 'end', of: operation } as const
     try {
-      return living().shell.request(request)
+      return currentNode().shell.request(request)
     } catch {
       // A recipe has ended its own wait, in the middle of a step.
-      soon(() => living().shell.request(request))
+      soon(() => currentNode().shell.request(request))
       return undefined
     }
   }
@@ -123,13 +127,13 @@ function questions(store: Core): Questions {
 
   /** A store that joins others hears from them who the members are. */
   function whoIsUnknown(): string | undefined {
-    const areKnown = !isWaitedFor || living().shell.state().members.epoch > 0
+    const areKnown = !isWaitedFor || currentNode().shell.state().members.epoch > 0
     return areKnown ? undefined : `No peer has said who the members are.${store.refusal()}`
   }
 
   /** Mostly the reason why members do not agree. */
   function whoIsMissing(): string {
-    const { name: self, shell, connected } = living()
+    const { name: self, shell, connected } = currentNode()
     const missing = shell.state().members.members.filter(name => name !== self && !connected.has(name))
     return missing.length === 0 ? '' : ` Not connected: ${missing.join(', ')}.`
   }
@@ -154,6 +158,6 @@ function questions(store: Core): Questions {
 interface Slot {
   outcome: Outcome<NodeReply> | undefined
   readonly isRead: boolean
-  /** Asks the next life, for what is asked until it is answered. */
+  /** Asks the next instance, for what is asked until it is answered. */
   readonly again: (() => void) | undefined
 }

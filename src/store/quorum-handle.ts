@@ -12,7 +12,7 @@ import type { QuorumRecipe } from '../node/quorum-copy'
 import { quorumPart } from '../node/quorum-data-events'
 import type { Quorum } from '../policy/quorum'
 import { quorumProblem } from '../policy/quorum-level'
-import { type Core, checkFunction, guard } from './core'
+import { checkFunction, guard, type StoreContext } from './core'
 import type { Field } from './plan'
 import { containsType } from './plan'
 import { askMembers } from './questions'
@@ -38,7 +38,7 @@ export interface QuorumHandle<T extends AnyCrdt> {
   ) => Promise<Outcome<Value<T>>>
 }
 
-type QuorumPlace = Field<Quorum<AnyCrdt>>
+type QuorumField = Field<Quorum<AnyCrdt>>
 
 /** What `open` loads for such fields. */
 export const runtime: Runtime<Quorum<AnyCrdt>> = {
@@ -53,33 +53,34 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
   },
   part: (fields, options) =>
     quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
-  handle: (core, field) => (isPlainDatum(field.type) ? quorumRegisterHandle(core, field) : quorumHandle(core, field)),
+  handle: (context, field) =>
+    isPlainDatum(field.type) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
 }
 
-function quorumRegisterHandle<V>(core: Core, place: QuorumPlace): QuorumRegisterHandle<V> {
+function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): QuorumRegisterHandle<V> {
   return {
-    read: options => ask(core, place, undefined, options) as Promise<Outcome<V>>,
+    read: options => ask(context, place, undefined, options) as Promise<Outcome<V>>,
     write: (value, options) =>
-      ask(core, place, (edit: RegisterEdit<V>) => edit.set(value), options) as Promise<Outcome<V>>,
+      ask(context, place, (edit: RegisterEdit<V>) => edit.set(value), options) as Promise<Outcome<V>>,
   }
 }
 
 /** The handle of any other quorum datum. */
-function quorumHandle<T extends AnyCrdt>(core: Core, place: QuorumPlace): QuorumHandle<T> {
+function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumField): QuorumHandle<T> {
   type Shown = Promise<Outcome<Value<T>>>
   return {
-    read: options => ask(core, place, undefined, options) as Shown,
+    read: options => ask(context, place, undefined, options) as Shown,
     async change(recipe: (edit: Edit<T>, value: Value<T>) => unknown, options) {
       checkFunction(`${place.name}.change`, recipe)
-      return ask(core, place, recipe as QuorumRecipe, options) as Shown
+      return ask(context, place, recipe as QuorumRecipe, options) as Shown
     },
   }
 }
 
 /** What a recipe throws is thrown, and has changed nothing. */
 async function ask(
-  core: Core,
-  { name: key, datum: { otherwise } }: QuorumPlace,
+  context: StoreContext,
+  { name: key, datum: { otherwise } }: QuorumField,
   recipe: QuorumRecipe | undefined,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
@@ -92,7 +93,7 @@ async function ask(
       ),
     )
   const request = { kind: 'quorum', key, ...(guarded && { recipe: guarded.recipe }) } as const
-  const outcome = await askMembers(core, { request, isRead: recipe === undefined, otherwise }, options)
+  const outcome = await askMembers(context, { request, isRead: recipe === undefined, otherwise }, options)
   const thrown = guarded?.thrown()
   if (thrown !== undefined) throw thrown.error
   return mapOutcome(outcome, reply => (reply.kind === 'shown' ? reply.value : undefined))

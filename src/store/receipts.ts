@@ -8,61 +8,61 @@ import { isReplicaId, type ReplicaId, replicaIdParts } from '../clock/replica-id
 import { votersOf } from '../node/members'
 import { classOfOperation, receiptIn, rejectionOf } from '../node/receipts'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../policy/receipt'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline } from './waiters'
 
 /** The receipt of a change; of none, it says that it is done. */
-export function receiptFor(core: Core, operation: OperationId | undefined): Receipt {
+export function receiptFor(context: StoreContext, operation: OperationId | undefined): Receipt {
   return {
     operation,
-    state: () => receiptState(core, operation),
-    reached: (level, options) => reached(core, operation, level, options),
+    state: () => receiptState(context, operation),
+    reached: (level, options) => reached(context, operation, level, options),
   }
 }
 
 /** The receipt of a change by the text of its operation. */
-export function receiptOfOperation(core: Core, text: OperationId): Receipt {
+export function receiptOfOperation(context: StoreContext, text: OperationId): Receipt {
   const operation = parseOperationId(text)
   const { replica } = operationIdParts(operation)
   invariant(isReplicaId(replica) && replicaIdParts(replica).incarnation > 0, 'operation-id', () => {
     return `Receipt: expected the operation of a change, as "till-1#2/5", got ${show(text)}. Strong data have no receipts: resume their operation.`
   })
-  return receiptFor(core, operation)
+  return receiptFor(context, operation)
 }
 
 async function reached(
-  core: Core,
+  context: StoreContext,
   operation: OperationId | undefined,
   level: ReceiptLevel,
   { deadline, signal }: ReachedOptions = {},
 ): Promise<Outcome<ReceiptState>> {
-  core.assertOpen()
+  context.assertOpen()
   checkDeadline(deadline)
-  invariant(level !== 'engine' || core.relay !== undefined, 'argument', () => {
+  invariant(level !== 'engine' || context.relay !== undefined, 'argument', () => {
     return 'Receipt: this store has no engine that brings changes to others. Open it with engine: { relay: … }.'
   })
   // Bad input is refused now, not after the first answer.
-  isReached(receiptState(core, operation), level)
-  if (operation === undefined) return ok(receiptState(core, operation))
+  isReached(receiptState(context, operation), level)
+  if (operation === undefined) return ok(receiptState(context, operation))
   const check = (): Outcome<ReceiptState> | undefined => {
-    const reason = rejectionOf(core.state(), operation)
+    const reason = rejectionOf(context.state(), operation)
     if (reason !== undefined) return failed(`The change was taken back, since another store rejects it: ${reason}`)
-    const state = receiptState(core, operation)
+    const state = receiptState(context, operation)
     return isReached(state, level) ? ok(state, { by: state.by }) : undefined
   }
   const over = (reason: string) => {
-    const { by, membersCount } = receiptState(core, operation)
+    const { by, membersCount } = receiptState(context, operation)
     const made = membersCount === 0 ? 'The change is made. No members are known.' : 'The change is made.'
     return unknown(operation, `${made} ${reason}`, { got: by.length, by })
   }
-  return core.waiters.wait({ check, over, deadline, signal })
+  return context.waiters.wait({ check, over, deadline, signal })
 }
 
 /** Who has the change on disk. What was not changed everybody has. */
-function receiptState(core: Core, operation: OperationId | undefined): ReceiptState {
-  const state = core.state()
-  const { relay } = core
+function receiptState(context: StoreContext, operation: OperationId | undefined): ReceiptState {
+  const state = context.state()
+  const { relay } = context
   if (operation === undefined) {
     const by = votersOf(state.members)
     return { isSaved: true, by, membersCount: by.length, ...(relay && { isInEngine: true }) }

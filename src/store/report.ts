@@ -13,14 +13,14 @@ import { type NodeStatus, status as nodeStatus } from '../node/status'
 import type { FewSet } from './few'
 import type { FirstSync } from './first-sync'
 import type { Ended } from './peer-events'
-import type { LocalPlace } from './plan'
+import type { LocalField } from './plan'
 import type { Clock } from './platform'
 import type { DatumStatus, EnginesStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
 
 /** What a status is made from. */
 export interface ReportSource {
   readonly clock: Clock
-  readonly local: readonly LocalPlace[]
+  readonly local: readonly LocalField[]
   readonly self: () => string
   readonly state: () => NodeState
   readonly storage: () => StorageStatus

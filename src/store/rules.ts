@@ -6,7 +6,7 @@ import { invariant, show } from '../base/error'
 import { isPlainObject } from '../codec/value'
 import type { StrongDatum } from '../node/datum'
 import { valueOfDatum } from '../node/datum'
-import type { IncomingChange, Judge } from '../node/incoming'
+import type { ChangeFilter, IncomingChange } from '../node/incoming'
 import { shownBy } from '../node/incoming'
 import type { Access, AccessParts, KnownPeer } from './access'
 import { OpenAccess } from './access'
@@ -27,16 +27,16 @@ export function accessOf(parts: AccessParts): Access {
 
 class RuledAccess extends OpenAccess {
   override readonly authorize: Access['authorize']
-  override readonly judge: Judge
+  override readonly changeFilter: ChangeFilter
   /** The classes of data in which `canApply` has forbidden changes of a server. */
   private apart: FewSet<string> | undefined = undefined
 
   constructor(parts: AccessParts) {
     super(parts)
     const { authorize, canApply } = parts.options
-    const allows = canApply && judgeOf(canApply, parts.onError)
+    const allows = canApply && changeFilterOf(canApply, parts.onError)
     this.authorize = authorize && ((connection, hello) => this.admitted(authorize, connection, hello))
-    this.judge = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
+    this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
   }
 
   override permit(wires: Links, peer: string, permissions: Permissions | boolean): void {
@@ -84,7 +84,7 @@ class RuledAccess extends OpenAccess {
   }
 
   /** @param allows `canApply`; undefined to check only permissions. */
-  private problemOf(came: IncomingChange, allows: Judge | undefined): string | undefined {
+  private problemOf(came: IncomingChange, allows: ChangeFilter | undefined): string | undefined {
     const { options, plan } = this.parts
     const change = came.of === 'strong' ? inFields(came, plan) : came
     const peer = this.peers.get(change.from)
@@ -136,8 +136,11 @@ function canChange({ write, strong, members }: Grant, { of, data }: IncomingChan
 /** Why a change is rejected by the application's rule. */
 const forbidden = 'It is forbidden by canApply.'
 
-/** Returns the judge of a store with this `canApply`. Only `true` allows a change; an error goes to `onError` and rejects it. */
-export function judgeOf(canApply: NonNullable<StoreOptions['canApply']>, onError: (error: unknown) => void): Judge {
+/** Returns the change filter of a store with this `canApply`. Only `true` allows a change; an error goes to `onError` and rejects it. */
+export function changeFilterOf(
+  canApply: NonNullable<StoreOptions['canApply']>,
+  onError: (error: unknown) => void,
+): ChangeFilter {
   const allows = (change: IncomingChange): boolean => {
     try {
       const answer: unknown = canApply(change)

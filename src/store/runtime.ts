@@ -5,7 +5,7 @@
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { Guaranteed } from '../policy/guarantees'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import type { Field, Plan } from './plan'
 
 /** What a store loads for the fields of one guarantee. */
@@ -15,5 +15,5 @@ export interface Runtime<Declaration = Guaranteed> {
   /** Makes its part of the node. `fields` is empty if only peers have such fields. */
   part?(fields: readonly Field<Declaration>[], options: NodeOptions): Part
   /** Makes the handle of a field. */
-  handle(core: Core, field: Field<Declaration>): object
+  handle(context: StoreContext, field: Field<Declaration>): object
 }

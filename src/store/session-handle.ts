@@ -10,9 +10,9 @@ import type { CausalContext } from '../clock/causal-context'
 import type { AnyCrdt, Edit, Value } from '../crdt/contract'
 import { isTokenLong, missingIn, tokenIn } from '../node/session'
 import type { SessionToken } from '../policy/session-token'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { localChange, localReader } from './local-handle'
-import type { LocalPlace } from './plan'
+import type { LocalField } from './plan'
 import type { ReachedOptions, Receipt } from './receipt'
 import type { Runtime } from './runtime'
 import type { Bound } from './waiters'
@@ -51,29 +51,29 @@ export interface SessionHandle<T extends AnyCrdt> {
 /** What `open` loads for such fields. */
 export const runtime: Runtime = { handle: sessionHandle }
 
-function sessionHandle<T extends AnyCrdt>(core: Core, place: LocalPlace): SessionHandle<T> {
-  const change = localChange<T>(core, place)
-  const read = localReader<T>(core, place)
+function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalField): SessionHandle<T> {
+  const change = localChange<T>(context, place)
+  const read = localReader<T>(context, place)
   return {
     async read({ token, deadline, signal } = {}) {
-      core.assertOpen()
+      context.assertOpen()
       checkDeadline(deadline)
-      const here = await arrived(core, token, { deadline, signal })
+      const here = await arrived(context, token, { deadline, signal })
       if (here.kind !== 'ok') return here
       // Made before the value is read: both are of one moment.
-      const next = tokenNow(core)
+      const next = tokenNow(context)
       return ok({ value: read(), token: next })
     },
     change(recipe, { token } = {}) {
-      core.assertOpen()
-      const missing = token === undefined ? 0 : missingIn(core.state(), token)
+      context.assertOpen()
+      const missing = token === undefined ? 0 : missingIn(context.state(), token)
       if (missing > 0)
         throw new InvariantError(
           'session',
           `Session: ${textOf(missing)} Read with the token first, which waits for it.`,
         )
       const receipt = change(recipe)
-      return { ...receipt, token: tokenNow(core) }
+      return { ...receipt, token: tokenNow(context) }
     },
   }
 }
@@ -83,24 +83,24 @@ const sessionReads: Bound = { what: 'session reads', most: 10_000 }
 
 /** Waits until all is here that a token has seen. */
 async function arrived(
-  core: Core,
+  context: StoreContext,
   token: SessionToken | undefined,
-  options: Pick<Parameters<Core['waiters']['wait']>[0], 'deadline' | 'signal'>,
+  options: Pick<Parameters<StoreContext['waiters']['wait']>[0], 'deadline' | 'signal'>,
 ): Promise<Outcome<undefined>> {
   if (token === undefined) return ok(undefined)
   // Text that is no token is refused now.
-  missingIn(core.state(), token)
+  missingIn(context.state(), token)
   // To look at a token costs its length, and many may wait.
   let known: CausalContext | undefined
   const isHere = (): boolean => {
-    const { seen } = core.state().causal.sync.replica
+    const { seen } = context.state().causal.sync.replica
     const isKnown = seen === known
     known = seen
-    return !isKnown && missingIn(core.state(), token) === 0
+    return !isKnown && missingIn(context.state(), token) === 0
   }
-  return core.waiters.wait<undefined>({
+  return context.waiters.wait<undefined>({
     check: () => (isHere() ? ok(undefined) : undefined),
-    over: reason => failed(`${textOf(missingIn(core.state(), token))} ${reason}`),
+    over: reason => failed(`${textOf(missingIn(context.state(), token))} ${reason}`),
     bound: sessionReads,
     ...options,
   })
@@ -111,7 +111,7 @@ function textOf(missing: number): string {
 }
 
 /** The token of all that is here now. */
-function tokenNow(core: Core): SessionToken {
-  if (isTokenLong(core.state())) core.take({ kind: 'attest', of: 'causal' })
-  return tokenIn(core.state())
+function tokenNow(context: StoreContext): SessionToken {
+  if (isTokenLong(context.state())) context.take({ kind: 'attest', of: 'causal' })
+  return tokenIn(context.state())
 }

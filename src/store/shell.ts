@@ -19,7 +19,7 @@ import type { Suspended } from './lazy'
 import { NotLoadedError, suspended } from './lazy'
 import { type Clock, soon } from './platform'
 import { namedTimers, type Timers } from './timers'
-import { type Turns, turns } from './turns'
+import { type InboundQueue, inboundQueue } from './turns'
 
 /** What a shell needs. */
 export interface ShellOptions {
@@ -103,14 +103,14 @@ class NodeShell implements Shell {
   private isSettling = false
   private isStopped = false
   private readonly timers: Timers
-  private readonly outside: Turns<Inbound>
+  private readonly outside: InboundQueue<Inbound>
   private suspended: Suspended | undefined = undefined
 
   constructor(private readonly options: ShellOptions) {
     const { node, clock } = options
     this.now = node.initial
     this.timers = namedTimers(clock, (timer, detail) => this.happen({ kind: 'timer', timer, detail }))
-    this.outside = turns<Inbound>(
+    this.outside = inboundQueue<Inbound>(
       clock,
       event => this.take(event),
       () => this.settle(),

@@ -15,7 +15,7 @@ import type { RegisterChange, StrongRequest } from '../node/strong-message'
 import { agreedPart } from '../node/strong-part'
 import type { Unreachable } from '../policy/guarantee'
 import type { Strong } from '../policy/strong'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { checkFunction, refusePromise, unheard } from './core'
 import type { CopyOptions, CopyRead } from './engine-copies'
 import type { Field } from './plan'
@@ -60,7 +60,7 @@ export interface StrongRegisterHandle<V> {
   readonly update: (f: (value: V) => V, options?: AskOptions) => Promise<Outcome<V>>
 }
 
-type StrongPlace = Field<Strong<AnyCrdt>>
+type StrongField = Field<Strong<AnyCrdt>>
 
 /** What `open` loads for such fields. */
 export const runtime: Runtime<Strong<AnyCrdt>> = {
@@ -82,20 +82,21 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
       )
     }
   },
-  part: (fields, { judge, groups = {} }) =>
-    agreedPart({ keys: keysOf(fields), operationsMax: operationsMaxDefault, judge }, groups),
-  handle: (core, field) => (isPlainDatum(field.type) ? registerHandle(core, field) : strongHandle(core, field)),
+  part: (fields, { changeFilter, groups = {} }) =>
+    agreedPart({ keys: keysOf(fields), operationsMax: operationsMaxDefault, changeFilter }, groups),
+  handle: (context, field) =>
+    isPlainDatum(field.type) ? registerHandle(context, field) : strongHandle(context, field),
 }
 
 /** The handle of a strong register. */
-export function registerHandle<V>(core: Core, place: StrongPlace): StrongRegisterHandle<V> {
+export function registerHandle<V>(context: StoreContext, place: StrongField): StrongRegisterHandle<V> {
   return {
-    read: options => read(core, place, options) as Promise<Outcome<V>>,
-    readCopy: options => readCopy(core, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
+    read: options => read(context, place, options) as Promise<Outcome<V>>,
+    readCopy: options => readCopy(context, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
     async update(f, options) {
       checkFunction(`${place.name}.update`, f)
       const run = watched(`${place.name}.update`, f)
-      return update(core, [place], options, data => {
+      return update(context, [place], options, data => {
         const next = checkedFor(place.name, atOnce(run(valueOfDatum(place.type, data[place.name]) as V)))
         return { data: withValue(data, place.name, next as Json), result: next }
       }) as Promise<Outcome<V>>
@@ -104,19 +105,19 @@ export function registerHandle<V>(core: Core, place: StrongPlace): StrongRegiste
 }
 
 /** The handle of any other strong datum. */
-function strongHandle<T extends AnyCrdt>(core: Core, place: StrongPlace): StrongHandle<T> {
+function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): StrongHandle<T> {
   const name = place.name
   const type = place.type as T
   return {
-    read: options => read(core, place, options) as Promise<Outcome<Value<T>>>,
-    readCopy: options => readCopy(core, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
+    read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
+    readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
     async change<R extends RecipeResult>(
       recipe: (edit: Edit<T>, value: Value<T>) => R,
       options?: AskOptions,
     ): Promise<Outcome<R>> {
       checkFunction(`${name}.change`, recipe)
       const watching = watched(`${name}.change`, recipe)
-      return update(core, [place], options, data => {
+      return update(context, [place], options, data => {
         let result: R | undefined
         const run = (edit: Edit<T>) => {
           result = unheard(watching(edit, valueOfDatum(type, data[name]) as Value<T>))
@@ -137,14 +138,14 @@ function strongHandle<T extends AnyCrdt>(core: Core, place: StrongPlace): Strong
 
 /** Updates several registers of one group, or of several where the engine has transactions. */
 export async function updateGroup(
-  core: Core,
+  context: StoreContext,
   names: readonly string[],
   f: (values: { readonly [name: string]: unknown }) => { readonly [name: string]: unknown },
   options?: AskOptions,
 ): Promise<Outcome<unknown>> {
-  const places = groupOf(core, names)
+  const places = groupOf(context, names)
   const run = watched(`store.update([${places.map(({ name }) => show(name)).join(', ')}], …)`, f)
-  return update(core, places, options, data => {
+  return update(context, places, options, data => {
     const values = Object.fromEntries(places.map(({ name, type }) => [name, valueOfDatum(type, data[name])]))
     const changed = atOnce(run(values))
     let next = data
@@ -175,22 +176,22 @@ function withValue(data: RegisterValue, name: string, value: Json): RegisterValu
 }
 
 async function read(
-  core: Core,
-  { key, name, type, datum: { otherwise } }: StrongPlace,
+  context: StoreContext,
+  { key, name, type, datum: { otherwise } }: StrongField,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
-  const outcome = await ask(core, [key], undefined, otherwise, options)
+  const outcome = await ask(context, [key], undefined, otherwise, options)
   return mapOutcome(outcome, reply => valueOfDatum(type, reply.kind === 'data' ? reply.data[name] : undefined))
 }
 
 async function readCopy(
-  core: Core,
-  { key, name, type }: StrongPlace,
+  context: StoreContext,
+  { key, name, type }: StrongField,
   options: CopyOptions = {},
 ): Promise<Outcome<CopyRead<unknown>>> {
-  core.assertOpen()
+  context.assertOpen()
   checkDeadline(options.deadline)
-  const copies = core.strong?.copies
+  const copies = context.strong?.copies
   invariant(copies !== undefined, 'argument', () => {
     return 'Reading a copy: strong data must be in an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Use read.'
   })
@@ -203,8 +204,8 @@ async function readCopy(
  * outcome says so.
  */
 async function update(
-  core: Core,
-  places: readonly StrongPlace[],
+  context: StoreContext,
+  places: readonly StrongField[],
   options: AskOptions = {},
   change: (data: RegisterValue) => { readonly data: RegisterValue; readonly result: unknown },
 ): Promise<Outcome<unknown>> {
@@ -216,7 +217,7 @@ async function update(
       const { data: next, result } = change(data)
       const checked = next === data ? data : checkData(next)
       // An engine has limits of its own, and says so.
-      if (core.strong === undefined) checkSize(data, checked)
+      if (context.strong === undefined) checkSize(data, checked)
       mayHold = true
       // A register keeps null, and no undefined.
       return { data: checked, result: result === undefined ? [] : [result] }
@@ -228,7 +229,7 @@ async function update(
   }
   const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
   const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
-  const outcome = await ask(core, keys, guarded, otherwise, options)
+  const outcome = await ask(context, keys, guarded, otherwise, options)
   const result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
   if (result !== undefined) return mapOutcome(outcome, () => result[0])
   if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
@@ -242,7 +243,7 @@ function resultOf(reply: NodeReply): readonly unknown[] | undefined {
   return reply.kind === 'updated' ? ((reply.result as readonly unknown[] | null) ?? undefined) : undefined
 }
 
-function groupOf({ plan, strong }: Core, names: readonly string[]): readonly StrongPlace[] {
+function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
   const fields = fieldsWith(plan, 'strong')
   const places = names.map(name => fields.find(place => place.name === name && isPlainDatum(place.type)))
   const keys = new Set(places.map(place => place?.key))
@@ -250,22 +251,22 @@ function groupOf({ plan, strong }: Core, names: readonly string[]): readonly Str
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
     return `Update: expected the names of strong registers of one group, got ${show(names)}. Several groups at once take an engine with transactions, such as etcd or PostgreSQL.`
   })
-  return places as readonly StrongPlace[]
+  return places as readonly StrongField[]
 }
 
 /** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
 function ask(
-  core: Core,
+  context: StoreContext,
   keys: readonly [string, ...string[]],
   change: RegisterChange | undefined,
   otherwise: Unreachable,
   options: AskOptions,
 ): Promise<Outcome<NodeReply>> {
-  const { strong } = core
+  const { strong } = context
   const [key] = keys
   const request: StrongRequest =
     change === undefined ? { kind: 'read', key, otherwise } : { kind: 'update', key, change, otherwise }
   const instead =
     strong && (() => strong.ask({ keys, ...(change && { change }), isQueued: otherwise === 'queue' }, options))
-  return askMembers(core, { request, isRead: change === undefined, otherwise, instead }, options)
+  return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)
 }

@@ -9,7 +9,7 @@ import { afterTurn, type Clock } from './platform'
 const sliceMs = 4
 
 /** Events that wait. */
-export interface Turns<Event> {
+export interface InboundQueue<Event> {
   readonly push: (event: Event) => void
   /** How many wait. */
   readonly size: () => number
@@ -27,11 +27,11 @@ export interface Turns<Event> {
  * @param take is called with each; it must not throw.
  * @param rest is called after each slice.
  */
-export function turns<Event>(clock: Clock, take: (event: Event) => void, rest: () => void): Turns<Event> {
-  return new TurnQueue(clock, take, rest)
+export function inboundQueue<Event>(clock: Clock, take: (event: Event) => void, rest: () => void): InboundQueue<Event> {
+  return new SlicedQueue(clock, take, rest)
 }
 
-class TurnQueue<Event> implements Turns<Event> {
+class SlicedQueue<Event> implements InboundQueue<Event> {
   private waiting: Event[] = none
   private next = 0
   private whenIdle: (() => void)[] = none

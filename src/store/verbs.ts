@@ -12,7 +12,7 @@ import { weakerReads } from '../development/weaker-reads'
 import type { DataClass } from '../node/node-message'
 import type { StoreLimits } from '../node/node-state'
 import type { Schema } from '../policy/schema'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { exported, imported } from './exported'
 import { features } from './features'
 import type { FirstSync } from './first-sync'
@@ -29,9 +29,9 @@ import type { StoreStatus } from './status'
 import type { StoreVerbs } from './store'
 import { checkDeadline } from './waiters'
 
-/** What verbs need besides the core. */
+/** What verbs need besides the context. */
 export interface VerbParts {
-  readonly core: Core
+  readonly context: StoreContext
   readonly status: () => StoreStatus
   readonly firstSync: () => FirstSync
   /** Why this store reaches nobody, if all its connections are refused. */
@@ -48,7 +48,7 @@ const makers = /* @__PURE__ */ new WeakMap<Plan, (parts: VerbParts) => StoreVerb
 
 /** The store that an application holds, whose schema is not known here: verbs, and handles by name. */
 export function storeOf(parts: VerbParts): StoreVerbs<Schema> {
-  const { plan } = parts.core
+  const { plan } = parts.context
   const make =
     makers.get(plan) ?? madeWhenRead<VerbParts, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) })
   makers.set(plan, make)
@@ -60,75 +60,75 @@ function handlesOf({ fields }: Plan): { readonly [name: string]: (parts: VerbPar
   return Object.fromEntries(
     fields.map(field => {
       const { runtime } = runtimes[field.datum.guarantee].code.get()
-      return [field.name, ({ core }) => Object.freeze(runtime.handle(core, field))]
+      return [field.name, ({ context }) => Object.freeze(runtime.handle(context, field))]
     }),
   )
 }
 
 const readerOf = (parts: VerbParts): (() => { readonly [name: string]: never }) => {
-  parts.read ??= storeValue(parts.core)
+  parts.read ??= storeValue(parts.context)
   return parts.read
 }
 
 function shownBy(parts: VerbParts): StoreVerbs<Schema>['value'] {
   const value = readerOf(parts)()
-  return weakerReads.read === undefined ? value : reportedValue(parts.core.plan, value)
+  return weakerReads.read === undefined ? value : reportedValue(parts.context.plan, value)
 }
 
 /** What makes the verbs of a store. */
 const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
-  subscribe: parts => parts.core.watchers.watch(readerOf(parts)).subscribe,
+  subscribe: parts => parts.context.watchers.watch(readerOf(parts)).subscribe,
   transaction:
-    ({ core }) =>
+    ({ context }) =>
     (of, recipe) => {
       invariant(of === 'eventual' || of === 'causal', 'argument', () => {
         return `Transaction: expected the class "eventual" or "causal", got ${show(of)}. Strong data of one group: update.`
       })
-      return receiptFor(core, changeAll(core, of, recipe as (edit: object) => unknown))
+      return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
     },
   update:
-    ({ core }) =>
+    ({ context }) =>
     (names, f, options) =>
-      withCode(() => strongCode.get().updateGroup(core, names as readonly string[], f as never, options)) as Promise<
+      withCode(() => strongCode.get().updateGroup(context, names as readonly string[], f as never, options)) as Promise<
         Outcome<never>
       >,
   receipt:
-    ({ core }) =>
+    ({ context }) =>
     operation =>
-      receiptOfOperation(core, operation),
+      receiptOfOperation(context, operation),
   status: parts => () => parts.status(),
-  subscribeStatus: parts => parts.core.watchers.watch(() => parts.status()).subscribe,
+  subscribeStatus: parts => parts.context.watchers.watch(() => parts.status()).subscribe,
   synced: parts => options => synced(parts, options),
-  members: ({ core }) => membersOf(core),
+  members: ({ context }) => membersOf(context),
   export:
-    ({ core }) =>
+    ({ context }) =>
     () =>
-      exported(core),
+      exported(context),
   import:
-    ({ core, limits }) =>
+    ({ context, limits }) =>
     bytes =>
-      imported(core, bytes, limits, 'join'),
+      imported(context, bytes, limits, 'join'),
   offer:
-    ({ core, limits }) =>
+    ({ context, limits }) =>
     bytes =>
-      imported(core, bytes, limits, 'offer'),
+      imported(context, bytes, limits, 'offer'),
   backup:
-    ({ core }) =>
+    ({ context }) =>
     async into => {
-      core.assertOpen()
+      context.assertOpen()
       // The store may be changed or closed while the code loads.
-      const state = core.state()
-      return withCode(() => features.backup.get().backup(core.plan, state, into))
+      const state = context.state()
+      return withCode(() => features.backup.get().backup(context.plan, state, into))
     },
   permit: parts => (peer, permissions) => {
-    parts.core.assertOpen()
+    parts.context.assertOpen()
     parts.permit(peer, permissions)
   },
   close: parts => () => parts.close(),
 }
 
 /** Changes fields of a class. Of a refused value the error names the fields that had been used until then. */
-function changeAll(core: Core, of: DataClass, recipe: (edit: object) => unknown): OperationId | undefined {
+function changeAll(context: StoreContext, of: DataClass, recipe: (edit: object) => unknown): OperationId | undefined {
   const used = new Set<string | symbol>()
   const get = (edit: object, name: string | symbol): unknown => {
     used.add(name)
@@ -136,20 +136,20 @@ function changeAll(core: Core, of: DataClass, recipe: (edit: object) => unknown)
   }
   return named(
     () => [...used].map(String).join(' or '),
-    () => core.change(of, (edit: object) => recipe(new Proxy(edit, { get }))),
+    () => context.change(of, (edit: object) => recipe(new Proxy(edit, { get }))),
   )
 }
 
 /** What all local data show: made again only when one of the two classes has changed. */
-function storeValue(core: Core): () => { readonly [name: string]: never } {
+function storeValue(context: StoreContext): () => { readonly [name: string]: never } {
   let last: readonly unknown[] = []
   let value: { readonly [name: string]: never } = {}
   return () => {
-    const now = [core.state().eventual.sync.replica.state, core.state().causal.sync.replica.state]
+    const now = [context.state().eventual.sync.replica.state, context.state().causal.sync.replica.state]
     if (now.every((part, i) => part === last[i])) return value
     last = now
-    const entries = core.plan.local.map(({ name, of, at, type }) => {
-      return [name, type.view((core.state()[of].sync.replica.state as StructState)[at])] as const
+    const entries = context.plan.local.map(({ name, of, at, type }) => {
+      return [name, type.view((context.state()[of].sync.replica.state as StructState)[at])] as const
     })
     const isSame = entries.every(([name, part]) =>
       Object.is((value as { readonly [name: string]: unknown })[name], part),
@@ -174,13 +174,13 @@ function reportedValue<V extends object>({ local }: Plan, value: V): V {
 }
 
 async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
-  const { core } = parts
-  core.assertOpen()
+  const { context } = parts
+  context.assertOpen()
   checkDeadline(deadline)
   // It is tried again, so with a deadline it may still be let in.
   const isPatient = deadline !== undefined || signal !== undefined
   const isAnswered = ownChanges(parts)
-  return core.waiters.wait<StoreStatus>({
+  return context.waiters.wait<StoreStatus>({
     check() {
       const problem = parts.refused()
       if (problem !== undefined)
@@ -189,7 +189,7 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
     },
     over(reason) {
       const { from, missing } = parts.firstSync()
-      if (from === undefined) return failed(`No peer was heard.${core.refusal()} ${reason}`)
+      if (from === undefined) return failed(`No peer was heard.${context.refusal()} ${reason}`)
       const problem = parts.refused()
       if (problem !== undefined) return failed(`The connection is refused: ${sentence(problem)} ${reason}`)
       const isNewer = parts.status().peers[from]?.needsUpgrade === true
@@ -209,24 +209,24 @@ const answerMs = 2000
  * is not connected, or does not answer in time, is not waited for.
  */
 function ownChanges(parts: VerbParts): () => boolean {
-  const { core } = parts
+  const { context } = parts
   const classes = ['eventual', 'causal'] as const
-  const before = classes.map(of => core.state()[of].sync.replica.seen)
+  const before = classes.map(of => context.state()[of].sync.replica.seen)
   let isLate = false
   let isWaiting = false
   return () => {
     const { from = '' } = parts.firstSync()
     const isAcknowledged = classes.every((of, i) => {
-      const peer = core.state()[of].sync.peers.get(from)
+      const peer = context.state()[of].sync.peers.get(from)
       return peer === undefined || contextLeq(before[i] as CausalContext, peer.seen)
     })
     if (isAcknowledged || isLate || parts.status().peers[from]?.isConnected !== true) return true
     if (!isWaiting)
-      core.clock.after(
+      context.clock.after(
         answerMs,
         () => {
           isLate = true
-          core.waiters.settle()
+          context.waiters.settle()
         },
         false,
       )
@@ -235,7 +235,7 @@ function ownChanges(parts: VerbParts): () => boolean {
   }
 }
 
-function membersOf(core: Core): StoreMembers {
+function membersOf(context: StoreContext): StoreMembers {
   const ask = async (
     add: readonly string[],
     remove: readonly string[],
@@ -243,8 +243,8 @@ function membersOf(core: Core): StoreMembers {
   ): Promise<Outcome<StoreMembersValue>> => {
     // The members are a register of strong data.
     const missing = [strongCode, features.members].filter(code => !code.isLoaded())
-    const left = missing.length === 0 ? ok(options) : await loadWithin(core, missing, options)
-    return left.kind === 'ok' ? features.members.get().changeMembers(core, add, remove, left.value) : left
+    const left = missing.length === 0 ? ok(options) : await loadWithin(context, missing, options)
+    return left.kind === 'ok' ? features.members.get().changeMembers(context, add, remove, left.value) : left
   }
   return Object.freeze({
     list: options => ask([], [], options),
@@ -255,17 +255,17 @@ function membersOf(core: Core): StoreMembers {
 
 /** Loads the code of an operation within its deadline. Resolves to its options with the time that is left. */
 async function loadWithin(
-  core: Core,
+  context: StoreContext,
   missing: readonly Lazy<unknown>[],
   options: AskOptions,
 ): Promise<Outcome<AskOptions>> {
-  core.assertOpen()
+  context.assertOpen()
   const { deadline, signal, operation } = options
-  const endMs = deadline === undefined ? undefined : core.clock.monotonicMs() + duration(deadline)
+  const endMs = deadline === undefined ? undefined : context.clock.monotonicMs() + duration(deadline)
   const over = (reason: string): Outcome<never> =>
     operation === undefined ? failed(reason) : unknown(operation, reason)
   const left = (): AskOptions =>
-    endMs === undefined ? options : { ...options, deadline: Math.max(0, endMs - core.clock.monotonicMs()) }
+    endMs === undefined ? options : { ...options, deadline: Math.max(0, endMs - context.clock.monotonicMs()) }
   let outcome: Outcome<AskOptions> | undefined
   void Promise.all(missing.map(code => code.load()))
     .then(
@@ -274,7 +274,7 @@ async function loadWithin(
     )
     .then(result => {
       outcome = result
-      core.waiters.settle()
+      context.waiters.settle()
     })
-  return core.waiters.wait({ check: () => outcome, over, deadline, signal })
+  return context.waiters.wait({ check: () => outcome, over, deadline, signal })
 }

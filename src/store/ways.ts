@@ -4,7 +4,7 @@
  */
 
 /** What was found last, by position. */
-export interface Ways<W> {
+export interface LinkCache<W> {
   /** The way to the peer that is the `at`-th one to get this. */
   readonly to: (name: string, at: number) => W | undefined
   /** Some peer has come or gone. */
@@ -12,37 +12,37 @@ export interface Ways<W> {
 }
 
 /** What finds a way. */
-export interface WaysHost<W> {
-  readonly wayTo: (name: string) => W | undefined
+export interface LinkCacheHost<W> {
+  readonly linkTo: (name: string) => W | undefined
 }
 
-export function waysBy<W>(host: WaysHost<W>): Ways<W> {
-  return new KnownWays(host)
+export function linkCache<W>(host: LinkCacheHost<W>): LinkCache<W> {
+  return new CachedLinks(host)
 }
 
-class KnownWays<W> implements Ways<W> {
+class CachedLinks<W> implements LinkCache<W> {
   private names: string[] = none
-  private ways: (W | undefined)[] = none
+  private links: (W | undefined)[] = none
 
-  constructor(private readonly host: WaysHost<W>) {}
+  constructor(private readonly host: LinkCacheHost<W>) {}
 
   to(name: string, at: number): W | undefined {
-    if (this.names[at] === name) return this.ways[at]
-    const way = this.host.wayTo(name)
+    if (this.names[at] === name) return this.links[at]
+    const link = this.host.linkTo(name)
     if (this.names.length === 0 && at === 0) {
       // Mostly it is alone: an array that grows has room for many.
       this.names = [name]
-      this.ways = [way]
+      this.links = [link]
     } else {
       this.names[at] = name
-      this.ways[at] = way
+      this.links[at] = link
     }
-    return way
+    return link
   }
 
   forget(): void {
     this.names = none
-    this.ways = none
+    this.links = none
   }
 }
 

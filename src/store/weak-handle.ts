@@ -15,7 +15,7 @@ import { contentBytes, contentBytesMax } from '../node/weak-codec'
 import type { WeakDatum, WithWeak } from '../node/weak-state'
 import { latestOf, type Shown, type ShownSlot, shownOf } from '../node/weak-state'
 import type { Weak, WeakType } from '../policy/weak'
-import type { Core } from './core'
+import type { StoreContext } from './core'
 import { checkFunction, refusePromise } from './core'
 import type { Field } from './plan'
 import type { Runtime } from './runtime'
@@ -52,36 +52,36 @@ export type Said<T extends WeakType> = T extends Presence<infer V> ? V : Value<T
 
 const applied: Applied = /* @__PURE__ */ Object.freeze({ level: 'applied' })
 
-type WeakPlace = Field<Weak<WeakType>>
+type WeakField = Field<Weak<WeakType>>
 
 /** What `open` loads for such fields. */
 export const runtime: Runtime<Weak<WeakType>> = {
-  part: (fields, { judge }) =>
+  part: (fields, { changeFilter }) =>
     weakPart(
       fields.map(({ name, datum }) => ({ ...datum, name })),
-      judge,
+      changeFilter,
     ),
   handle: weakHandle,
 }
 
-function weakHandle<T extends WeakType>(core: Core, place: WeakPlace): WeakHandle<T> {
-  const read = reader(core, place) as () => WeakHandle<T>['value']
-  const watched = core.watchers.watch(read)
+function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField): WeakHandle<T> {
+  const read = reader(context, place) as () => WeakHandle<T>['value']
+  const watched = context.watchers.watch(read)
   return {
     get value() {
       weakerReads.read?.(place.name, 'weak')
       return read()
     },
     change(recipe) {
-      core.assertOpen()
-      core.rights.check([place.name])
+      context.assertOpen()
+      context.rights.check([place.name])
       checkFunction(`${place.name}.change`, recipe)
       const last = named(
         () => place.name,
         () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown),
       )
-      if (last !== undefined) core.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
-      core.watchers.tellSync()
+      if (last !== undefined) context.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
+      context.watchers.tellSync()
       return applied
     },
     subscribe: watched.subscribe,
@@ -121,14 +121,14 @@ function checked(value: Json): Json {
 }
 
 /** Reads the value; the same reference until another is shown. */
-function reader(core: Core, { at, type }: WeakPlace): () => unknown {
+function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
   const initial = type.tag === 'presence' ? undefined : type.view(type.bottom as never)
   let known: WeakDatum['slots'] | undefined
   let shown: Shown = { slots: [], untilMs: 0 }
   let map = mapOf(shown.slots)
   return () => {
-    const datum = core.state<WithWeak>().weak.data[at] as WeakDatum
-    const nowMs = core.clock.monotonicMs()
+    const datum = context.state<WithWeak>().weak.data[at] as WeakDatum
+    const nowMs = context.clock.monotonicMs()
     if (datum.slots !== known || nowMs >= shown.untilMs) {
       const next = shownOf(datum, nowMs)
       if (type.tag === 'presence' && !isSame(next.slots, shown.slots)) map = mapOf(next.slots)

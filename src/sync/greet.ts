@@ -46,7 +46,7 @@ export function sendHandshake<T extends AnyCrdt>(state: SyncState<T>, name: stri
 }
 
 /** The answer to the handshake of a peer that is not synchronized with. It needs no answer itself. */
-export function helloBack(view: SyncView<AnyCrdt>, { session }: Hello): Hello {
+export function handshakeReply(view: SyncView<AnyCrdt>, { session }: Hello): Hello {
   return { ...helloTo(view as SyncState<AnyCrdt>, unknownPeer), heard: session }
 }
 

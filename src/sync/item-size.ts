@@ -3,7 +3,9 @@
  *
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
+
 import { show } from '../base/error'
+import { heapSize } from '../base/heap-size'
 import { sizeWriter } from '../codec/size-writer'
 import { type AnyChamp, champEntries } from '../collections/champ'
 import { champSlice } from '../collections/champ-part'
@@ -82,4 +84,23 @@ export function bytesOf(type: AnyCrdt, state: unknown): number {
     last.bytes = bytes
   } else if (typeof state === 'object' && state !== null) long.set(state, { type, bytes })
   return bytes
+}
+
+/** A peer decodes this many entries, or this much memory, in about 15 ms. */
+const longEntries = 10_000
+const memoryMax = 2 * 1024 * 1024
+
+/** Returns true if a state should travel in fragments. O(state) once. */
+export function isLong(type: AnyCrdt, state: unknown): boolean {
+  return isLarge(type, state, longEntries) || heapSize(state) > memoryMax
+}
+
+/** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
+export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
+  let entries = 0
+  for (const { type: of, get } of placesOf(type)) {
+    if (of.isKeyed === true) entries += (get(state) as AnyChamp).size
+    else entries += of.cutting?.size(get(state)) ?? 0
+  }
+  return entries > most
 }

@@ -12,8 +12,7 @@ import type { AnyCrdt } from '../crdt/contract'
 import { encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
-import { isLong } from './far'
-import { bytesOf } from './item-size'
+import { bytesOf, isLong } from './item-size'
 import type { SyncSession } from './sync-message'
 
 /** One delta, and where it came from. */

@@ -82,7 +82,9 @@ test.each([
   [
     'forgets its records',
     /went down/,
-    (part: Part): Partial<Part> => ({ start: (turn, event) => part.start!(turn, { ...event, records: new Map() }) }),
+    (part: Part): Partial<Part> => ({
+      start: (context, event) => part.start!(context, { ...event, records: new Map() }),
+    }),
   ],
   ['ignores its peers', /differ/, () => ({ message() {} })],
 ])('the simulator finds a part that %s', async (_, found, mistake) => {

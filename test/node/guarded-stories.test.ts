@@ -2,7 +2,7 @@
 
 import { addWinsSet, operationId, quorum, register, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { Judge } from '../../src/node/incoming'
+import type { ChangeFilter } from '../../src/node/incoming'
 import { votersOf } from '../../src/node/members'
 import type { AskName } from '../../src/node/node-message'
 import { copiesOf } from '../../src/node/quorum-copy'
@@ -11,12 +11,12 @@ import type { NodeMessage, NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>() })
-const nobody: Judge = () => 'No.'
-const options = { eventual: Board, causal: Board, strong: ['stock'], quorum: { motto: quorum(register('')) }, judge: nobody } // biome-ignore format: one line
+const nobody: ChangeFilter = () => 'No.'
+const options = { eventual: Board, causal: Board, strong: ['stock'], quorum: { motto: quorum(register('')) }, changeFilter: nobody } // biome-ignore format: one line
 const three = ['ann', 'bob', 'cy']
 
-function started(judge: Judge = nobody, names: readonly string[] = three): Network {
-  const net = network({ ...options, judge })
+function started(changeFilter: ChangeFilter = nobody, names: readonly string[] = three): Network {
+  const net = network({ ...options, changeFilter })
   for (const name of names) net.start(name, three)
   net.run(50)
   return net
@@ -89,8 +89,8 @@ describe('who is believed about later members', () => {
   })
 
   // Of those that cy knows none is left.
-  function missedTwo(judge: Judge): Network {
-    const net = started(judge, [...three, 'dan', 'eli'])
+  function missedTwo(changeFilter: ChangeFilter): Network {
+    const net = started(changeFilter, [...three, 'dan', 'eli'])
     net.cut.add('cy')
     changed(net, 'ann', ['dan'], ['bob'])
     net.cut.delete('cy')

@@ -3,19 +3,19 @@
 import { addWinsSet, struct, view } from 'meldkit'
 import { runSchedule, scheduleOf, usualFaults } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
-import type { Judge } from '../../src/node/incoming'
+import type { ChangeFilter } from '../../src/node/incoming'
 import { network } from './support/pair'
 import { permissionCluster } from './support/permission-cluster'
 
 const Board = struct({ tags: addWinsSet<string>() })
 const options = { eventual: Board, causal: Board, strong: [], sync: { heartbeatMs: 300, retryMs: 100 } }
 const add = (tag: string) => (edit: { tags: { add(tag: string): void } }) => edit.tags.add(tag)
-const onlyServers: Judge = ({ from }) => (from === 'reader' ? 'It may only read.' : undefined)
+const onlyServers: ChangeFilter = ({ from }) => (from === 'reader' ? 'It may only read.' : undefined)
 
 describe('a reader of two servers that do not reach each other', () => {
   function apart() {
     const net = network(options)
-    for (const name of ['one', 'two']) net.start(name, [], { ...options, judge: onlyServers } as never)
+    for (const name of ['one', 'two']) net.start(name, [], { ...options, changeFilter: onlyServers } as never)
     net.start('reader', [])
     for (const name of ['one', 'two']) net.connect('reader', name)
     net.run(500)

@@ -15,7 +15,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { Judge } from '../../src/node/incoming'
+import type { ChangeFilter } from '../../src/node/incoming'
 import { type Network, network } from './support/pair'
 
 const Board = struct({
@@ -47,9 +47,9 @@ const told = (net: Network, name: string) =>
   net.told.filter(({ by }) => by === name).map(({ effect: { peer, data, reason } }) => ({ peer, data, reason }))
 
 /** A server with a rule, and clients without one. */
-function served(clients: readonly string[], judge: Judge, options: object = plain): Network {
+function served(clients: readonly string[], changeFilter: ChangeFilter, options: object = plain): Network {
   const net = network(plain)
-  net.start('server', [], { ...options, judge } as never)
+  net.start('server', [], { ...options, changeFilter } as never)
   for (const name of clients) {
     net.start(name, [], options as never)
     net.connect(name, 'server')
@@ -63,7 +63,7 @@ function disconnect(net: Network, client: string, server: string): void {
   net.tell(server, { kind: 'disconnected', peer: client })
 }
 
-const noTitle: Judge = ({ data }) => (data.includes('title') ? 'titles are for admins' : undefined)
+const noTitle: ChangeFilter = ({ data }) => (data.includes('title') ? 'titles are for admins' : undefined)
 
 describe.each(classes)('%s data', of => {
   test('a forbidden change goes from its author, who is told once, and all others stay', () => {
@@ -179,7 +179,7 @@ describe.each(classes)('%s data', of => {
   test('a server keeps what its client rejects, and says so once', () => {
     const net = network(plain)
     net.start('server', [])
-    net.start('ann', [], { ...plain, judge: noTitle } as never)
+    net.start('ann', [], { ...plain, changeFilter: noTitle } as never)
     net.connect('ann', 'server')
     net.run(1000)
     change(net, 'server', edit => edit.title.set('ours'), of)
@@ -265,7 +265,7 @@ test('a type that cannot make a change again says so, and the rest goes on', () 
   const Shop = struct({ stock: boundedCounter(0), tags: addWinsSet<string>(), title: lwwRegister('') })
   const options = { ...plain, eventual: Shop, causal: Shop }
   const net = network(options as never)
-  net.start('server', [], { ...options, judge: noTitle } as never)
+  net.start('server', [], { ...options, changeFilter: noTitle } as never)
   net.start('ann', [])
   net.connect('ann', 'server')
   change(net, 'ann', edit => edit.stock.increment(5))
@@ -286,7 +286,7 @@ test('a type that cannot make a change again says so, and the rest goes on', () 
 })
 
 test('a rule about writers does not take along what a client did itself', () => {
-  const own: Judge = ({ from, writers }) => (writers.every(writer => writer === from) ? undefined : 'not yours')
+  const own: ChangeFilter = ({ from, writers }) => (writers.every(writer => writer === from) ? undefined : 'not yours')
   const net = served(['ann', 'bob'], own)
   disconnect(net, 'ann', 'server')
   disconnect(net, 'bob', 'server')

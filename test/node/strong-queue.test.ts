@@ -2,7 +2,7 @@
 
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import type { Judge } from '../../src/node/incoming'
+import type { ChangeFilter } from '../../src/node/incoming'
 import type { StrongAsk } from '../../src/node/strong-message'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
@@ -19,8 +19,8 @@ const add: NodeRequest = {
 const read: NodeRequest = { kind: 'read', key: 'stock' }
 const names = Array.from({ length: 40 }, (_, i) => `client${i}`)
 
-function started(members: readonly string[], clients: readonly string[], judge?: Judge): Network {
-  const net = network({ eventual: Board, causal: Board, strong: ['stock'], sync: { isReliable: true }, ...(judge && { judge }) }) // biome-ignore format: one line
+function started(members: readonly string[], clients: readonly string[], changeFilter?: ChangeFilter): Network {
+  const net = network({ eventual: Board, causal: Board, strong: ['stock'], sync: { isReliable: true }, ...(changeFilter && { changeFilter }) }) // biome-ignore format: one line
   for (const name of [...members, ...clients]) net.start(name, members)
   for (const name of members) {
     for (const peer of members) if (peer !== name) net.happen(name, { kind: 'connected', peer })
@@ -29,7 +29,7 @@ function started(members: readonly string[], clients: readonly string[], judge?:
   return net
 }
 
-const onlyReads: Judge = ({ from }) => (from === 'eve' ? 'It may only read.' : undefined)
+const onlyReads: ChangeFilter = ({ from }) => (from === 'eve' ? 'It may only read.' : undefined)
 
 /** Lets all of them ask at once, and then whatever comes of it happen. */
 const askAll = (net: Network, clients: readonly string[], number: number) =>

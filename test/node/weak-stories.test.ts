@@ -482,7 +482,7 @@ describe('a hostile peer', () => {
   })
 
   test('is passed over where the application forbids it, or nobody knows the datum', () => {
-    const net = room({ judge: ({ writers: [writer], from }) => (writer === from ? undefined : 'not yours') })
+    const net = room({ changeFilter: ({ writers: [writer], from }) => (writer === from ? undefined : 'not yours') })
     net.start('hub', ['hub'])
     net.start('eve', ['hub'])
     net.run(1000)

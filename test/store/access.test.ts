@@ -35,7 +35,7 @@ const access = (
     isConnected: name => name === 'bob',
     isUnmet,
   })
-  return { judge: rules.judge, follow: rules.follow.bind(rules) }
+  return { changeFilter: rules.changeFilter, follow: rules.follow.bind(rules) }
 }
 const change = (of: IncomingChange['of'], ...data: string[]): IncomingChange => {
   return { of, from: 'bob', writers: ['bob'], data, value: {} }
@@ -49,29 +49,29 @@ const every = [
   change('members'),
 ]
 
-describe('the judge', () => {
+describe('the change filter', () => {
   test.each(every)('forbids a reader to change $of data', incoming => {
-    const { follow, judge } = access()
+    const { follow, changeFilter } = access()
     follow(peer(nothing), true)
-    expect(judge?.(incoming)).toMatch(/^There is no permission to change /)
+    expect(changeFilter?.(incoming)).toMatch(/^There is no permission to change /)
     follow(peer(everything), true)
-    expect(judge?.(incoming)).toBeUndefined()
+    expect(changeFilter?.(incoming)).toBeUndefined()
   })
 
   test.each(every)('asks canApply about $of data, too', incoming => {
-    const { follow, judge } = access({ canApply: () => false })
+    const { follow, changeFilter } = access({ canApply: () => false })
     follow(peer(undefined), true)
-    expect(judge?.(incoming)).toContain('canApply')
+    expect(changeFilter?.(incoming)).toContain('canApply')
   })
 
   test('tells once for each class that it forbids what a server has, since a server does not give way', () => {
     const onError = vi.fn()
     const rules = access({ canApply: () => false }, undefined, onError)
     rules.follow(peer(undefined), true)
-    rules.judge?.(change('eventual', 'cart'))
+    rules.changeFilter?.(change('eventual', 'cart'))
     expect(onError).not.toHaveBeenCalled()
     rules.follow(peer(undefined, { role: 'server' }), true)
-    for (const incoming of [...every, ...every]) rules.judge?.(incoming)
+    for (const incoming of [...every, ...every]) rules.changeFilter?.(incoming)
     expect(onError.mock.calls.map(([error]) => String(error))).toEqual([
       expect.stringContaining('canApply forbids a change of cart that the server "bob" has'),
       expect.stringContaining('notes'),
@@ -79,52 +79,55 @@ describe('the judge', () => {
   })
 
   test('allows the fields that are named, and a group by all of its fields', () => {
-    const { follow, judge } = access()
+    const { follow, changeFilter } = access()
     follow(peer({ ...nothing, write: ['cart'], strong: ['stock', 'sold'] }), true)
-    expect(judge?.(change('eventual', 'cart'))).toBeUndefined()
-    expect(judge?.(change('eventual', 'cart', 'likes'))).toContain('likes')
-    expect(judge?.(change('strong', 'goods'))).toBeUndefined()
-    expect(judge?.(change('strong', 'unknown'))).toContain('unknown')
-    expect(judge?.(change('strong'))).toBeDefined()
-    expect(judge?.(change('quorum', 'votes'))).toContain('votes')
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
+    expect(changeFilter?.(change('eventual', 'cart', 'likes'))).toContain('likes')
+    expect(changeFilter?.(change('strong', 'goods'))).toBeUndefined()
+    expect(changeFilter?.(change('strong', 'unknown'))).toContain('unknown')
+    expect(changeFilter?.(change('strong'))).toBeDefined()
+    expect(changeFilter?.(change('quorum', 'votes'))).toContain('votes')
   })
 
   test('does not let changes of an earlier connection gain by a new one, until the node has taken that in', () => {
     let isWaiting = false
-    const { follow, judge } = access(undefined, () => isWaiting)
+    const { follow, changeFilter } = access(undefined, () => isWaiting)
     follow(peer(nothing), true)
     follow(peer(everything), true)
     isWaiting = true
-    expect(judge?.(change('eventual', 'cart'))).toBeDefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeDefined()
     follow(peer({ ...everything }), true)
-    expect(judge?.(change('eventual', 'cart'))).toBeDefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeDefined()
     isWaiting = false
-    expect(judge?.(change('eventual', 'cart'))).toBeUndefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
     // The same connection is given less and more at once.
     follow(peer(nothing), false)
-    expect(judge?.(change('eventual', 'cart'))).toBeDefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeDefined()
     follow(peer(everything), false)
     isWaiting = true
-    expect(judge?.(change('eventual', 'cart'))).toBeUndefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
   })
 
   test('forgets nobody who is connected, however many names others use', () => {
-    const { follow, judge } = access()
+    const { follow, changeFilter } = access()
     follow(peer(everything), true)
     for (let i = 0; i < 5000; i++) follow(peer(everything, { name: `guest ${i}` }), true)
-    expect(judge?.(change('eventual', 'cart'))).toBeUndefined()
-    expect(judge?.({ ...change('eventual', 'cart'), from: 'guest 4999' })).toBeUndefined()
-    expect(judge?.({ ...change('eventual', 'cart'), from: 'guest 0' })).toBeDefined()
+    expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
+    expect(changeFilter?.({ ...change('eventual', 'cart'), from: 'guest 4999' })).toBeUndefined()
+    expect(changeFilter?.({ ...change('eventual', 'cart'), from: 'guest 0' })).toBeDefined()
   })
 
   test('allows nothing to somebody whom authorize has not let in', () => {
-    expect(access().judge?.(change('eventual', 'cart'))).toBeDefined()
+    expect(access().changeFilter?.(change('eventual', 'cart'))).toBeDefined()
   })
 
   test('counts the sender among the writers, unless it is believed', () => {
     const seen: (readonly string[])[] = []
-    const { follow, judge } = access({ authorize: () => true, canApply: ({ writers }) => seen.push(writers) > 0 })
-    const forwarded = (from: string) => judge?.({ ...change('eventual', 'cart'), from, writers: ['admin'] })
+    const { follow, changeFilter } = access({
+      authorize: () => true,
+      canApply: ({ writers }) => seen.push(writers) > 0,
+    })
+    const forwarded = (from: string) => changeFilter?.({ ...change('eventual', 'cart'), from, writers: ['admin'] })
     const cases: [LinkedPeer, readonly string[]][] = [
       [peer(everything), ['admin', 'bob']],
       [peer({ ...everything, forward: true }), ['admin']],

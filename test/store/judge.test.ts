@@ -1,24 +1,24 @@
 // Which answers of canApply allow a change.
 
 import { expect, test, vi } from 'vitest'
-import { judgeOf } from '../../src/store/rules'
+import { changeFilterOf } from '../../src/store/rules'
 
 const change = { of: 'eventual', from: 'bob', writers: ['bob'], data: ['cart'], value: {} } as const
 
 test('only true allows a change', () => {
   expect(
-    judgeOf(
+    changeFilterOf(
       () => true,
       () => {},
     )(change),
   ).toBe(undefined)
   for (const answer of [false, undefined, null, 0, 1, '', 'yes', {}])
-    expect(judgeOf((() => answer) as never, () => {})(change)).toContain('canApply')
+    expect(changeFilterOf((() => answer) as never, () => {})(change)).toContain('canApply')
 })
 
 test('a promise allows nothing, and onError says so: a promise of false is truthy', () => {
   const onError = vi.fn()
-  expect(judgeOf((async () => false) as never, onError)(change)).toContain('canApply')
+  expect(changeFilterOf((async () => false) as never, onError)(change)).toContain('canApply')
   expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining('at once') }))
 })
 
@@ -28,6 +28,6 @@ test('an error rejects the change and goes to onError', () => {
   const cannot = () => {
     throw error
   }
-  expect(judgeOf(cannot, onError)(change)).toContain('canApply')
+  expect(changeFilterOf(cannot, onError)(change)).toContain('canApply')
   expect(onError).toHaveBeenCalledWith(error)
 })

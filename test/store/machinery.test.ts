@@ -9,7 +9,7 @@ import { openDisk } from '../../src/store/disk'
 import { firstSync } from '../../src/store/first-sync'
 import type { Clock } from '../../src/store/platform'
 import { namedTimers } from '../../src/store/timers'
-import { turns } from '../../src/store/turns'
+import { inboundQueue } from '../../src/store/turns'
 import { waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
 import { pause } from './support'
@@ -88,7 +88,7 @@ describe('turns', () => {
     const clock = fakeClock()
     const taken: number[] = []
     let slices = 0
-    const events = turns<number>(
+    const events = inboundQueue<number>(
       clock,
       event => {
         taken.push(event)

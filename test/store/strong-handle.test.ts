@@ -6,7 +6,7 @@ import { type Outcome, ok, unknown } from '../../src/base/outcome'
 import { register, strong } from '../../src/index'
 import type { NodeReply } from '../../src/node/node-event'
 import type { RegisterChange } from '../../src/node/strong-message'
-import type { Core } from '../../src/store/core'
+import type { StoreContext } from '../../src/store/core'
 import { registerHandle } from '../../src/store/strong-handle'
 
 const operation = operationId('till-1', 1)
@@ -16,7 +16,7 @@ const stock = { name: 'stock', key: 'stock', type: register(0), at: 0, datum: st
 function handleAfter(values: readonly number[], answer: (results: readonly unknown[]) => Outcome<NodeReply>) {
   const ask = async ({ change }: { readonly change: RegisterChange }) =>
     answer(values.map((value, at) => change({ stock: value }, at).result))
-  return registerHandle<number>({ strong: { ask }, assertOpen() {} } as unknown as Core, stock)
+  return registerHandle<number>({ strong: { ask }, assertOpen() {} } as unknown as StoreContext, stock)
 }
 
 function sell(left: number): number {

@@ -13,14 +13,14 @@ export const runtime: Runtime<Highest> = {
       fields.map(({ key }) => key),
       options,
     ),
-  handle: (core, { name, key }): HighestHandle => ({
+  handle: (context, { name, key }): HighestHandle => ({
     get value() {
-      return core.state<WithScores>().scores.get(key) ?? 0
+      return context.state<WithScores>().scores.get(key) ?? 0
     },
     raise(score) {
       invariant(Number.isSafeInteger(score), 'value', () => `${name}.raise needs a whole number, got ${show(score)}.`)
-      core.rights.check([name])
-      core.take<RaiseRequest>({ kind: 'raise', key, score })
+      context.rights.check([name])
+      context.take<RaiseRequest>({ kind: 'raise', key, score })
     },
   }),
 }

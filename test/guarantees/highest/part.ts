@@ -5,7 +5,7 @@
 import { ok } from '../../../src/base/outcome'
 import { checked, opened, readText, writeText } from '../../../src/node/blobs'
 import type { NodeOptions } from '../../../src/node/node-state'
-import type { Part, Turn } from '../../../src/node/part'
+import type { Part, StepContext } from '../../../src/node/part'
 import { hiddenFor, peersOf } from '../../../src/node/partial-state'
 import { persist, reply, send, setTimer } from '../../../src/node/turn'
 
@@ -27,7 +27,7 @@ const recordMark = 0x4849
 
 export function highestPart(
   keys: readonly string[],
-  { judge }: NodeOptions,
+  { changeFilter }: NodeOptions,
 ): Part<WithScores, ScoreMessage, RaiseRequest> {
   return {
     name: 'highest',
@@ -40,29 +40,29 @@ export function highestPart(
       },
       read: from => ({ to: 'highest', key: readText(from), score: from.head.uint() }),
     },
-    start(turn, { records }) {
+    start(context, { records }) {
       const read = (bytes: Uint8Array | undefined) => (bytes ? opened(bytes, recordMark, from => from.head.uint()) : 0)
-      turn.scores = new Map(keys.map(key => [key, read(records.get(`highest/${key}`))]))
-      setTimer(turn, ['highest'], gossipMs)
+      context.scores = new Map(keys.map(key => [key, read(records.get(`highest/${key}`))]))
+      setTimer(context, ['highest'], gossipMs)
     },
-    request(turn, { operation, request }) {
-      raise(turn, request)
-      reply(turn, operation, ok({ kind: 'shown', value: turn.scores.get(request.key) }))
+    request(context, { operation, request }) {
+      raise(context, request)
+      reply(context, operation, ok({ kind: 'shown', value: context.scores.get(request.key) }))
     },
-    message(turn, from, { key, score }) {
-      if (!keys.includes(key) || hiddenFor(turn, from).includes(key)) return
-      const problem = judge?.({ of: 'eventual', from, writers: [from], data: [key], value: { [key]: score } })
-      if (problem === undefined) raise(turn, { key, score })
+    message(context, from, { key, score }) {
+      if (!keys.includes(key) || hiddenFor(context, from).includes(key)) return
+      const problem = changeFilter?.({ of: 'eventual', from, writers: [from], data: [key], value: { [key]: score } })
+      if (problem === undefined) raise(context, { key, score })
     },
-    saved(turn, upTo) {
-      for (const { key, score, token } of turn.unsavedScores)
-        if (token <= upTo) turn.scores = new Map(turn.scores).set(key, score)
-      turn.unsavedScores = turn.unsavedScores.filter(({ token }) => token > upTo)
+    saved(context, upTo) {
+      for (const { key, score, token } of context.unsavedScores)
+        if (token <= upTo) context.scores = new Map(context.scores).set(key, score)
+      context.unsavedScores = context.unsavedScores.filter(({ token }) => token > upTo)
     },
-    timer(turn) {
-      for (const peer of peersOf(turn, 'eventual').keys())
-        for (const [key, score] of turn.scores) send<ScoreMessage>(turn, peer, { to: 'highest', key, score })
-      setTimer(turn, ['highest'], gossipMs)
+    timer(context) {
+      for (const peer of peersOf(context, 'eventual').keys())
+        for (const [key, score] of context.scores) send<ScoreMessage>(context, peer, { to: 'highest', key, score })
+      setTimer(context, ['highest'], gossipMs)
     },
     handOver: ({ scores, unsavedScores }) =>
       [...Array.from(scores, ([key, score]) => ({ key, score })), ...unsavedScores].map(each => ({
@@ -72,12 +72,12 @@ export function highestPart(
   }
 }
 
-function raise(turn: Turn & WithScores, { key, score }: Score): void {
-  if (score <= (turn.unsavedScores.findLast(each => each.key === key)?.score ?? turn.scores.get(key) ?? 0)) return
+function raise(context: StepContext & WithScores, { key, score }: Score): void {
+  if (score <= (context.unsavedScores.findLast(each => each.key === key)?.score ?? context.scores.get(key) ?? 0)) return
   const token = persist(
-    turn,
+    context,
     `highest/${key}`,
     checked(recordMark, to => to.head.uint(score)),
   )
-  turn.unsavedScores = [...turn.unsavedScores, { key, score, token }]
+  context.unsavedScores = [...context.unsavedScores, { key, score, token }]
 }

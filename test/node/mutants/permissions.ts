@@ -1,6 +1,6 @@
 // The usual mistakes of servers that have rules, one for each way to write.
 
-import type { IncomingChange, Judge } from '../../../src/node/incoming'
+import type { ChangeFilter, IncomingChange } from '../../../src/node/incoming'
 import type { NodeMachine } from '../support/full-node'
 import { type Fields, isServer, type PermissionOptions, rule, servers } from '../support/permission-cluster'
 
@@ -12,33 +12,35 @@ interface Found {
 
 /** Asks the rule about something else than what came. */
 const asked =
-  (other: (change: IncomingChange) => Partial<IncomingChange> | undefined): Judge =>
+  (other: (change: IncomingChange) => Partial<IncomingChange> | undefined): ChangeFilter =>
   change => {
     const instead = other(change)
     return instead && rule({ ...change, ...instead })
   }
 
 /** Lets in all changes of one kind. */
-const unjudged = (of: IncomingChange['of']): Judge => asked(change => (change.of === of ? undefined : {}))
+const unjudged = (of: IncomingChange['of']): ChangeFilter => asked(change => (change.of === of ? undefined : {}))
 
 type Machine = NodeMachine<typeof Fields, typeof Fields>
 
 export const permissionMutants: readonly (Found & PermissionOptions)[] = [
-  { name: 'eventual data are not judged', within: 20, judge: unjudged('eventual') },
-  { name: 'causal data are not judged', within: 20, judge: unjudged('causal') },
-  { name: 'weak data are not judged', within: 20, judge: unjudged('weak') },
-  { name: 'strong data are not judged', within: 20, judge: unjudged('strong') },
-  { name: 'quorum data are not judged', within: 20, judge: unjudged('quorum') },
-  { name: 'who the members are is not judged', within: 20, judge: unjudged('members') },
+  { name: 'eventual data are not judged', within: 20, changeFilter: unjudged('eventual') },
+  { name: 'causal data are not judged', within: 20, changeFilter: unjudged('causal') },
+  { name: 'weak data are not judged', within: 20, changeFilter: unjudged('weak') },
+  { name: 'strong data are not judged', within: 20, changeFilter: unjudged('strong') },
+  { name: 'quorum data are not judged', within: 20, changeFilter: unjudged('quorum') },
+  { name: 'who the members are is not judged', within: 20, changeFilter: unjudged('members') },
   {
     name: 'a forged import counts as of those whose names it has',
     within: 60,
-    judge: asked(({ from, writers }) => (writers.every(name => name === from) ? {} : { from: servers[0] as string })),
+    changeFilter: asked(({ from, writers }) =>
+      writers.every(name => name === from) ? {} : { from: servers[0] as string },
+    ),
   },
   {
     name: 'only the first field of a change is looked at',
     within: 200,
-    judge: asked(({ data }) => ({ data: data.slice(0, 1) })),
+    changeFilter: asked(({ data }) => ({ data: data.slice(0, 1) })),
   },
   {
     name: 'a client keeps what a server has rejected',

@@ -76,16 +76,16 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
     bounds = {},
     operationsMax = operationsMaxDefault,
     groups = {},
-    judge,
+    changeFilter,
     code = all => all,
   } = options
   return kernel(
     options,
     code({
       parts: [
-        membershipPart(options.sync?.isReliable === true, judge),
-        weakPart(weak, judge),
-        agreedPart({ keys: strong, operationsMax, judge }, groups),
+        membershipPart(options.sync?.isReliable === true, changeFilter),
+        weakPart(weak, changeFilter),
+        agreedPart({ keys: strong, operationsMax, changeFilter }, groups),
         quorumPart(quorum, options, operationsMax),
         agePart(bounds),
       ],

@@ -3,7 +3,7 @@
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../src/collections/champ'
 import { withBlobs, writeText } from '../../../src/node/blobs'
-import type { IncomingChange, Judge } from '../../../src/node/incoming'
+import type { ChangeFilter, IncomingChange } from '../../../src/node/incoming'
 import { membersOf, votersOf } from '../../../src/node/members'
 import type { AskName } from '../../../src/node/node-message'
 import type { StrongAsk } from '../../../src/node/strong-message'
@@ -13,7 +13,7 @@ export const guardedMembers = ['n1', 'n2', 'n3']
 export const isReader = (name: string): boolean => name === 'n6' || name === attacker
 const attacker = 'n7'
 
-export const guard: Judge = ({ of, from }: IncomingChange) =>
+export const guard: ChangeFilter = ({ of, from }: IncomingChange) =>
   isReader(from) && ['strong', 'quorum', 'members'].includes(of) ? 'It may only read.' : undefined
 
 /** What no right node writes. */

@@ -2,7 +2,7 @@
 // its order, but which message arrives next is drawn: a seed is a schedule. Every allowed change must be everywhere in the end, exactly once.
 
 import { addWinsSet, encode, growOnlySet, operationId, orMap, pnCounter, struct, text, view } from 'meldkit'
-import type { Judge } from '../../../src/node/incoming'
+import type { ChangeFilter } from '../../../src/node/incoming'
 import { sendsOf } from '../../../src/node/partial'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node } from './full-node'
@@ -123,10 +123,17 @@ export function runMesh(
     // The links keep the order and lose nothing; stores say so.
     const sync = retiring ? { isReliable: true } : { heartbeatMs: 300, retryMs: 100 }
     const fields = forbidden[name] ?? ['locked', 'marks']
-    const rule: Judge = ({ from, data }) =>
+    const rule: ChangeFilter = ({ from, data }) =>
       up[name]?.includes(from) || !data.some(field => fields.includes(field)) ? undefined : 'locked'
     const old = retiring && { retireMs: 0, retireMin: retiring.least, compactMs: 30 }
-    const options = { eventual: Page, causal: Page, strong: [], sync, ...(name in servers && { judge: rule }), ...old }
+    const options = {
+      eventual: Page,
+      causal: Page,
+      strong: [],
+      sync,
+      ...(name in servers && { changeFilter: rule }),
+      ...old,
+    }
     const machine = node(options)({ id: name }) as unknown as NodeMachine
     machines.set(name, machine)
     states.set(name, machine.initial)

@@ -25,7 +25,7 @@ import type { History } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import { hasSeen } from '../../../src/clock/causal-context'
 import { champEntries } from '../../../src/collections/champ'
-import type { IncomingChange, Judge } from '../../../src/node/incoming'
+import type { ChangeFilter, IncomingChange } from '../../../src/node/incoming'
 import { votersOf } from '../../../src/node/members'
 import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn } from '../../../src/node/receipts'
@@ -49,7 +49,7 @@ const mayChange = (name: string, field: string): boolean => isServer(name) || ri
 const mayChangeAny = (name: string): boolean => isServer(name) || rights[name] !== undefined
 
 /** The rule of each server: all who may have had a hand in it must be allowed to change all that is changed. A server is believed. */
-export const rule: Judge = ({ of, from, writers, data }: IncomingChange) => {
+export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) => {
   if (isServer(from)) return undefined
   const names = [...new Set([...writers, from])]
   const isAllowed =
@@ -87,7 +87,7 @@ export interface PermissionOptions {
   /** Whether nothing may be left of a change that was forbidden in one of its fields, also where its maker may change the others. */
   readonly areWhole?: boolean
   /** What a mutant changes. */
-  readonly judge?: Judge
+  readonly changeFilter?: ChangeFilter
   readonly machine?: (machine: NodeMachine<Data, Data>, id: string) => NodeMachine<Data, Data>
 }
 
@@ -152,7 +152,7 @@ function requestOf({ way, of, side, number }: Request, self: string, state: Stat
 function permissionNode(
   id: string,
   known: Known,
-  { judge = rule, machine: wrap = same => same }: PermissionOptions,
+  { changeFilter = rule, machine: wrap = same => same }: PermissionOptions,
 ): Machine<PermissionState, Event, Effect> {
   const right = node({
     eventual: Fields,
@@ -160,7 +160,7 @@ function permissionNode(
     strong: ['r'],
     quorum: { q: quorum(register<string | null>(null)) },
     weak: [{ name: 'here', expireMs: 400, gatherMs: 5, isRepeated: true, writersMax: 100 }],
-    ...(isServer(id) && { judge }),
+    ...(isServer(id) && { changeFilter }),
   })({ id })
   const machine = wrap(right, id)
   return {

@@ -3,7 +3,7 @@
 import { addWinsSet, type Machine, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, type QuorumOptions, quorum, randomInt, register, struct } from 'meldkit' // biome-ignore format: one line
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { Judge } from '../../../src/node/incoming'
+import type { ChangeFilter } from '../../../src/node/incoming'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'
@@ -38,7 +38,7 @@ export interface QuorumClusterOptions {
   /** Wraps the machine of a node: for mistakes. */
   readonly machine?: (machine: NodeMachine, id: string) => NodeMachine
   /** Judges what others change. */
-  readonly judge?: Judge
+  readonly changeFilter?: ChangeFilter
   /** What is wrong with a node after a step of it. */
   readonly wrong?: (state: NodeState) => string | undefined
 }
@@ -87,7 +87,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
     causal: Nothing,
     strong: [],
     quorum: data,
-    ...(about.judge && { judge: about.judge }),
+    ...(about.changeFilter && { changeFilter: about.changeFilter }),
   })({ id })
   const machine = wrap(right as unknown as NodeMachine, id)
   return {

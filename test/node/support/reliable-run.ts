@@ -84,7 +84,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       { messageBytes: 300, largeEntries: 6 },
     ]),
   }
-  const isJudging = draw(3) === 0
+  const isFiltering = draw(3) === 0
   const compact = draw(3) === 0 ? { compactDots: 5, compactMs: 700 } : {}
   const made: Made[] = []
   let early: string | undefined
@@ -100,7 +100,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       isVolatile: volatile.includes(name),
       sync: { ...sync, isReliable: !old.includes(name) },
       ...compact,
-      ...(isJudging && servers.includes(name) && { judge: () => undefined }),
+      ...(isFiltering && servers.includes(name) && { changeFilter: () => undefined }),
     }),
     stepped(name, state) {
       for (const { operation, by, dot, of } of made) {

@@ -77,7 +77,7 @@ export function retiringRun(
   /** Questions about retired writers get no answer, and are repeated later: a large snapshot takes as long. */
   let isDelaying = false
   let isRestricted = true
-  const judging = draw(3) === 0 && { judge: () => undefined }
+  const judging = draw(3) === 0 && { changeFilter: () => undefined }
   const net = connections({
     draw,
     hidden: name => (name === guest && isRestricted ? Object.values(tagsIn) : []),

@@ -2,7 +2,7 @@
 
 import { addWinsSet, encode, growOnlySet, isReached, type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, randomInt, struct, unknown, view } from 'meldkit' // biome-ignore format: one line
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { Judge } from '../../../src/node/incoming'
+import type { ChangeFilter } from '../../../src/node/incoming'
 import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn, rejectionOf } from '../../../src/node/receipts'
 import { lossy } from '../../support/lossy'
@@ -58,7 +58,8 @@ export interface RuleOptions {
 }
 
 const server = 'n1'
-const rule: Judge = ({ data }) => (data.some(name => name === 'locked' || name === 'marks') ? 'locked' : undefined)
+const rule: ChangeFilter = ({ data }) =>
+  data.some(name => name === 'locked' || name === 'marks') ? 'locked' : undefined
 
 function ruledNode(id: string, about: RuleOptions): Machine<RuledState, Event, Effect> {
   const {
@@ -70,7 +71,7 @@ function ruledNode(id: string, about: RuleOptions): Machine<RuledState, Event, E
     machine: wrap = same => same,
   } = about
   const sync = { heartbeatMs: 300, retryMs: 100, outboxMax, largeEntries, ...(hasClocks && { clockAheadMs: 1000 }) }
-  const own = retires ? { retireMs: 0, retireMin: 1, compactMs: 50 } : id === server && { judge: rule }
+  const own = retires ? { retireMs: 0, retireMin: 1, compactMs: 50 } : id === server && { changeFilter: rule }
   const right = node({ eventual: Ruled, causal: Ruled, strong: [], sync, ...own })({ id })
   const machine = wrap(right, id)
   const roleOf = (peer: string) =>

@@ -59,7 +59,7 @@ export const guardedStrong: ClusterOptions = {
   operations: 12,
   wrong: forbiddenIn,
   parts: {
-    node: options => node({ ...options, judge: guard }),
+    node: options => node({ ...options, changeFilter: guard }),
     machine: (machine, id) => attacking(machine as unknown as NodeMachine, id, 'strong') as unknown as ClusterMachine,
   },
 }
@@ -82,7 +82,7 @@ export const guardedQuorum: QuorumClusterOptions = {
   ...guardedFaults,
   declared: { repair: 'awaited' },
   check: checkRegister,
-  judge: guard,
+  changeFilter: guard,
   wrong: forbiddenIn,
   machine: (machine, id) => attacking(machine, id, 'quorum'),
 }
