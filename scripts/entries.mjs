@@ -4,31 +4,31 @@
 /** The source of each entry point, by the name that users import. */
 export const entries = {
   meldkit: 'src/index.ts',
-  'meldkit/check': 'src/check/index.ts',
+  'meldkit/check': 'src/lab/check/index.ts',
   'meldkit/clocks': 'src/entries/clocks.ts',
   'meldkit/collections': 'src/entries/collections.ts',
-  'meldkit/engine/etcd': 'src/engine/etcd.ts',
-  'meldkit/engine/memcached': 'src/engine/memcached.ts',
-  'meldkit/engine/memory': 'src/engine/memory.ts',
-  'meldkit/engine/nats': 'src/engine/nats.ts',
-  'meldkit/engine/postgres': 'src/engine/postgres.ts',
-  'meldkit/engine/redis': 'src/engine/redis.ts',
-  'meldkit/laws': 'src/laws/index.ts',
+  'meldkit/engine/etcd': 'src/adapters/engine/etcd.ts',
+  'meldkit/engine/memcached': 'src/adapters/engine/memcached.ts',
+  'meldkit/engine/memory': 'src/adapters/engine/memory.ts',
+  'meldkit/engine/nats': 'src/adapters/engine/nats.ts',
+  'meldkit/engine/postgres': 'src/adapters/engine/postgres.ts',
+  'meldkit/engine/redis': 'src/adapters/engine/redis.ts',
+  'meldkit/laws': 'src/lab/laws/index.ts',
   'meldkit/planner': 'src/entries/planner.ts',
   'meldkit/quorum': 'src/entries/quorum.ts',
   'meldkit/react': 'src/react/index.ts',
-  'meldkit/simulate': 'src/simulate/index.ts',
-  'meldkit/storage/abstract-level': 'src/storage/abstract-level.ts',
-  'meldkit/storage/classic-level': 'src/storage/classic-level.ts',
-  'meldkit/storage/indexed-db': 'src/storage/indexed-db.ts',
-  'meldkit/storage/memory': 'src/storage/memory.ts',
+  'meldkit/simulate': 'src/lab/simulate/index.ts',
+  'meldkit/storage/abstract-level': 'src/adapters/storage/abstract-level.ts',
+  'meldkit/storage/classic-level': 'src/adapters/storage/classic-level.ts',
+  'meldkit/storage/indexed-db': 'src/adapters/storage/indexed-db.ts',
+  'meldkit/storage/memory': 'src/adapters/storage/memory.ts',
   'meldkit/store': 'src/store/index.ts',
   'meldkit/telemetry': 'src/telemetry/index.ts',
-  'meldkit/transport/broadcast-channel': 'src/transport/broadcast-channel.ts',
-  'meldkit/transport/in-process': 'src/transport/in-process.ts',
-  'meldkit/transport/message-port': 'src/transport/message-port.ts',
-  'meldkit/transport/websocket': 'src/transport/websocket.ts',
-  'meldkit/transport/websocket-server': 'src/transport/websocket-server.ts',
+  'meldkit/transport/broadcast-channel': 'src/adapters/transport/broadcast-channel.ts',
+  'meldkit/transport/in-process': 'src/adapters/transport/in-process.ts',
+  'meldkit/transport/message-port': 'src/adapters/transport/message-port.ts',
+  'meldkit/transport/websocket': 'src/adapters/transport/websocket.ts',
+  'meldkit/transport/websocket-server': 'src/adapters/transport/websocket-server.ts',
   'meldkit/types': 'src/entries/types.ts',
 }
 
@@ -36,7 +36,7 @@ export const entries = {
 export const moved = ['meldkit/clocks', 'meldkit/collections', 'meldkit/planner', 'meldkit/quorum', 'meldkit/types']
 
 /** The source of the `meldkit` command. */
-export const command = 'src/cli/main.ts'
+export const command = 'src/lab/cli/main.ts'
 
 /** Returns the path of an entry point in dist/, without an ending. */
 export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meldkit/'.length))

@@ -4,9 +4,9 @@
  * @packageDocumentation
  */
 
-export { type Duration, duration } from './base/duration'
-export { type InvariantCode, InvariantError } from './base/error'
-export { type OperationId, operationId, operationIdParts, parseOperationId } from './base/operation-id'
+export { type Duration, duration } from './core/base/duration'
+export { type InvariantCode, InvariantError } from './core/base/error'
+export { type OperationId, operationId, operationIdParts, parseOperationId } from './core/base/operation-id'
 export {
   type Answers,
   type Failed,
@@ -17,65 +17,55 @@ export {
   ok,
   type Unknown,
   unknown,
-} from './base/outcome'
-export { versionOf } from './clock/causal-context'
-export { type ReplicaId, replicaId } from './clock/replica-id'
-export type { VersionVector } from './clock/version-vector'
-export { type DecodeCode, DecodeError } from './codec/decode-error'
-export type { Limits } from './codec/format'
-export type { Json } from './codec/value'
-export type { Scalar } from './collections/key'
-export { type AddWinsSet, type AddWinsSetEdit, addWinsSet } from './crdt/add-wins-set'
-export {
-  type BoundedCounter,
-  type BoundedCounterEdit,
-  type BoundedCounterValue,
-  boundedCounter,
-  type Spending,
-} from './crdt/bounded-counter'
-export { type CausalLengthSet, type CausalLengthSetEdit, causalLengthSet } from './crdt/causal-length-set'
-export type { AnyCrdt, Contribution, Edit, Explanation, State, Value } from './crdt/contract'
-export { type DisableWinsFlag, type DisableWinsFlagEdit, disableWinsFlag } from './crdt/disable-wins-flag'
-export { type EnableWinsFlag, type EnableWinsFlagEdit, enableWinsFlag } from './crdt/enable-wins-flag'
-export { type GCounter, type GCounterEdit, gCounter } from './crdt/g-counter'
-export { type GrowOnlySet, type GrowOnlySetEdit, growOnlySet } from './crdt/grow-only-set'
-export { type LwwMap, type LwwMapEdit, lwwMap } from './crdt/lww-map'
-export { type LwwRegister, type LwwRegisterEdit, lwwRegister } from './crdt/lww-register'
-export { type MaxRegister, type MaxRegisterEdit, maxRegister } from './crdt/max-register'
-export { type MinRegister, type MinRegisterEdit, minRegister } from './crdt/min-register'
-export { type MvMap, type MvMapEdit, mvMap } from './crdt/mv-map'
-export { type MvRegister, type MvRegisterEdit, mvRegister } from './crdt/mv-register'
-export { type OrMap, type OrMapEdit, orMap } from './crdt/or-map'
-export { type PnCounter, type PnCounterEdit, pnCounter } from './crdt/pn-counter'
-export { type Presence, type PresenceEdit, presence, presentSince } from './crdt/presence'
-export { type Register, type RegisterEdit, register } from './crdt/register'
-export { type RemoveWinsSet, type RemoveWinsSetEdit, removeWinsSet } from './crdt/remove-wins-set'
-export { type ResettableCounter, type ResettableCounterEdit, resettableCounter } from './crdt/resettable-counter'
-export type { SchemaOptions, StandardSchema } from './crdt/schema'
-export {
-  type Fields,
-  type OpenStruct,
-  openStruct,
-  type Struct,
-  type StructEdit,
-  type StructValue,
-  struct,
-} from './crdt/struct'
-export { type Upcast, upcast } from './crdt/upcast'
+} from './core/base/outcome'
+export { versionOf } from './core/clock/causal-context'
+export { type ReplicaId, replicaId } from './core/clock/replica-id'
+export type { VersionVector } from './core/clock/version-vector'
+export { type DecodeCode, DecodeError } from './core/codec/decode-error'
+export type { Limits } from './core/codec/format'
+export type { Json } from './core/codec/value'
+export type { Scalar } from './core/collections/key'
 export { assume } from './development/weaker-reads'
-export { type Bounded, type BoundedOptions, bounded } from './policy/bounded'
-export { type Causal, causal } from './policy/causal'
-export { type Eventual, eventual } from './policy/eventual'
-export type { Unreachable } from './policy/guarantee'
-export type { Guarantee, Guaranteed } from './policy/guarantees'
-export { type Quorum, type QuorumOptions, type QuorumRepair, type QuorumSize, quorum } from './policy/quorum'
-export { quorumLevel } from './policy/quorum-level'
-export { isReached, type ReceiptLevel, type ReceiptState, receiptOf, type SavedKnowledge } from './policy/receipt'
-export type { Assumed, ReadUnder, Schema, Sure, Weaker } from './policy/schema'
-export { type Session, session } from './policy/session'
-export { joinTokens, type SessionToken, sessionToken } from './policy/session-token'
-export { type Strong, type StrongOptions, strong } from './policy/strong'
-export { type Weak, type WeakOptions, type WeakType, weak } from './policy/weak'
+export { type Bounded, type BoundedOptions, bounded } from './guarantees/bounded/declaration'
+export type { Guarantee, Guaranteed } from './guarantees/catalog'
+export { type Causal, causal } from './guarantees/causal/declaration'
+export { type Eventual, eventual } from './guarantees/eventual/declaration'
+export type { Unreachable } from './guarantees/facts'
+export {
+  type Quorum,
+  type QuorumOptions,
+  type QuorumRepair,
+  type QuorumSize,
+  quorum,
+} from './guarantees/quorum/declaration'
+export { quorumLevel } from './guarantees/quorum/level'
+export {
+  isReached,
+  type ReceiptLevel,
+  type ReceiptState,
+  receiptOf,
+  type SavedKnowledge,
+} from './guarantees/receipt-level'
+export type { Assumed, ReadUnder, Schema, Sure, Weaker } from './guarantees/schema'
+export { type Session, session } from './guarantees/session/declaration'
+export { joinTokens, type SessionToken, sessionToken } from './guarantees/session/token'
+export { type Strong, type StrongOptions, strong } from './guarantees/strong/declaration'
+export { type Weak, type WeakOptions, type WeakType, weak } from './guarantees/weak/declaration'
+export type { Brief } from './node/sync/brief'
+export { sync } from './node/sync/full-sync'
+export type { Barred, Copied, Rejected, Rejection, Span } from './node/sync/rejection'
+export type {
+  Broadcast,
+  PeerKnowledge,
+  PeerRole,
+  SyncEffect,
+  SyncEvent,
+  SyncMachine,
+  SyncOptions,
+  SyncView,
+  Versions,
+} from './node/sync/sync'
+export type { SyncMessage, SyncSession } from './node/sync/sync-message'
 export { at } from './replica/at'
 export { ForkedReplicaError } from './replica/chain'
 export { type ChangeOptions, change } from './replica/change'
@@ -101,49 +91,71 @@ export { type ReconcileOptions, reconcile } from './replica/reconcile'
 export { branch, type Delta, emptyDelta, type Replica, replica } from './replica/replica'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
 export { redo, type Undone, undo } from './replica/undo'
+export { count, type Fold, fold, sum } from './replica/views/fold'
+export type { Entries } from './replica/views/incremental'
+export { filter, mapValues } from './replica/views/map-values'
+export type { Rank } from './replica/views/sort-by'
+export { type Sorted, type SortOptions, sortBy } from './replica/views/sort-by'
+export { derive, select, view } from './replica/views/view'
 export { why } from './replica/why'
-export type { Cursor } from './sequence/cursor'
-export { list } from './sequence/list'
-export type { ListOf, ListOfEdit } from './sequence/list-of'
-export type { List, ListEdit } from './sequence/list-values'
-export type { MarkRule, MarkRules } from './sequence/mark-op'
+export { type AddWinsSet, type AddWinsSetEdit, addWinsSet } from './types/add-wins-set'
+export {
+  type BoundedCounter,
+  type BoundedCounterEdit,
+  type BoundedCounterValue,
+  boundedCounter,
+  type Spending,
+} from './types/bounded-counter'
+export { type CausalLengthSet, type CausalLengthSetEdit, causalLengthSet } from './types/causal-length-set'
+export type { AnyCrdt, Contribution, Edit, Explanation, State, Value } from './types/contract'
+export { type DisableWinsFlag, type DisableWinsFlagEdit, disableWinsFlag } from './types/disable-wins-flag'
+export { type EnableWinsFlag, type EnableWinsFlagEdit, enableWinsFlag } from './types/enable-wins-flag'
+export { type GCounter, type GCounterEdit, gCounter } from './types/g-counter'
+export { type GrowOnlySet, type GrowOnlySetEdit, growOnlySet } from './types/grow-only-set'
+export { type LwwMap, type LwwMapEdit, lwwMap } from './types/lww-map'
+export { type LwwRegister, type LwwRegisterEdit, lwwRegister } from './types/lww-register'
+export { type MaxRegister, type MaxRegisterEdit, maxRegister } from './types/max-register'
+export { type MinRegister, type MinRegisterEdit, minRegister } from './types/min-register'
+export { type MvMap, type MvMapEdit, mvMap } from './types/mv-map'
+export { type MvRegister, type MvRegisterEdit, mvRegister } from './types/mv-register'
+export { type OrMap, type OrMapEdit, orMap } from './types/or-map'
+export { type PnCounter, type PnCounterEdit, pnCounter } from './types/pn-counter'
+export { type Presence, type PresenceEdit, presence, presentSince } from './types/presence'
+export { type Register, type RegisterEdit, register } from './types/register'
+export { type RemoveWinsSet, type RemoveWinsSetEdit, removeWinsSet } from './types/remove-wins-set'
+export { type ResettableCounter, type ResettableCounterEdit, resettableCounter } from './types/resettable-counter'
+export type { SchemaOptions, StandardSchema } from './types/schema'
+export type { Cursor } from './types/sequences/cursor'
+export { list } from './types/sequences/list/list'
+export type { ListOf, ListOfEdit } from './types/sequences/list/list-of'
+export type { List, ListEdit } from './types/sequences/list/list-values'
 export {
   type MovableList,
   type MovableListEdit,
   type MovableListOf,
   type MovableListOfEdit,
   movableList,
-} from './sequence/movable-list'
-export type { MarkValues, RichTextEdit } from './sequence/rich-edit'
-export { type RichText, richText, usualMarks } from './sequence/rich-text'
-export { type QuillInsert, quillOf, type RichSpan, type RichValue } from './sequence/rich-view'
-export { type Text, type TextEdit, text } from './sequence/text'
-export type { TextChange } from './sequence/text-changes'
-export { type Tree, type TreeValue, tree } from './sequence/tree'
-export type { TreeEdit } from './sequence/tree-edit'
-export type { NodeId } from './sequence/tree-moves'
-export type { TreeNode, TreeView } from './sequence/tree-view'
-export type { Brief } from './sync/brief'
-export { sync } from './sync/full-sync'
-export type { Barred, Copied, Rejected, Rejection, Span } from './sync/rejection'
-export type {
-  Broadcast,
-  PeerKnowledge,
-  PeerRole,
-  SyncEffect,
-  SyncEvent,
-  SyncMachine,
-  SyncOptions,
-  SyncView,
-  Versions,
-} from './sync/sync'
-export type { SyncMessage, SyncSession } from './sync/sync-message'
-export { count, type Fold, fold, sum } from './view/fold'
-export type { Entries } from './view/incremental'
-export { filter, mapValues } from './view/map-values'
-export type { Rank } from './view/sort-by'
-export { type Sorted, type SortOptions, sortBy } from './view/sort-by'
-export { derive, select, view } from './view/view'
+} from './types/sequences/list/movable-list'
+export type { MarkRule, MarkRules } from './types/sequences/rich-text/mark-op'
+export type { MarkValues, RichTextEdit } from './types/sequences/rich-text/rich-edit'
+export { type RichText, richText, usualMarks } from './types/sequences/rich-text/rich-text'
+export { type QuillInsert, quillOf, type RichSpan, type RichValue } from './types/sequences/rich-text/rich-view'
+export { type Text, type TextEdit, text } from './types/sequences/text/text'
+export type { TextChange } from './types/sequences/text/text-changes'
+export { type Tree, type TreeValue, tree } from './types/sequences/tree/tree'
+export type { TreeEdit } from './types/sequences/tree/tree-edit'
+export type { NodeId } from './types/sequences/tree/tree-moves'
+export type { TreeNode, TreeView } from './types/sequences/tree/tree-view'
+export {
+  type Fields,
+  type OpenStruct,
+  openStruct,
+  type Struct,
+  type StructEdit,
+  type StructValue,
+  struct,
+} from './types/struct'
+export { type Upcast, upcast } from './types/upcast'
 
 // Names with an entry point of their own. The build puts the mark on each of them, where editors see it.
 

@@ -1,9 +1,11 @@
 // The folders of src/, bottom first, as data: test/architecture.test.ts checks every import line against it, and the
-// documentation prints it. A folder imports itself and what its row names, nothing else.
+// documentation prints it. A file belongs to the row of its nearest folder, and imports that row and what it names, nothing else.
 
 export interface Folder {
   readonly holds: string
-  /** Folders, or single files (`crdt/contract`), that this folder may import. */
+  /** Files of other folders that belong to this row. */
+  readonly also?: RegExp
+  /** Rows, or single files (`types/contract`), that this folder may import. */
   readonly mayImport: readonly string[]
   /** The packages that it may import, each with the file or folder that may; all others are refused. */
   readonly packages?: Readonly<Record<string, string>>
@@ -14,84 +16,97 @@ export interface Folder {
 }
 
 // #region table
-const toClock = ['base', 'collections', 'clock']
-const toCodec = [...toClock, 'codec']
-const toContract = [...toCodec, 'crdt/contract']
-const toPolicy = [...toCodec, 'crdt', 'sequence', 'replica', 'view', 'quorum', 'sync', 'policy']
-const toNode = [...toPolicy, 'node']
-const toStore = [...toNode, 'store']
+const toClock = ['core/base', 'core/collections', 'core/clock']
+const toCodec = [...toClock, 'core/codec']
+const toContract = [...toCodec, 'types/contract']
+const toDeclarations = [
+  ...toCodec,
+  'types',
+  'types/sequences',
+  'replica',
+  'replica/views',
+  'quorum',
+  'node/sync',
+  'declarations',
+]
+const toGuarantees = [...toDeclarations, 'node', 'guarantees']
+const toLab = [...toGuarantees, 'store', 'lab/check', 'lab/simulate']
 
 export const folders: Readonly<Record<string, Folder>> = {
-  base: { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [] },
-  development: { holds: 'what an application is warned of while it is developed', mayImport: [], impure: true },
-  collections: { holds: 'persistent map, measured tree, shared log', mayImport: ['base'] },
-  clock: { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: ['base', 'collections'] },
-  codec: { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
-  crdt: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec },
-  sequence: {
-    holds: 'text, lists and trees',
+  'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [] },
+  'core/collections': { holds: 'persistent map, measured tree, shared log', mayImport: ['core/base'] },
+  'core/clock': { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
+  'core/codec': { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
+  development: { holds: 'warnings during development', mayImport: [], impure: true },
+  types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec },
+  'types/sequences': {
+    holds: 'text, lists, trees and rich text',
     mayImport: [
       ...toContract,
-      ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `crdt/${file}`),
+      ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
     ],
   },
   replica: {
     holds: 'the verbs on replicas',
-    mayImport: [...toContract, 'crdt/facets', 'crdt/reasons', 'crdt/shape', 'sequence'],
+    mayImport: [...toContract, 'types/facets', 'types/reasons', 'types/shape', 'types/sequences'],
     packages: { immer: 'replica/draft' },
   },
-  view: {
+  'replica/views': {
     holds: 'views, selections, derived data',
-    mayImport: ['base', 'collections', 'crdt/contract', 'crdt/champ-view', 'replica'],
+    mayImport: ['core/base', 'core/collections', 'types/contract', 'types/champ-view', 'replica'],
   },
   quorum: { holds: 'quorum arithmetic and protocols', mayImport: toClock },
-  sync: { holds: 'anti-entropy as a machine', mayImport: [...toContract, 'crdt/shape', 'replica'] },
-  policy: { holds: 'guarantees, tokens, staleness, receipts', mayImport: toPolicy },
-  node: { holds: 'one replica node as one pure step', mayImport: toPolicy, classes: ['connection-codec'] },
+  'node/sync': { holds: 'anti-entropy as a machine', mayImport: [...toContract, 'types/shape', 'replica'] },
+  declarations: {
+    holds: 'what a schema is made of',
+    also: /^guarantees\/(catalog|facts|schema|receipt-level|[^/]+\/(declaration|token|level))$/,
+    mayImport: toDeclarations,
+  },
+  planner: { holds: 'predictions and advice', mayImport: toDeclarations },
+  node: {
+    holds: 'the kernel, replicated data, the wire format',
+    mayImport: toDeclarations,
+    classes: ['connection-codec'],
+  },
+  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees },
   store: {
-    holds: 'open: the shell that runs the effects',
-    mayImport: [...toNode, 'development'],
+    holds: 'the shell, with the handles and engine sides of all guarantees',
+    also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,
+    mayImport: [...toGuarantees, 'development'],
     impure: true,
     classes: [
-      ...['access', 'core', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbox'],
-      ...['life', 'link', 'links', 'lives', 'network', 'open', 'outbound-queue', 'peer-events', 'refusals'],
-      ...['rights', 'rules', 'shell', 'strangers', 'timers', 'turns', 'waiters', 'watchers', 'ways'],
+      ...['access', 'context', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbound-queue', 'inbox', 'link'],
+      ...['link-cache', 'links', 'network', 'node-instance', 'open', 'outbound-queue', 'peer-events', 'pending-peers'],
+      ...['refusals', 'rights', 'rules', 'shell', 'supervisor', 'timers', 'waiters', 'watchers'],
     ],
   },
-  transport: {
+  'adapters/transport': {
     holds: 'adapters to networks',
-    mayImport: [...toNode, 'store/adapter', 'store/platform'],
-    packages: { ws: 'transport/websocket-server' },
+    mayImport: [...toCodec, 'store/adapter', 'store/platform'],
+    packages: { ws: 'adapters/transport/websocket-server' },
     impure: true,
   },
-  storage: {
+  'adapters/storage': {
     holds: 'adapters to disks and browsers',
-    mayImport: [...toNode, 'store/adapter'],
-    packages: { 'classic-level': 'storage/classic-level' },
+    mayImport: [...toCodec, 'store/adapter'],
+    packages: { 'classic-level': 'adapters/storage/classic-level' },
     impure: true,
   },
-  engine: {
+  'adapters/engine': {
     holds: 'adapters to existing systems',
-    mayImport: [...toNode, 'store/engine-adapter'],
+    mayImport: [...toDeclarations, 'store/engine-adapter'],
     packages: {
-      etcd3: 'engine/etcd-cluster',
-      '@nats-io/jetstream': 'engine/nats-link',
-      '@nats-io/transport-node': 'engine/nats-link',
-      ioredis: 'engine/redis-link',
-      memjs: 'engine/memcached-server',
+      etcd3: 'adapters/engine/etcd-cluster',
+      '@nats-io/jetstream': 'adapters/engine/nats-link',
+      '@nats-io/transport-node': 'adapters/engine/nats-link',
+      ioredis: 'adapters/engine/redis-link',
+      memjs: 'adapters/engine/memcached-server',
     },
     impure: true,
   },
-  check: { holds: 'history checkers and models', mayImport: toCodec },
-  simulate: { holds: 'the deterministic world', mayImport: [...toNode, 'check'] },
-  laws: {
-    holds: 'laws and their runners',
-    mayImport: [...toStore, 'check', 'simulate'],
-    packages: { 'fast-check': 'laws' },
-  },
   react: {
     holds: 'hooks',
-    mayImport: ['base', 'codec/value', 'store'],
+    mayImport: ['core/base', 'core/codec/value', 'store'],
     packages: { react: 'react' },
     impure: true,
   },
@@ -101,22 +116,25 @@ export const folders: Readonly<Record<string, Folder>> = {
     packages: { '@opentelemetry/api': 'telemetry' },
     impure: true,
   },
-  cli: { holds: 'the command line', mayImport: [...toStore, 'check', 'simulate', 'laws'], impure: true },
+  'lab/check': { holds: 'history checkers and models', mayImport: toCodec },
+  'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
+  'lab/laws': { holds: 'laws and their runners', mayImport: toLab, packages: { 'fast-check': 'lab/laws' } },
+  'lab/cli': { holds: 'the command line', mayImport: [...toLab, 'lab/laws', 'planner'], impure: true },
 }
 
 /** The entry files, the only ones that re-export: what each may import. */
 export const entries: Readonly<Record<string, readonly string[]>> = {
-  'index.ts': [...toPolicy, 'development', 'entries'],
+  'index.ts': [...toDeclarations, 'development', 'entries'],
   'entries/clocks.ts': toClock,
-  'entries/collections.ts': ['collections'],
-  'entries/planner.ts': toPolicy,
-  'entries/quorum.ts': ['base', 'quorum'],
-  'entries/types.ts': toPolicy,
-  'check/index.ts': folders.check?.mayImport ?? [],
-  'laws/index.ts': folders.laws?.mayImport ?? [],
-  'react/index.ts': folders.react?.mayImport ?? [],
-  'simulate/index.ts': folders.simulate?.mayImport ?? [],
-  'store/index.ts': folders.store?.mayImport ?? [],
-  'telemetry/index.ts': [],
+  'entries/collections.ts': ['core/collections'],
+  'entries/planner.ts': [...toDeclarations, 'planner'],
+  'entries/quorum.ts': ['core/base', 'quorum'],
+  'entries/types.ts': toDeclarations,
+  ...Object.fromEntries(
+    ['lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [
+      `${name}/index.ts`,
+      folders[name]?.mayImport ?? [],
+    ]),
+  ),
 }
 // #endregion

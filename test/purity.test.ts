@@ -3,11 +3,12 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { folders } from './architecture-table'
+import { rowOf } from './support/architecture'
 import { purityProblems } from './support/purity'
 import { filesIn, root, source, sources } from './support/source'
 
 test('src/ is pure outside the folders that the table marks impure', () => {
-  const pure = sources().filter(({ path }) => !folders[path.split('/')[0]!]?.impure)
+  const pure = sources().filter(({ path }) => !folders[rowOf(path, folders)]?.impure)
   expect(pure.flatMap(purityProblems)).toEqual([])
 })
 

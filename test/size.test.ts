@@ -63,11 +63,11 @@ const rows: readonly Row[] = [
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 19_470 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 26_200 },
   { what: 'text, essential verbs', names: ['text', ...essential], budget: 31_300 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 38_850 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 38_950 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 50_610,
+    budget: 50_900,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_810 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 139_200, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 139_700, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

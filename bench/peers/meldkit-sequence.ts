@@ -1,8 +1,8 @@
 /** The layer below Meldkit's text, through its own functions: what the verbs add is the difference. */
 import { replicaId } from 'meldkit'
-import { deleteAt, type Editor, edit, finish, insertAt } from '../../src/sequence/editor'
-import { emptyState } from '../../src/sequence/state'
-import { type TextState, viewText } from '../../src/sequence/text'
+import { deleteAt, type Editor, edit, finish, insertAt } from '../../src/types/sequences/editor'
+import { emptyState } from '../../src/types/sequences/state'
+import { type TextState, viewText } from '../../src/types/sequences/text/text'
 import { idText } from './ids'
 import type { Patch, TextShape } from './peer'
 

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 // What every command of the project does with the files of its users.
-import { jsonOf } from '../../src/check/history-text'
-import { fileText } from '../../src/cli/file-text'
+import { jsonOf } from '../../src/lab/check/history-text'
+import { fileText } from '../../src/lab/cli/file-text'
 import type { Flight } from './flight'
 
 /** The flights in time order, or one sentence that says what is wrong. */

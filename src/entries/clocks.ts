@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export type { Runs } from '../clock/causal-context'
+export type { Runs } from '../core/clock/causal-context'
 export {
   addRange,
   type CausalContext,
@@ -19,10 +19,10 @@ export {
   prefixOf,
   rangeContext,
   subtractContexts,
-} from '../clock/causal-context'
-export { compareDots, counterMax, type Dot, dot, dotText } from '../clock/dot'
-export { hlcAhead, hlcParts, hlcReceive, hlcTick, type Stamp, stamp, stampMax } from '../clock/hlc'
-export type { IntervalEvent, IntervalId } from '../clock/interval-tree'
+} from '../core/clock/causal-context'
+export { compareDots, counterMax, type Dot, dot, dotText } from '../core/clock/dot'
+export { hlcAhead, hlcParts, hlcReceive, hlcTick, type Stamp, stamp, stampMax } from '../core/clock/hlc'
+export type { IntervalEvent, IntervalId } from '../core/clock/interval-tree'
 export {
   type ItcStamp,
   itcCompare,
@@ -34,9 +34,9 @@ export {
   itcReceive,
   itcSeed,
   itcSend,
-} from '../clock/interval-tree-clock'
-export { itcText, parseItc } from '../clock/interval-tree-text'
-export { type LamportTime, lamportReceive, lamportTick, lamportTime } from '../clock/lamport'
+} from '../core/clock/interval-tree-clock'
+export { itcText, parseItc } from '../core/clock/interval-tree-text'
+export { type LamportTime, lamportReceive, lamportTick, lamportTime } from '../core/clock/lamport'
 export {
   isStable,
   joinMatrices,
@@ -45,8 +45,8 @@ export {
   matrixClock,
   matrixUpdate,
   stableVector,
-} from '../clock/matrix-clock'
-export { replicaIdParts } from '../clock/replica-id'
+} from '../core/clock/matrix-clock'
+export { replicaIdParts } from '../core/clock/replica-id'
 export {
   emptyReplicaMap,
   getOf,
@@ -55,14 +55,14 @@ export {
   type ReplicaMap,
   replicaMapOf,
   setOf,
-} from '../clock/replica-map'
+} from '../core/clock/replica-map'
 export {
   compareVectorClocks,
   type VectorClock,
   vectorClock,
   vectorClockReceive,
   vectorClockTick,
-} from '../clock/vector-clock'
+} from '../core/clock/vector-clock'
 export {
   compareVersions,
   counterOf,
@@ -70,4 +70,4 @@ export {
   type Order,
   versionLeq,
   versionVector,
-} from '../clock/version-vector'
+} from '../core/clock/version-vector'

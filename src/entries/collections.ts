@@ -14,11 +14,11 @@ export {
   bTreeReplace,
   bTreeSize,
   bTreeSplice,
-} from '../collections/b-tree'
-export { bTreeConcat, bTreeSlice } from '../collections/b-tree-concat'
-export { type BTreeChange, bTreeDiff } from '../collections/b-tree-diff'
-export { type BTreeEditor, bTreeEditor } from '../collections/b-tree-editor'
-export type { BTreeNode, Measure } from '../collections/b-tree-node'
+} from '../core/collections/b-tree'
+export { bTreeConcat, bTreeSlice } from '../core/collections/b-tree-concat'
+export { type BTreeChange, bTreeDiff } from '../core/collections/b-tree-diff'
+export { type BTreeEditor, bTreeEditor } from '../core/collections/b-tree-editor'
+export type { BTreeNode, Measure } from '../core/collections/b-tree-node'
 export {
   bTreeBisect,
   bTreeItems,
@@ -26,7 +26,7 @@ export {
   bTreeSearch,
   bTreeSum,
   type Found,
-} from '../collections/b-tree-search'
+} from '../core/collections/b-tree-search'
 export {
   type Champ,
   champDelete,
@@ -37,7 +37,16 @@ export {
   champSet,
   champUpdate,
   emptyChamp,
-} from '../collections/champ'
-export { eachDifference } from '../collections/champ-diff'
-export { champsEqual, type JoinCases, joinChamps } from '../collections/champ-join'
-export { emptyLog, type Log, logDropFirst, logFindLast, logFrom, logGet, logItems, logPush } from '../collections/log'
+} from '../core/collections/champ'
+export { eachDifference } from '../core/collections/champ-diff'
+export { champsEqual, type JoinCases, joinChamps } from '../core/collections/champ-join'
+export {
+  emptyLog,
+  type Log,
+  logDropFirst,
+  logFindLast,
+  logFrom,
+  logGet,
+  logItems,
+  logPush,
+} from '../core/collections/log'

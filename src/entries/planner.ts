@@ -4,9 +4,11 @@
  * @packageDocumentation
  */
 
-export { exp, ln } from '../base/math'
-export { type ExplainOptions, explain } from '../policy/explain'
-export { type Compared, compare, compareText, explainText } from '../policy/explain-text'
+export { exp, ln } from '../core/base/math'
+export { guarantees } from '../guarantees/catalog'
+export type { GuaranteeFacts } from '../guarantees/facts'
+export { type ExplainOptions, explain } from '../planner/explain'
+export { type Compared, compare, compareText, explainText } from '../planner/explain-text'
 export type {
   CrashLosses,
   Explained,
@@ -16,10 +18,8 @@ export type {
   Split,
   SplitSide,
   Staleness,
-} from '../policy/explained'
-export type { GuaranteeFacts } from '../policy/guarantee'
-export { guarantees } from '../policy/guarantees'
-export { type DatumAnswers, type Question, type QuestionName, questions } from '../policy/questions'
-export { type Advice, type Alternative, type Contradiction, type Recommendation, recommend } from '../policy/recommend'
-export type { Topology, TopologyLink } from '../policy/topology'
-export type { QuantilesMs } from '../policy/trials'
+} from '../planner/explained'
+export { type DatumAnswers, type Question, type QuestionName, questions } from '../planner/questions'
+export { type Advice, type Alternative, type Contradiction, type Recommendation, recommend } from '../planner/recommend'
+export type { Topology, TopologyLink } from '../planner/topology'
+export type { QuantilesMs } from '../planner/trials'

@@ -4,8 +4,8 @@
  * @packageDocumentation
  */
 
-export { type Machine, runMachine, type Step } from '../base/machine'
-export type { Moment, Protocol, ProtocolEffect, ProtocolEvent, Self } from '../base/protocol'
+export { type Machine, runMachine, type Step } from '../core/base/machine'
+export type { Moment, Protocol, ProtocolEffect, ProtocolEvent, Self } from '../core/base/protocol'
 export {
   type Draw,
   type Random,
@@ -16,7 +16,7 @@ export {
   randomPick,
   randomShuffle,
   randomSplit,
-} from '../base/random'
+} from '../core/base/random'
 export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/abd'
 export type { AbdOptions, AbdState } from '../quorum/abd-operation'
 export {

@@ -4,13 +4,19 @@
  * @packageDocumentation
  */
 
-export type { Brand } from '../base/brand'
-export { memoByIdentity } from '../base/memo'
-export { checkValue } from '../codec/check-value'
-export { type DotWithStamp, goneStamp, type Packer, type ReadDot, type Reader, type Writer } from '../codec/format'
-export type { AddWinsSetState } from '../crdt/add-wins-set'
-export type { BoundedCounterRow, BoundedCounterState } from '../crdt/bounded-counter'
-export type { CausalLengthSetState } from '../crdt/causal-length-set'
+export type { Brand } from '../core/base/brand'
+export { memoByIdentity } from '../core/base/memo'
+export { checkValue } from '../core/codec/check-value'
+export { type DotWithStamp, goneStamp, type Packer, type ReadDot, type Reader, type Writer } from '../core/codec/format'
+export type { ClassOf, FieldsOf, NamesOf } from '../guarantees/schema'
+export type { Chains, Mark } from '../replica/chain'
+export type { CanonicalJson } from '../replica/json'
+export type { DeltaLink, DeltaLog } from '../replica/replica'
+export type { RestoredDot, RestoredDots } from '../replica/restored'
+export type { KeyOfEntries } from '../replica/views/incremental'
+export type { AddWinsSetState } from '../types/add-wins-set'
+export type { BoundedCounterRow, BoundedCounterState } from '../types/bounded-counter'
+export type { CausalLengthSetState } from '../types/causal-length-set'
 export {
   type AnyCausalCrdt,
   type Crdt,
@@ -26,10 +32,10 @@ export {
   type Scope,
   type Seen,
   touchesOnlyNamed,
-} from '../crdt/contract'
-export type { CounterRow, CounterState } from '../crdt/counter-rows'
-export type { DisableWinsFlagState } from '../crdt/disable-wins-flag'
-export type { DotSet } from '../crdt/dot-fun'
+} from '../types/contract'
+export type { CounterRow, CounterState } from '../types/counter-rows'
+export type { DisableWinsFlagState } from '../types/disable-wins-flag'
+export type { DotSet } from '../types/dot-fun'
 export {
   contribution,
   type DotEntry,
@@ -48,13 +54,13 @@ export {
   readDotFun,
   removeLive,
   replacing,
-} from '../crdt/dot-fun'
-export { type DotMap, type DotMapParts, dotMapParts, keyScope } from '../crdt/dot-map'
-export type { EnableWinsFlagState } from '../crdt/enable-wins-flag'
-export { facetsOf, hasFacets } from '../crdt/facets'
-export { type DotFunFacetParts, dotFunFacets, dotMapFacets, productFacets, restore } from '../crdt/facets-shared'
-export type { GCounterState } from '../crdt/g-counter'
-export type { GrowOnlySetState } from '../crdt/grow-only-set'
+} from '../types/dot-fun'
+export { type DotMap, type DotMapParts, dotMapParts, keyScope } from '../types/dot-map'
+export type { EnableWinsFlagState } from '../types/enable-wins-flag'
+export { facetsOf, hasFacets } from '../types/facets'
+export { type DotFunFacetParts, dotFunFacets, dotMapFacets, productFacets, restore } from '../types/facets-shared'
+export type { GCounterState } from '../types/g-counter'
+export type { GrowOnlySetState } from '../types/grow-only-set'
 export {
   type Lattice,
   type LatticeRegister,
@@ -66,36 +72,30 @@ export {
   productLattice,
   recordLattice,
   unionLattice,
-} from '../crdt/lattice'
-export type { LwwMapState } from '../crdt/lww-map'
-export type { LwwRegisterState } from '../crdt/lww-register'
-export type { MaxRegisterState } from '../crdt/max-register'
-export type { MinRegisterState } from '../crdt/min-register'
-export type { MvMapState } from '../crdt/mv-map'
-export type { MvRegisterState } from '../crdt/mv-register'
-export type { OrMapState } from '../crdt/or-map'
-export type { OrderedRegisterState } from '../crdt/ordered-register'
-export type { PnCounterState } from '../crdt/pn-counter'
-export type { PresenceState } from '../crdt/presence'
-export { type ProductParts, type ProductState, partScope, productParts } from '../crdt/product'
-export type { RegisterState } from '../crdt/register'
-export type { RemoveWinsSetState } from '../crdt/remove-wins-set'
-export type { ResettableCounterState } from '../crdt/resettable-counter'
-export type { SchemaIssue, SchemaResult } from '../crdt/schema'
-export { shapeOf } from '../crdt/shape'
-export type { StructKind, StructState } from '../crdt/struct'
-export type { ClassOf, FieldsOf, NamesOf } from '../policy/schema'
-export type { Chains, Mark } from '../replica/chain'
-export type { CanonicalJson } from '../replica/json'
-export type { DeltaLink, DeltaLog } from '../replica/replica'
-export type { RestoredDot, RestoredDots } from '../replica/restored'
-export type { ListState } from '../sequence/list-edit'
-export type { Anchor, MarkOp, MarkState } from '../sequence/mark-op'
-export type { MovableEdit } from '../sequence/movable-list'
-export type { MovableListState } from '../sequence/movable-state'
-export type { RichTextState } from '../sequence/rich-state'
-export type { MarksOf } from '../sequence/rich-view'
-export type { TextState } from '../sequence/text'
-export type { TreeChildEdit } from '../sequence/tree'
-export type { TreeSlot, TreeState } from '../sequence/tree-shape'
-export type { KeyOfEntries } from '../view/incremental'
+} from '../types/lattice'
+export type { LwwMapState } from '../types/lww-map'
+export type { LwwRegisterState } from '../types/lww-register'
+export type { MaxRegisterState } from '../types/max-register'
+export type { MinRegisterState } from '../types/min-register'
+export type { MvMapState } from '../types/mv-map'
+export type { MvRegisterState } from '../types/mv-register'
+export type { OrMapState } from '../types/or-map'
+export type { OrderedRegisterState } from '../types/ordered-register'
+export type { PnCounterState } from '../types/pn-counter'
+export type { PresenceState } from '../types/presence'
+export { type ProductParts, type ProductState, partScope, productParts } from '../types/product'
+export type { RegisterState } from '../types/register'
+export type { RemoveWinsSetState } from '../types/remove-wins-set'
+export type { ResettableCounterState } from '../types/resettable-counter'
+export type { SchemaIssue, SchemaResult } from '../types/schema'
+export type { ListState } from '../types/sequences/list/list-edit'
+export type { MovableEdit } from '../types/sequences/list/movable-list'
+export type { MovableListState } from '../types/sequences/list/movable-state'
+export type { Anchor, MarkOp, MarkState } from '../types/sequences/rich-text/mark-op'
+export type { RichTextState } from '../types/sequences/rich-text/rich-state'
+export type { MarksOf } from '../types/sequences/rich-text/rich-view'
+export type { TextState } from '../types/sequences/text/text'
+export type { TreeChildEdit } from '../types/sequences/tree/tree'
+export type { TreeSlot, TreeState } from '../types/sequences/tree/tree-shape'
+export { shapeOf } from '../types/shape'
+export type { StructKind, StructState } from '../types/struct'

@@ -1,9 +1,9 @@
 /**
  * Who the members are, as plain data: what a register of its own keeps, and what every message of strong data is fenced by.
  *
- * Left out: how they change (`membership.ts`).
+ * Left out: how they change (`guarantees/membership/part.ts`).
  */
-import { InvariantError, invariant } from '../base/error'
+import { InvariantError, invariant } from '../core/base/error'
 import { type Configuration, configuration, jointConfiguration } from '../quorum/configuration'
 import { majorities } from '../quorum/counts'
 

@@ -1,14 +1,14 @@
 /**
- * The events, requests, replies and effects of a node: the vocabulary of `base/protocol.ts`, and what a shell with connections adds.
+ * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with connections adds.
  */
-import type { OperationId } from '../base/operation-id'
-import type { Moment, ProtocolEffect, ProtocolEvent } from '../base/protocol'
-import type { Json } from '../codec/value'
-import type { AnyCrdt, Edit } from '../crdt/contract'
+import type { OperationId } from '../core/base/operation-id'
+import type { Moment, ProtocolEffect, ProtocolEvent } from '../core/base/protocol'
+import type { Json } from '../core/codec/value'
 import type { Delta } from '../replica/replica'
-import type { Broadcast, PeerRole } from '../sync/sync'
-import type { IncomingChange } from './incoming'
+import type { AnyCrdt, Edit } from '../types/contract'
+import type { IncomingChange } from './change-filter'
 import type { DataClass, NodeMessage } from './node-message'
+import type { Broadcast, PeerRole } from './sync/sync'
 
 /** What happens to a node. */
 export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =

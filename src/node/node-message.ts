@@ -3,10 +3,10 @@
  *
  * Left out: how it becomes bytes (`wire.ts`).
  */
-import type { OperationId } from '../base/operation-id'
-import type { CausalContext } from '../clock/causal-context'
-import type { SyncMessage } from '../sync/sync-message'
+import type { OperationId } from '../core/base/operation-id'
+import type { CausalContext } from '../core/clock/causal-context'
 import type { Members } from './members'
+import type { SyncMessage } from './sync/sync-message'
 
 /** A class of data that is synchronized. */
 export type DataClass = 'eventual' | 'causal'

@@ -2,17 +2,17 @@
  * What a node is made with and what it remembers.
  */
 
-import type { CausalContext } from '../clock/causal-context'
-import type { ReplicaId } from '../clock/replica-id'
-import type { Limits } from '../codec/format'
-import type { AnyCrdt } from '../crdt/contract'
-import type { SyncOptions } from '../sync/sync'
-import type { ClassState } from './class-state'
-import type { ChangeFilter } from './incoming'
+import type { CausalContext } from '../core/clock/causal-context'
+import type { ReplicaId } from '../core/clock/replica-id'
+import type { Limits } from '../core/codec/format'
+import type { AnyCrdt } from '../types/contract'
+import type { ChangeFilter } from './change-filter'
 import type { Members } from './members'
 import type { DataClass, NodeMessage } from './node-message'
-import type { PartialState } from './partial-state'
+import type { ClassState } from './replicated/class-state'
+import type { PartialState } from './replicated/partial-state'
 import type { SteadyClock } from './steady-clock'
+import type { SyncOptions } from './sync/sync'
 
 /** What a node is made with. Numbers of milliseconds and bytes have defaults. */
 export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> {

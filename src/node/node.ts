@@ -2,15 +2,14 @@
  * The kernel of a node: it passes each event to the parts, and collects their state and effects.
  */
 
-import type { Machine } from '../base/machine'
-import { memoByIdentity } from '../base/memo'
-import type { Outcome } from '../base/outcome'
-import { unknown } from '../base/outcome'
-import type { Moment, Self } from '../base/protocol'
-import { emptyContext } from '../clock/causal-context'
-import { emptyClass } from './class-data'
+import type { Machine } from '../core/base/machine'
+import { memoByIdentity } from '../core/base/memo'
+import type { Outcome } from '../core/base/outcome'
+import { unknown } from '../core/base/outcome'
+import type { Moment, Self } from '../core/base/protocol'
+import { emptyContext } from '../core/clock/causal-context'
+import { lifeIn, partFor, releaseAnswers, reply } from './effects'
 import { nobody } from './members'
-import { loadMembers } from './members-codec'
 import type {
   CancelRequest,
   NodeEffect,
@@ -22,15 +21,16 @@ import type {
   RequestEvent,
 } from './node-event'
 import type { NodeMessage } from './node-message'
-import type { ReplicatedSettings } from './node-parts'
-import { settingsOf } from './node-parts'
 import type { NodeOptions, NodeState } from './node-state'
 import type { Part, StepContext, Timer } from './part'
-import { emptyPartial } from './partial-state'
-import type { ReplicatedCode } from './rebase'
-import { permittedEffects, replicatedPart } from './replicated'
+import type { ReplicatedCode } from './rebase/rebase'
+import { emptyClass } from './replicated/class-data'
+import { permittedEffects, replicatedPart } from './replicated/part'
+import { emptyPartial } from './replicated/partial-state'
+import type { ReplicatedSettings } from './replicated/settings'
+import { settingsOf } from './replicated/settings'
 import { clockAt, rightClock } from './steady-clock'
-import { lifeIn, partFor, releaseAnswers, reply } from './turn'
+import { loadMembers } from './wire/members-codec'
 
 /** The code of a node besides the kernel. Its functions may throw while a module is not loaded; the caller then repeats the step. */
 export interface NodeCode extends ReplicatedCode {

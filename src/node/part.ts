@@ -2,17 +2,17 @@
  * The interface between the kernel and the parts of a node.
  */
 
-import type { OperationId } from '../base/operation-id'
-import type { Outcome } from '../base/outcome'
-import type { Moment } from '../base/protocol'
-import type { Limits } from '../codec/format'
-import type { AnyCrdt } from '../crdt/contract'
+import type { OperationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
+import type { Moment } from '../core/base/protocol'
+import type { Limits } from '../core/codec/format'
 import type { Delta } from '../replica/replica'
-import type { Rejected } from '../sync/rejection'
-import type { BlobReader, BlobWriter } from './blobs'
+import type { AnyCrdt } from '../types/contract'
 import type { NodeEffect, NodeReply, NodeRequest, NodeStart, PeerEvent, RequestEvent } from './node-event'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
+import type { Rejected } from './sync/rejection'
+import type { BlobReader, BlobWriter } from './wire/blobs'
 
 /**
  * One mechanism of a node, such as agreement or presence. The kernel calls its hooks; all of them are optional and pure.

@@ -1,12 +1,12 @@
 /**
  * What a node knows about itself and others, for people: plain data, computed when asked for.
  */
-import { type CausalContext, countDots, subtractContexts, versionOf } from '../clock/causal-context'
-import type { VersionVector } from '../clock/version-vector'
+import { type CausalContext, countDots, subtractContexts, versionOf } from '../core/clock/causal-context'
+import type { VersionVector } from '../core/clock/version-vector'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
 import type { NodeState } from './node-state'
-import { peersOf } from './partial-state'
+import { peersOf } from './replicated/partial-state'
 
 /** The status of a node. */
 export interface NodeStatus {

@@ -4,7 +4,7 @@
  * Who already holds the outcome of the first phase counts for the second; when they are a write quorum there is no second,
  * which is the fast path of reads. A write's tag is new, so nobody holds it.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
 import type { Configuration } from './configuration'
 import { failureOf, type Operation } from './operation'

@@ -4,7 +4,7 @@
  * It also remembers the ids of some writes that were overwritten, so that a write of unknown outcome can be shown to have
  * happened. To remember is evidence; not to remember proves nothing.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import type { ReplicaFunction } from './operation'
 import { firstTag, isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 

@@ -6,7 +6,7 @@
  * from its version and place, and knows the last operations of its writers. For all erased registers together the floor needs one
  * ballot, three numbers and a bounded number of rows. Left out: when a tombstone may be erased (`cas-removal.ts`).
  */
-import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../collections/champ'
+import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from './acceptor'
 import { type Ballot, isBelow, isSameBallot, noBallot } from './ballot'
 import type { CasRow, CasState } from './cas-state'

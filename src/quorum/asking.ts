@@ -1,7 +1,7 @@
 /**
  * Sends the asks of a plain quorum operation: to members, to stand-ins in their place, and to the silent ones again.
  */
-import type { Moment } from '../base/protocol'
+import type { Moment } from '../core/base/protocol'
 import type { QuorumAsk } from './quorum-ask'
 import type { QuorumPlan } from './quorum-plan'
 import { note, type Work } from './quorum-state'

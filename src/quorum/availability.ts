@@ -1,7 +1,7 @@
 /**
  * How likely a quorum is up, and how many failures it survives, exactly.
  */
-import { show } from '../base/error'
+import { show } from '../core/base/error'
 import { checkThat } from './checks'
 import { foldRule } from './diagram'
 import type { Quorums } from './quorums'

@@ -3,8 +3,8 @@
  *
  * Left out: what they do (`cas-proposal.ts`).
  */
-import type { Step } from '../base/machine'
-import type { OperationId } from '../base/operation-id'
+import type { Step } from '../core/base/machine'
+import type { OperationId } from '../core/base/operation-id'
 import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
 import type { Ballot } from './ballot'
 import type { CasChange, CasState } from './cas-state'

@@ -5,7 +5,7 @@
  * Any number may run at once; those that meet make each other try again. Left out: asking one proposer for everything, which
  * would spare most conflicts and is up to whoever sends requests.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import { noBallot } from './ballot'
 import type { CasHint, CasOperation, CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { proposer } from './cas-proposal'

@@ -5,7 +5,7 @@
  * Then each member erases what that read left, unless it has accepted something since. Left out: what an acceptor keeps of erased
  * registers, which is what makes the second step invisible (`acceptors.ts`), and when to remove.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import type { RegisterAnswer, RegisterAsk } from './acceptors'
 import type { CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { casRunOf, initialOf } from './cas-paxos'

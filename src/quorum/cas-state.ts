@@ -5,7 +5,7 @@
  * the register. So each writer's last operation stands beside the value, with what it was answered. Left out: reads, which may be
  * done any number of times.
  */
-import { type OperationId, operationIdParts } from '../base/operation-id'
+import { type OperationId, operationIdParts } from '../core/base/operation-id'
 
 /** The last operation of a writer. */
 export interface CasRow {

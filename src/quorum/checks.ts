@@ -1,7 +1,7 @@
 /**
  * The checks of numbers that a caller gives, so that every message of this folder says the range, what came and what it is of.
  */
-import { invariant, show } from '../base/error'
+import { invariant, show } from '../core/base/error'
 
 /** Throws `argument` unless the value is a finite number in the range. */
 export function checkNumber(what: string, value: number, from: number, to: number): number {

@@ -10,7 +10,7 @@
  * differ: there is no log; what carries state over is a transfer, and a configuration is left only when the next one
  * holds everything.
  */
-import { invariant, show } from '../base/error'
+import { invariant, show } from '../core/base/error'
 import { checkWhole } from './checks'
 import { joint } from './joint'
 import { type MemberSet, type QuorumRule, type QuorumSystem, systemOf } from './quorums'

@@ -1,7 +1,7 @@
 /**
  * Counts what replicas answer: by member, of this epoch, as durable as the plan asks for.
  */
-import type { Moment } from '../base/protocol'
+import type { Moment } from '../core/base/protocol'
 import { type Asking, openEnough, standIn } from './asking'
 import type { QuorumAnswer } from './quorum-ask'
 import { note, type Work } from './quorum-state'

@@ -4,7 +4,7 @@
  * So answers of different epochs never add up, whatever the protocol. Left out: which configurations there are, and how they
  * follow each other (`configuration.ts`).
  */
-import type { Step } from '../base/machine'
+import type { Step } from '../core/base/machine'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
 
 /** A replica's state with the latest epoch that it has heard of. */

@@ -1,7 +1,7 @@
 /**
  * Quorums in a grid: about √N members for a read instead of N/2.
  */
-import { invariant, show } from '../base/error'
+import { invariant, show } from '../core/base/error'
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
 /**

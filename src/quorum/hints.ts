@@ -4,7 +4,7 @@
  * A hint belongs to the member's id; whoever replaced it under its address must not get it. Best effort: hints are lost with their
  * stand-in, and never count where a quorum is strict. Left out: when to replay; the stand-in's shell does it when the member is back.
  */
-import { type Champ, champDelete, champEntries, champGet, champSet, emptyChamp } from '../collections/champ'
+import { type Champ, champDelete, champEntries, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import type { QuorumAsk } from './quorum-ask'
 import type { Versioning } from './versioning'
 

@@ -1,7 +1,7 @@
 /**
  * Whether every read quorum meets every write quorum, exactly, with two that miss each other when they do not.
  */
-import { invariant } from '../base/error'
+import { invariant } from '../core/base/error'
 import { decided, nextMember, type Rest, restKey } from './diagram'
 import { withoutSpare } from './minimal'
 import { pairOf, type QuorumSystem, type Quorums } from './quorums'

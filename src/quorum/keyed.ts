@@ -4,7 +4,7 @@
  * So the register, CASPaxos and lattice values are written for one value and know no keys. Left out: operations over several keys,
  * and a record for each key; whoever persists may write just the entry of the key that was asked.
  */
-import { type Champ, champGet, champSet, emptyChamp } from '../collections/champ'
+import { type Champ, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { askingWith } from './fenced'
 import type { Operation, ReplicaFunction } from './operation'
 

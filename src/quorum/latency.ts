@@ -4,8 +4,8 @@
  * Left out: normal distributions and what is made of them. Latencies have a floor and a long tail; a mixture, or a sample of
  * measured ones, describes them better.
  */
-import { exp, ln } from '../base/math'
-import { type Draw, type Random, randomFraction, randomInt } from '../base/random'
+import { exp, ln } from '../core/base/math'
+import { type Draw, type Random, randomFraction, randomInt } from '../core/base/random'
 import { checkNumber, checkThat } from './checks'
 
 /** A distribution of latencies in milliseconds, whole or not. */

@@ -5,7 +5,7 @@
  * two such reads have a replica in common, so that one state contains the other. Left out: what the values are; and an end of reading
  * while others always write, for which the rounds are bounded.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import { type LatticeOperation, type LatticeOptions, latticeOperation } from './lattice-rounds'
 
 /**

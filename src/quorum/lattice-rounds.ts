@@ -3,7 +3,7 @@
  *
  * Left out: what is public (`lattice-read.ts`).
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
 import type { Operation } from './operation'
 import type { QuorumSystem, Quorums } from './quorums'

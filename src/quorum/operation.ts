@@ -5,10 +5,10 @@
  * number run beside each other wherever there is a way to ask a replica: on a node, in a browser, against scripts in Redis. Left
  * out: how asks travel, and what a replica stores them in.
  */
-import type { Machine } from '../base/machine'
-import type { OperationId } from '../base/operation-id'
-import type { Outcome } from '../base/outcome'
-import type { Moment } from '../base/protocol'
+import type { Machine } from '../core/base/machine'
+import type { OperationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
+import type { Moment } from '../core/base/protocol'
 
 /** What an operation hears. */
 export type OperationEvent<Answer> = Moment &

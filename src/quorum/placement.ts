@@ -5,7 +5,7 @@
  * the answer, without a table and without a server. When a member comes, goes or changes weight, only copies to or from
  * that member move. Left out: a cache, which a caller keeps by key as long as the placement is the same reference.
  */
-import { ln } from '../base/math'
+import { ln } from '../core/base/math'
 import { checkNumber, checkThat, checkWhole } from './checks'
 import { type KeyHash, keyHash, pairHash } from './key-hash'
 

@@ -5,9 +5,9 @@
  * What differs between reads and writes, and between kinds of repair, is in its parts. Left out: agreement. Two operations at a
  * time see each other or not; versions decide what remains.
  */
-import type { OperationId } from '../base/operation-id'
-import { type Answers, failed, unknown } from '../base/outcome'
-import type { Moment } from '../base/protocol'
+import type { OperationId } from '../core/base/operation-id'
+import { type Answers, failed, unknown } from '../core/base/outcome'
+import type { Moment } from '../core/base/protocol'
 import { type Asking, askAgain, openEnough, quorumsOfPhase, standIn } from './asking'
 import { countAnswer, countFailure } from './counting'
 import {

@@ -1,7 +1,7 @@
 /**
  * Whom a quorum operation asks, in which order, how many at once, and what counts: its policy as a value, checked once.
  */
-import { show } from '../base/error'
+import { show } from '../core/base/error'
 import { checkThat, checkWhole } from './checks'
 import type { Configuration } from './configuration'
 import type { Durability } from './quorum-ask'

@@ -1,7 +1,7 @@
 /**
  * A quorum read: what a read quorum holds, joined, and repaired as its policy says.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import { quorumOperation } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
 import type { QuorumOperation } from './quorum-state'

@@ -4,7 +4,7 @@
  * Left out: the disk. What is in the state that an answer comes with must be persisted before the answer is sent, which is why all
  * its acknowledgements say `durable`.
  */
-import { type Champ, champGet, champSet, emptyChamp } from '../collections/champ'
+import { type Champ, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { type Hints, hintOf, keepHint, noHints } from './hints'
 import type { ReplicaFunction, Replied } from './operation'
 import type { QuorumAnswer, QuorumAsk } from './quorum-ask'

@@ -1,7 +1,7 @@
 /**
  * A quorum write: a version and a value, to all members, until a write quorum has them.
  */
-import type { OperationId } from '../base/operation-id'
+import type { OperationId } from '../core/base/operation-id'
 import { quorumOperation, storeEverywhere } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
 import type { QuorumOperation } from './quorum-state'

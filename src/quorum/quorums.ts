@@ -5,7 +5,7 @@
  * members or thresholds again. So one small interpreter serves all of them, a rule can be stored with its epoch as JSON,
  * and what a system is worth is computed exactly. Left out: whom to ask, and in which order.
  */
-import { invariant, show } from '../base/error'
+import { invariant, show } from '../core/base/error'
 import { checkThat } from './checks'
 
 /** When answers suffice: a member suffices when it answered, a threshold when enough of its parts suffice. Plain JSON. */

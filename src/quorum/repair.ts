@@ -4,7 +4,7 @@
  * What is sent is the join of all that was found, and replicas join it with what they hold, so that a repair never undoes what came
  * in the meantime. Left out: replicas that had not answered when the read had its quorum; anti-entropy reaches them.
  */
-import type { Moment } from '../base/protocol'
+import type { Moment } from '../core/base/protocol'
 import { type Asking, openAt, openEnough, standIn } from './asking'
 import { enter, note, type Work } from './quorum-state'
 import { membersFrom, type Slot } from './slots'

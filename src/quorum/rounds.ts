@@ -5,9 +5,9 @@
  * repeats, and the three ends of an operation are here. Left out: whom to leave out, and stand-ins; plain quorums
  * (`quorum-operation.ts`) ask some members at a time.
  */
-import type { Step } from '../base/machine'
-import type { OperationId } from '../base/operation-id'
-import { failed, unknown } from '../base/outcome'
+import type { Step } from '../core/base/machine'
+import type { OperationId } from '../core/base/operation-id'
+import { failed, unknown } from '../core/base/outcome'
 import type { OperationEffect, OperationEvent } from './operation'
 import type { QuorumSystem, Quorums } from './quorums'
 import { counted, type Round, setOf } from './round'

@@ -5,8 +5,8 @@
  * operations on one connection, and replicas; a node runs those.
  */
 
-import type { Outcome } from '../base/outcome'
-import type { Moment } from '../base/protocol'
+import type { Outcome } from '../core/base/outcome'
+import type { Moment } from '../core/base/protocol'
 import type { Operation, OperationEvent, OperationHost } from './operation'
 import { runEffects } from './operation'
 

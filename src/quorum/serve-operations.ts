@@ -2,9 +2,9 @@
  * The coordinator's half of a node: operations under way, and which of them an answer or a timer is for.
  */
 
-import type { OperationId } from '../base/operation-id'
-import { unknown } from '../base/outcome'
-import type { Moment, ProtocolEffect } from '../base/protocol'
+import type { OperationId } from '../core/base/operation-id'
+import { unknown } from '../core/base/outcome'
+import type { Moment, ProtocolEffect } from '../core/base/protocol'
 import type { Operation, OperationEvent } from './operation'
 import { runEffects } from './operation'
 

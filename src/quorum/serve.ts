@@ -5,9 +5,9 @@
  * out: who may ask for what, and a memory of ended operations. An operation that was under way when the node stopped is gone,
  * and whoever asked for it does not know its outcome; it is resumed by a request with its id, at any node.
  */
-import type { OperationId } from '../base/operation-id'
-import { unknown } from '../base/outcome'
-import type { Protocol } from '../base/protocol'
+import type { OperationId } from '../core/base/operation-id'
+import { unknown } from '../core/base/outcome'
+import type { Protocol } from '../core/base/protocol'
 import type { ReplicaFunction } from './operation'
 import { type AnyOperation, answered, begun, type RunningOperation, type RunningStep, type ServeEffect, type ServeMessage, timedOut } from './serve-operations' // biome-ignore format: one line
 import { asked, type HeldStep, released, type ServedReplica } from './serve-replica'

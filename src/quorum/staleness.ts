@@ -5,7 +5,7 @@
  * right after the write; `wars.ts` has the case with latencies. Left out: repair and anti-entropy, which only make it better, and
  * replicas that are slow together or always, which make it worse.
  */
-import { exp, ln } from '../base/math'
+import { exp, ln } from '../core/base/math'
 import { checkNumber, checkWhole } from './checks'
 
 /** How many replicas hold a value, how many a read and a write wait for. */

@@ -4,7 +4,7 @@
  * WARS are the four ways of a message: write, acknowledgement, request, response. One run answers for every t at once, since each
  * trial gives the time after which its read would have been fresh. Left out: failures, repair, anti-entropy, and two writes at once.
  */
-import { type Random, randomFrom } from '../base/random'
+import { type Random, randomFrom } from '../core/base/random'
 import { checkNumber, checkThat, checkWhole } from './checks'
 import { checkLatency, drawLatency, type Latency } from './latency'
 import { checkCounts, type ReplicaCounts } from './staleness'

@@ -3,7 +3,7 @@
  */
 
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'
-import { invariant, show } from '../base/error'
+import { invariant, show } from '../core/base/error'
 
 /** For each store and handle the one that has what the server had. */
 const ServerSide = /* @__PURE__ */ createContext<ReadonlyMap<object, object>>(/* @__PURE__ */ new Map())

@@ -1,7 +1,7 @@
 /**
  * What a component can show at once: whatever has a value here, and says when it is another.
  */
-import { isPlainObject } from '../codec/value'
+import { isPlainObject } from '../core/codec/value'
 import type { Subscribe } from '../store/watchers'
 
 /**

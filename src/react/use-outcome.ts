@@ -2,7 +2,7 @@
  * A hook for data that others must be asked for: strong, quorum and session data.
  */
 import { useEffect, useMemo, useState } from 'react'
-import type { Outcome } from '../base/outcome'
+import type { Outcome } from '../core/base/outcome'
 import type { ReachedOptions } from '../store/receipt'
 
 /** An outcome, or none yet. */

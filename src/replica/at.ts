@@ -1,10 +1,10 @@
 /**
  * The verb that goes back in time, for types that keep their history.
  */
-import { InvariantError, invariant } from '../base/error'
-import { contextLeq, contextOf, emptyContext } from '../clock/causal-context'
-import type { VersionVector } from '../clock/version-vector'
-import type { AnyCrdt, State } from '../crdt/contract'
+import { InvariantError, invariant } from '../core/base/error'
+import { contextLeq, contextOf, emptyContext } from '../core/clock/causal-context'
+import type { VersionVector } from '../core/clock/version-vector'
+import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, marksWithin } from './chain'
 import { type Delta, makeDelta } from './replica'
 

@@ -7,9 +7,9 @@
  * different hashes, the writer's history has forked: an id was used twice, or an old version was edited again. An older
  * fork, which no mark covers, is found when the histories are compared change by change, or not at all.
  */
-import { InvariantError } from '../base/error'
-import type { CausalContext, Runs } from '../clock/causal-context'
-import type { ReplicaId } from '../clock/replica-id'
+import { InvariantError } from '../core/base/error'
+import type { CausalContext, Runs } from '../core/clock/causal-context'
+import type { ReplicaId } from '../core/clock/replica-id'
 import {
   eachReplica,
   emptyReplicaMap,
@@ -18,7 +18,7 @@ import {
   mapReplicas,
   type ReplicaMap,
   setOf,
-} from '../clock/replica-map'
+} from '../core/clock/replica-map'
 
 /** The end of one change: its last counter, its chain hash (42 bits), its stamp. */
 export interface Mark {

@@ -5,13 +5,13 @@
  * value. A change takes a contiguous range of at least one dot, also if it only removes, so that a version vector
  * speaks of all edits.
  */
-import { InvariantError } from '../base/error'
-import { type CausalContext, emptyContext } from '../clock/causal-context'
-import { counterMax } from '../clock/dot'
-import { hlcTick, type Stamp } from '../clock/hlc'
-import { countReplicas, getOf, setOf } from '../clock/replica-map'
-import { hashWriter } from '../codec/hash-writer'
-import type { AnyCrdt, Edit, Scope, State } from '../crdt/contract'
+import { InvariantError } from '../core/base/error'
+import { type CausalContext, emptyContext } from '../core/clock/causal-context'
+import { counterMax } from '../core/clock/dot'
+import { hlcTick, type Stamp } from '../core/clock/hlc'
+import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
+import { hashWriter } from '../core/codec/hash-writer'
+import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendChain, type Mark } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 

@@ -1,7 +1,7 @@
 /**
  * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has seen.
  */
-import { InvariantError } from '../base/error'
+import { InvariantError } from '../core/base/error'
 import {
   type CausalContext,
   contextLeq,
@@ -9,10 +9,10 @@ import {
   emptyContext,
   subtractContexts,
   subtractRuns,
-} from '../clock/causal-context'
-import { countReplicas, mapDifferentReplicas } from '../clock/replica-map'
-import { hashWriter } from '../codec/hash-writer'
-import type { AnyCrdt, State } from '../crdt/contract'
+} from '../core/clock/causal-context'
+import { countReplicas, mapDifferentReplicas } from '../core/clock/replica-map'
+import { hashWriter } from '../core/codec/hash-writer'
+import type { AnyCrdt, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'

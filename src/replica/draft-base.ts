@@ -6,9 +6,9 @@
  * a draft, the Map that Immer made for the new version stands for the new facade, and the next draft starts from it. It
  * moves along instead of being kept for each version, so that old versions cost nothing. Left out: Immer itself.
  */
-import { memoByIdentity } from '../base/memo'
-import { lazyArray } from '../collections/lazy-array'
-import type { AnyCrdt } from '../crdt/contract'
+import { memoByIdentity } from '../core/base/memo'
+import { lazyArray } from '../core/collections/lazy-array'
+import type { AnyCrdt } from '../types/contract'
 
 /** What stands for a facade. */
 export type Collection = Map<unknown, unknown> | Set<unknown>

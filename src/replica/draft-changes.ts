@@ -1,7 +1,7 @@
 /**
  * What a draft changed in one map or set: found by walking the collection before and after side by side.
  */
-import type { Scalar } from '../collections/key'
+import type { Scalar } from '../core/collections/key'
 import type { Collection } from './draft-base'
 
 /** The keys, or elements, in which two collections differ. */

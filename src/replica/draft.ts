@@ -6,10 +6,10 @@
  * they tell arrays by index.
  */
 import { enableMapSet, freeze, Immer, isDraft, isModified, original } from 'immer'
-import { InvariantError } from '../base/error'
-import { memoByIdentity } from '../base/memo'
-import type { Json } from '../codec/value'
-import type { AnyCrdt, Value } from '../crdt/contract'
+import { InvariantError } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import type { Json } from '../core/codec/value'
+import type { AnyCrdt, Value } from '../types/contract'
 import type { ChangeOptions } from './change'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
 import { type CollectionChange, compareCollections } from './draft-changes'

@@ -5,17 +5,17 @@
  * bytes do not say who holds them. The layout after the frame: whether it names its dots; per writer its id, its
  * runs of dots and its marks; then the state. docs/internals/codec.md has it with an example.
  */
-import { InvariantError } from '../base/error'
-import { type CausalContext, subtractContexts } from '../clock/causal-context'
-import { counterMax } from '../clock/dot'
-import type { ReplicaId } from '../clock/replica-id'
-import { mapReplicas, type ReplicaMap } from '../clock/replica-map'
-import { type ByteWriter, byteWriter, quickWriter } from '../codec/byte-writer'
-import { seal, unseal } from '../codec/envelope'
-import type { Ahead, Limits, Reader, Writer } from '../codec/format'
-import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
-import type { AnyCrdt, State } from '../crdt/contract'
-import { fingerprintOf, shapeOf } from '../crdt/shape'
+import { InvariantError } from '../core/base/error'
+import { type CausalContext, subtractContexts } from '../core/clock/causal-context'
+import { counterMax } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { mapReplicas, type ReplicaMap } from '../core/clock/replica-map'
+import { type ByteWriter, byteWriter, quickWriter } from '../core/codec/byte-writer'
+import { seal, unseal } from '../core/codec/envelope'
+import type { Ahead, Limits, Reader, Writer } from '../core/codec/format'
+import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
+import type { AnyCrdt, State } from '../types/contract'
+import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, retain } from './chain'
 import { type Delta, makeDelta } from './replica'
 

@@ -5,9 +5,9 @@
  * other are one pair, so a burst of typing is remembered as its start and its end. Left out: undoing what others did,
  * and histories that outlive their replica.
  */
-import { invariant, show } from '../base/error'
-import { contextLeq, subtractContexts } from '../clock/causal-context'
-import type { AnyCrdt, State } from '../crdt/contract'
+import { invariant, show } from '../core/base/error'
+import { contextLeq, subtractContexts } from '../core/clock/causal-context'
+import type { AnyCrdt, State } from '../types/contract'
 import type { Replica } from './replica'
 import { noneRestored, type RestoredDots } from './restored'
 

@@ -1,13 +1,13 @@
 /**
  * Replicas and deltas as canonical JSON: the content of their bytes (`encode.ts`) in a form that people can read.
  */
-import { DecodeError } from '../codec/decode-error'
-import type { Limits } from '../codec/format'
-import { holdsBytes, withBytes, withoutBytes } from '../codec/json-bytes'
-import { jsonReader } from '../codec/json-reader'
-import { jsonWriter } from '../codec/json-writer'
-import type { AnyCrdt } from '../crdt/contract'
-import { shapeOf } from '../crdt/shape'
+import { DecodeError } from '../core/codec/decode-error'
+import type { Limits } from '../core/codec/format'
+import { holdsBytes, withBytes, withoutBytes } from '../core/codec/json-bytes'
+import { jsonReader } from '../core/codec/json-reader'
+import { jsonWriter } from '../core/codec/json-writer'
+import type { AnyCrdt } from '../types/contract'
+import { shapeOf } from '../types/shape'
 import { readDelta, writeDelta } from './encode'
 import type { Delta } from './replica'
 

@@ -7,8 +7,8 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../clock/causal-context'
-import { type AnyCrdt, namedSeen, type Seen, type State } from '../crdt/contract'
+} from '../core/clock/causal-context'
+import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contract'
 import { joinChains } from './chain'
 import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './replica'
 

@@ -2,17 +2,17 @@
  * The next change of a writer in few bytes: what it does, and by how much its counter and stamp have grown.
  *
  * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both sides know
- * which change that is (`stream.ts`, `sync/brief.ts`).
+ * which change that is (`stream.ts`, `node/sync/brief.ts`).
  */
-import { emptyContext, subtractContexts } from '../clock/causal-context'
-import { counterMax } from '../clock/dot'
-import { stampMax } from '../clock/hlc'
-import type { ReplicaId } from '../clock/replica-id'
-import { countReplicas } from '../clock/replica-map'
-import type { ByteReader } from '../codec/byte-reader'
-import type { ByteWriter } from '../codec/byte-writer'
-import { hashWriter } from '../codec/hash-writer'
-import type { AnyCrdt, State } from '../crdt/contract'
+import { emptyContext, subtractContexts } from '../core/clock/causal-context'
+import { counterMax } from '../core/clock/dot'
+import { stampMax } from '../core/clock/hlc'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { countReplicas } from '../core/clock/replica-map'
+import type { ByteReader } from '../core/codec/byte-reader'
+import type { ByteWriter } from '../core/codec/byte-writer'
+import { hashWriter } from '../core/codec/hash-writer'
+import type { AnyCrdt, State } from '../types/contract'
 import type { Mark } from './chain'
 import { type Delta, makeDelta } from './replica'
 

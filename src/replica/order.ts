@@ -1,8 +1,8 @@
 /**
  * How two versions stand to each other: by what they have seen, since a state is a function of that.
  */
-import { contextLeq } from '../clock/causal-context'
-import type { AnyCrdt } from '../crdt/contract'
+import { contextLeq } from '../core/clock/causal-context'
+import type { AnyCrdt } from '../types/contract'
 import type { Delta } from './replica'
 
 /**

@@ -2,15 +2,15 @@
  * Verbs on a sequence that may lie deep in a datum: what changed in a text, and places that stay.
  */
 
-import { InvariantError, show } from '../base/error'
-import type { Scalar } from '../collections/key'
-import type { AnyCrdt } from '../crdt/contract'
-import { reasonsOf } from '../crdt/reasons'
-import { isStruct } from '../crdt/shape'
-import { type Cursor, cursorOf, indexOf } from '../sequence/cursor'
-import { emptyState, type SequenceState } from '../sequence/state'
-import type { TextState } from '../sequence/text'
-import { type TextChange, textChanges } from '../sequence/text-changes'
+import { InvariantError, show } from '../core/base/error'
+import type { Scalar } from '../core/collections/key'
+import type { AnyCrdt } from '../types/contract'
+import { reasonsOf } from '../types/reasons'
+import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
+import { emptyState, type SequenceState } from '../types/sequences/state'
+import type { TextState } from '../types/sequences/text/text'
+import { type TextChange, textChanges } from '../types/sequences/text/text-changes'
+import { isStruct } from '../types/shape'
 import type { Delta } from './replica'
 
 /** The steps that lead to a part of a datum: field names and keys; none for the datum itself. */

@@ -1,9 +1,9 @@
 /**
  * The verb that assigns: a plain next value becomes the edits that lead to it.
  */
-import { named, pathText } from '../base/error'
-import type { AnyCrdt, KeyOf } from '../crdt/contract'
-import { facetsOf } from '../crdt/facets'
+import { named, pathText } from '../core/base/error'
+import type { AnyCrdt, KeyOf } from '../types/contract'
+import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import type { Delta, Replica } from './replica'
 

@@ -4,10 +4,10 @@
  * A delta is the same without a writer; `merge` takes either. Every version ever made can still be read, compared,
  * merged and branched. Left out: where replicas live and how deltas travel (`sync/`, `node/`).
  */
-import { invariant } from '../base/error'
-import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clock/causal-context'
-import { type ReplicaId, replicaId } from '../clock/replica-id'
-import { type AnyCrdt, namedSeen, type State } from '../crdt/contract'
+import { invariant } from '../core/base/error'
+import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
+import { type ReplicaId, replicaId } from '../core/clock/replica-id'
+import { type AnyCrdt, namedSeen, type State } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
 
 /** A part of the history of a datum and what follows from it: one change, several, or all of them. */

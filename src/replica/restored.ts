@@ -7,8 +7,8 @@
  * times keeps two entries for each write. What has parts of its own keeps all its names, since changes of the parts use them. Of all writes, those brought back longest ago are forgotten first; an undo
  * that reaches one of them finds that it does not stand, and leaves it.
  */
-import { type Dot, dotText } from '../clock/dot'
-import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../collections/champ'
+import { type Dot, dotText } from '../core/clock/dot'
+import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
 
 /** The dots of one write. */
 export interface RestoredDot {

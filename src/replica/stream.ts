@@ -5,14 +5,14 @@
  * once; the next change of a writer says only how many dots it takes and what it does, since its place in the chain of
  * that writer follows. Left out: loss and order, which the connection has to keep, and checksums, which it has as well.
  */
-import type { ReplicaId } from '../clock/replica-id'
-import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../clock/replica-map'
-import { byteReader } from '../codec/byte-reader'
-import { byteWriter } from '../codec/byte-writer'
-import { DecodeError } from '../codec/decode-error'
-import { type Limits, sizeMaxDefault } from '../codec/format'
-import type { AnyCrdt } from '../crdt/contract'
-import { fingerprintOf } from '../crdt/shape'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../core/clock/replica-map'
+import { byteReader } from '../core/codec/byte-reader'
+import { byteWriter } from '../core/codec/byte-writer'
+import { DecodeError } from '../core/codec/decode-error'
+import { type Limits, sizeMaxDefault } from '../core/codec/format'
+import type { AnyCrdt } from '../types/contract'
+import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
 import { readDelta, writeDelta } from './encode'
 import { type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'

@@ -4,8 +4,8 @@
  * The inverse of a change is a change like any other, made of edits that every replica merges as usual. It is computed
  * when it is wanted, from the states around the change and the state now, so it knows what still stands.
  */
-import type { AnyCrdt } from '../crdt/contract'
-import { facetsOf } from '../crdt/facets'
+import type { AnyCrdt } from '../types/contract'
+import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import { makeGroup, makeHistory, type UndoGroup, type UndoHistory } from './history'
 import { type Delta, emptyDelta, type Replica } from './replica'

@@ -2,10 +2,10 @@
  * The verb that explains a view: which writes make it, which lost, under which dots and stamps.
  */
 
-import { InvariantError, show } from '../base/error'
-import type { Scalar } from '../collections/key'
-import type { AnyCrdt, Explanation } from '../crdt/contract'
-import { reasonsOf } from '../crdt/reasons'
+import { InvariantError, show } from '../core/base/error'
+import type { Scalar } from '../core/collections/key'
+import type { AnyCrdt, Explanation } from '../types/contract'
+import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
 /**

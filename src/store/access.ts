@@ -3,12 +3,12 @@
  *
  * Left out: enforcing them (`rules.ts`), and what this store may do at others (`rights.ts`).
  */
-import { invariant } from '../base/error'
-import type { ChangeFilter } from '../node/incoming'
+import { invariant } from '../core/base/error'
+import type { ChangeFilter } from '../node/change-filter'
+import type { Permissions } from './connections/grant'
+import { type Grant, includes } from './connections/grant'
+import type { LinkedPeer, Links, LinksOptions } from './connections/links'
 import { FewMap } from './few'
-import type { Permissions } from './grant'
-import { type Grant, includes } from './grant'
-import type { LinkedPeer, Links, LinksOptions } from './links'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 

@@ -2,9 +2,9 @@
  * `store.backup`: writes all replicated data into an empty storage.
  */
 
-import { recordKey } from '../node/disk'
 import type { NodeState } from '../node/node-state'
-import { encodePartial, partialRecord } from '../node/partial-codec'
+import { recordKey } from '../node/replicated/disk'
+import { encodePartial, partialRecord } from '../node/wire/partial-codec'
 import { encode } from '../replica/encode'
 import { deltaOf } from '../replica/replica'
 import type { Storage } from './adapter'

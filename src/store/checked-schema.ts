@@ -3,15 +3,16 @@
  *
  * A field that is wrong must have a text as its type, which is what the error names. Left out: programs without types, which `make-plan.ts` tells.
  */
-import type { AddWinsSet } from '../crdt/add-wins-set'
-import type { AnyCrdt } from '../crdt/contract'
-import type { EnableWinsFlag } from '../crdt/enable-wins-flag'
-import type { LwwMap } from '../crdt/lww-map'
-import type { PnCounter } from '../crdt/pn-counter'
-import type { Guaranteed } from '../policy/guarantees'
-import type { Schema } from '../policy/schema'
-import type { List } from '../sequence/list-values'
-import type { Text } from '../sequence/text'
+
+import type { Guaranteed } from '../guarantees/catalog'
+import type { Schema } from '../guarantees/schema'
+import type { AddWinsSet } from '../types/add-wins-set'
+import type { AnyCrdt } from '../types/contract'
+import type { EnableWinsFlag } from '../types/enable-wins-flag'
+import type { LwwMap } from '../types/lww-map'
+import type { PnCounter } from '../types/pn-counter'
+import type { List } from '../types/sequences/list/list-values'
+import type { Text } from '../types/sequences/text/text'
 import type { StoreVerbs } from './store'
 
 /**

@@ -2,7 +2,7 @@
  * The writes of an instance: gathered while one is under way, one at a time, until one fails.
  *
  * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved. Left out:
- * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`lives.ts`).
+ * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
  */
 import type { RecordChange, StorageSession } from './adapter'
 

@@ -2,15 +2,15 @@
  * What an engine must offer: a system that exists, such as etcd or Redis, in place of a store's own peers.
  *
  * An engine has one or more of three capabilities, each an interface of its own, so that asking one for more than it can give does
- * not compile. Engines know keys and bytes only. Left out: what a store keeps in them (`engine-strong.ts`, `engine-relay.ts`,
+ * not compile. Engines know keys and bytes only. Left out: what a store keeps in them (`guarantees/strong/engine.ts`, `guarantees/eventual/engine.ts`,
  * `engine-cache.ts`), and the proof that an engine keeps its word (`engineLaws` in `meldkit/laws`).
  *
  * What holds for all of them: an engine is made without waiting, and connects when it is first asked or before, again and again. It
  * never throws or rejects because of the network. It serves one store, which closes it; a client that was given to it ready made is
  * left open. After `close`, which may be called twice, everything is `failed` and no listener is called.
  */
-import { invariant, show } from '../base/error'
-import type { Failed, Ok } from '../base/outcome'
+import { invariant, show } from '../core/base/error'
+import type { Failed, Ok } from '../core/base/outcome'
 
 /** How long an engine may take. Whatever it has not answered by then is `failed` or `unknown`, never a call that hangs. */
 export interface EngineDeadline {

@@ -2,10 +2,10 @@
  * The engines of a store: each in charge of the data that it can keep, ended together.
  */
 
-import type { StoreContext } from './core'
-import { type EngineRelay, engineRelay } from './engine-relay'
-import { type EngineStrong, engineStrong } from './engine-strong'
-import { engineWeak } from './engine-weak'
+import { type EngineRelay, engineRelay } from '../guarantees/eventual/engine'
+import { type EngineStrong, engineStrong } from '../guarantees/strong/engine'
+import { engineWeak } from '../guarantees/weak/engine'
+import type { StoreContext } from './context'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { fieldsWith } from './plan'

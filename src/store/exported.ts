@@ -5,22 +5,22 @@
  * data, each in a frame of its own with a checksum. Version 2, of a store that cannot read some fields, has the length of the second
  * part, too, and behind it which fields these are. Left out: strong data, since only a majority can say what they are.
  */
-import { invariant } from '../base/error'
-import { joinContexts } from '../clock/causal-context'
-import { countReplicas } from '../clock/replica-map'
-import { DecodeError } from '../codec/decode-error'
-import type { AnyCrdt } from '../crdt/contract'
-import { offerAgain } from '../node/class-data'
-import { incomingOf } from '../node/incoming'
+import { invariant } from '../core/base/error'
+import { joinContexts } from '../core/clock/causal-context'
+import { countReplicas } from '../core/clock/replica-map'
+import { DecodeError } from '../core/codec/decode-error'
+import { incomingOf } from '../node/change-filter'
 import type { DataClass } from '../node/node-message'
 import { heldLimits, type StoreLimits } from '../node/node-state'
-import { encodePartial, readRecord } from '../node/partial-codec'
-import { joinProblem } from '../node/size'
+import { offerAgain } from '../node/replicated/class-data'
+import { joinProblem } from '../node/replicated/memory-limits'
+import { encodePartial, readRecord } from '../node/wire/partial-codec'
 import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
-import type { StoreContext } from './core'
+import type { AnyCrdt } from '../types/contract'
+import type { StoreContext } from './context'
 
 const header = [0x4d, 0x58]
 /** With the version and the length of the first part. */

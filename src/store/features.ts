@@ -1,5 +1,5 @@
 /**
- * The code that a store loads only when an option or an event needs it. That of guarantees is listed in `runtimes.ts`.
+ * The code that a store loads only when an option or an event needs it. That of guarantees is listed in `guarantees/runtimes.ts`.
  */
 import { lazy } from './lazy'
 
@@ -11,10 +11,13 @@ export const features = {
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
   // Loaded by their verb
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
-  members: /* @__PURE__ */ lazy('members', () => import('./members-handle')),
+  members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
   // Loaded by the step of a node
-  ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../sync/ranges/ranges')),
-  fragments: /* @__PURE__ */ lazy('large transfers', () => import('../sync/fragments/fragments')),
-  broadcast: /* @__PURE__ */ lazy('serving clients', () => import('../sync/broadcast')),
-  rebase: /* @__PURE__ */ lazy('rejected changes, hidden fields and retired writers', () => import('../node/rebase')),
+  ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),
+  fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),
+  broadcast: /* @__PURE__ */ lazy('serving clients', () => import('../node/sync/broadcast')),
+  rebase: /* @__PURE__ */ lazy(
+    'rejected changes, hidden fields and retired writers',
+    () => import('../node/rebase/rebase'),
+  ),
 } as const

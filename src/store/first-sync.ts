@@ -1,7 +1,7 @@
 /**
  * Whether a store has caught up with the first peer that it heard: what it had then is here.
  */
-import { type CausalContext, countDots, emptyContext, subtractContexts } from '../clock/causal-context'
+import { type CausalContext, countDots, emptyContext, subtractContexts } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { FewMap } from './few'

@@ -4,7 +4,16 @@
  * @packageDocumentation
  */
 
-export type { IncomingChange } from '../node/incoming'
+export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
+export type { RelayOptions } from '../guarantees/eventual/engine-timing'
+export type { LocalHandle } from '../guarantees/eventual/handle'
+export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
+export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
+export type { SessionHandle, SessionOptions, SessionRead, SessionReceipt } from '../guarantees/session/handle'
+export type { CopyOptions, CopyRead } from '../guarantees/strong/engine-copies'
+export type { RecipeResult, StrongHandle, StrongRegisterHandle } from '../guarantees/strong/handle'
+export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from '../guarantees/weak/handle'
+export type { IncomingChange } from '../node/change-filter'
 // What a store is opened with, of its node
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
@@ -23,7 +32,21 @@ export {
   type TransportHost,
   type WaitingForLock,
 } from './adapter'
-export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from './bounded-handle'
+export type { FrameLimits } from './connections/frame'
+// What is said between nodes before they sync
+export type { Grant, Permissions } from './connections/grant'
+export type { Hello } from './connections/hello'
+export type { LinkEnd } from './connections/link'
+export type { LinkLimits, LinksLimits } from './connections/link-limits'
+export {
+  type Admission,
+  type LinkEvents,
+  type LinkedPeer,
+  type Links,
+  type LinksOptions,
+  type LinkTimers,
+  links,
+} from './connections/links'
 // What engines offer
 export {
   type CacheEngine,
@@ -42,35 +65,14 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
-export type { CopyOptions, CopyRead } from './engine-copies'
-export type { RelayOptions } from './engine-gathering'
 export type { FirstSync } from './first-sync'
-export type { FrameLimits } from './frame'
-// What is said between nodes before they sync
-export type { Grant, Permissions } from './grant'
-export type { Hello } from './hello'
-export type { LinkEnd } from './link'
-export type { LinkLimits, LinksLimits } from './link-limits'
-export {
-  type Admission,
-  type LinkEvents,
-  type LinkedPeer,
-  type Links,
-  type LinksOptions,
-  type LinkTimers,
-  links,
-} from './links'
-export type { LocalHandle } from './local-handle'
-export type { StoreMembers, StoreMembersValue } from './members-handle'
 // What a store tells of its work
 export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 export { open } from './open'
 export type { Rejection, StoreLimits, StoreOptions } from './options'
 export type { PageEvent, PageEvents } from './page-events'
 export type { Clock } from './platform'
-export type { QuorumHandle, QuorumRegisterHandle } from './quorum-handle'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
-export type { SessionHandle, SessionOptions, SessionRead, SessionReceipt } from './session-handle'
 export type { DatumStatus, EnginesStatus, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from './status'
 // What an application holds
 export type {
@@ -84,7 +86,5 @@ export type {
   StoreValue,
   StoreVerbs,
 } from './store'
-export type { RecipeResult, StrongHandle, StrongRegisterHandle } from './strong-handle'
 export { checkToken, issueToken, type TokenClaims, type TokenOptions } from './token'
 export type { Subscribe, SubscribeOptions } from './watchers'
-export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from './weak-handle'

@@ -2,24 +2,24 @@
  * Assembles the node of a store from the parts that its schema needs.
  */
 
-import type { Self } from '../base/protocol'
-import type { ChangeFilter } from '../node/incoming'
-import { membershipPart } from '../node/membership'
+import type { Self } from '../core/base/protocol'
+import type { Guarantee } from '../guarantees/catalog'
+import { membershipPart } from '../guarantees/membership/part'
+import { runtimes } from '../guarantees/runtimes'
+import type { ChangeFilter } from '../node/change-filter'
 import type { NodeMachine } from '../node/node'
 import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
-import type { ReplicatedCode } from '../node/rebase'
-import type { Codecs } from '../node/wire'
-import type { Guarantee } from '../policy/guarantees'
-import { messageBytesDefault } from '../sync/item-size'
+import type { ReplicatedCode } from '../node/rebase/rebase'
+import { messageBytesDefault } from '../node/sync/item-size'
+import type { Codecs } from '../node/wire/wire'
+import { linkLimits } from './connections/link-limits'
 import { features } from './features'
-import { linkLimits } from './link-limits'
 import { hasSame } from './make-plan'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { fieldsWith, keysOf } from './plan'
-import { runtimes } from './runtimes'
 
 /** What a node is made with besides the plan and the change filter. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {

@@ -2,17 +2,17 @@
  * Checks a schema and makes its plan, once for all equal schemas.
  */
 
-import { invariant, show } from '../base/error'
-import type { AnyCrdt } from '../crdt/contract'
-import type { Fields } from '../crdt/struct'
-import { openStruct } from '../crdt/struct'
+import { invariant, show } from '../core/base/error'
+import type { Guarantee, Guaranteed } from '../guarantees/catalog'
+import { runtimes } from '../guarantees/runtimes'
+import type { Schema } from '../guarantees/schema'
+import { classOf } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
-import type { Guarantee, Guaranteed } from '../policy/guarantees'
-import type { Schema } from '../policy/schema'
-import { classOf } from '../policy/schema'
+import type { AnyCrdt } from '../types/contract'
+import type { Fields } from '../types/struct'
+import { openStruct } from '../types/struct'
 import { showUncalled } from './options'
 import type { Field, LocalField, Plan } from './plan'
-import { runtimes } from './runtimes'
 
 /** The verbs of a store, and the name that would make a promise of it. */
 const taken = [

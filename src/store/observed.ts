@@ -2,11 +2,11 @@
  * Handles, verbs and engines that tell an observer what is done with them.
  */
 
+import type { Guarantee } from '../guarantees/catalog'
+import type { QuorumMessage } from '../guarantees/quorum/codec'
+import type { Schema } from '../guarantees/schema'
+import type { StrongMessage } from '../guarantees/strong/messages'
 import type { NodeMessage } from '../node/node-message'
-import type { QuorumMessage } from '../node/quorum-wire'
-import type { StrongMessage } from '../node/strong-message'
-import type { Guarantee } from '../policy/guarantees'
-import type { Schema } from '../policy/schema'
 import type { Engines } from './engine-adapter'
 import { propertiesOf } from './made-when-read'
 import type { ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'

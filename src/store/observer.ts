@@ -4,7 +4,7 @@
  * A store without an observer has none of this in its way: handles and engines are wrapped when it is opened, or not at all. Left out:
  * what becomes of it; `meldkit/telemetry` brings it to OpenTelemetry.
  */
-import type { Guarantee } from '../policy/guarantees'
+import type { Guarantee } from '../guarantees/catalog'
 import type { StoreStatus } from './status'
 
 /** What was read or changed. */

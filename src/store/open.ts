@@ -1,33 +1,33 @@
 /**
  * The verb that opens a store: takes the storage, starts a node, connects it, hands out handles.
  *
- * Left out: how its node lives (`lives.ts`), and what an open store can do (`verbs.ts`).
+ * Left out: how its node lives (`supervisor.ts`), and what an open store can do (`verbs.ts`).
  */
 
-import type { OperationId } from '../base/operation-id'
-import type { Outcome } from '../base/outcome'
+import type { OperationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
+import { runtimes } from '../guarantees/runtimes'
+import type { Schema } from '../guarantees/schema'
 import type { NodeReply, NodeRequest } from '../node/node-event'
-import type { Schema } from '../policy/schema'
 import type { CheckedSchema } from './checked-schema'
-import { type OwnedContext, storeContext } from './core'
+import type { Permissions } from './connections/grant'
+import { type Refusals, type RefusalsHost, refusals, rejections } from './connections/refusals'
+import { type OwnedContext, storeContext } from './context'
 import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
-import type { Permissions } from './grant'
 import type { Lazy } from './lazy'
-import { type Supervisor, type SupervisorHost, supervisor } from './lives'
 import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
 import type { Plan } from './plan'
 import { fieldsWith } from './plan'
 import { type Clock, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
-import { type Refusals, type RefusalsHost, refusals, rejections } from './refusals'
 import { type Report, report } from './report'
 import { type Rights, rightsOf } from './rights'
-import { runtimes } from './runtimes'
 import type { StoreStatus } from './status'
 import type { ChangedValues, Store } from './store'
+import { type Supervisor, type SupervisorHost, supervisor } from './supervisor'
 import { storeOf, type VerbParts } from './verbs'
 import { type Waiters, waiters } from './waiters'
 import { watchers } from './watchers'

@@ -3,9 +3,9 @@
  *
  * Members, receipts and the ids of operations rely on it, so a storage that members use is not opened under a new one.
  */
-import { InvariantError, show } from '../base/error'
+import { InvariantError, show } from '../core/base/error'
 import { votersOf } from '../node/members'
-import { decodeMembers } from '../node/members-codec'
+import { decodeMembers } from '../node/wire/members-codec'
 import type { StorageSession } from './adapter'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'

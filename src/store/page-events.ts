@@ -1,7 +1,7 @@
 /**
  * What happens to the page in which a store is open, and to its network: the browser's events, or those of a test.
  *
- * Left out: what a store does then (`lives.ts`), and what transports do (`NetworkEvent`).
+ * Left out: what a store does then (`supervisor.ts`), and what transports do (`NetworkEvent`).
  */
 import type { NetworkEvent } from './adapter'
 

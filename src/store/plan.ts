@@ -2,10 +2,10 @@
  * A schema as the store uses it: one type for each class of replicated data, and the place of each field.
  */
 
-import type { AnyCrdt } from '../crdt/contract'
-import type { Fields, OpenStruct } from '../crdt/struct'
+import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import type { DataClass } from '../node/node-message'
-import type { Guarantee, Guaranteed } from '../policy/guarantees'
+import type { AnyCrdt } from '../types/contract'
+import type { Fields, OpenStruct } from '../types/struct'
 
 /** A field of a schema. */
 export interface Field<Declaration = Guaranteed> {

@@ -3,7 +3,7 @@
  *
  * Left out: networks and disks, which are adapters (`adapter.ts`).
  */
-import { once } from '../base/memo'
+import { once } from '../core/base/memo'
 
 /** Two clocks and timers. */
 export interface Clock {

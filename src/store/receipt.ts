@@ -1,10 +1,10 @@
 /**
  * What a change gives back: its name, how safe it is by now, and a way to wait until it is safer.
  */
-import type { Duration } from '../base/duration'
-import type { OperationId } from '../base/operation-id'
-import type { Outcome } from '../base/outcome'
-import type { ReceiptLevel, ReceiptState } from '../policy/receipt'
+import type { Duration } from '../core/base/duration'
+import type { OperationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
+import type { ReceiptLevel, ReceiptState } from '../guarantees/receipt-level'
 import type { AbortSignalLike } from '../quorum/run-operation'
 
 /** How long a level is awaited. */

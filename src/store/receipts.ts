@@ -1,14 +1,14 @@
 /**
  * Receipts of changes: found by their operation, in this life of a store or a later one.
  */
-import { invariant, show } from '../base/error'
-import { type OperationId, operationIdParts, parseOperationId } from '../base/operation-id'
-import { failed, type Outcome, ok, unknown } from '../base/outcome'
-import { isReplicaId, type ReplicaId, replicaIdParts } from '../clock/replica-id'
+import { invariant, show } from '../core/base/error'
+import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
+import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
+import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
+import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
-import { classOfOperation, receiptIn, rejectionOf } from '../node/receipts'
-import { isReached, type ReceiptLevel, type ReceiptState } from '../policy/receipt'
-import type { StoreContext } from './core'
+import { classOfOperation, receiptIn, rejectionOf } from '../node/replicated/receipts'
+import type { StoreContext } from './context'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline } from './waiters'
 

@@ -3,16 +3,16 @@
  *
  * Left out: telling anybody (`watchers.ts`). Nothing is computed before somebody asks for the first time.
  */
-import { contextLeq, countDots } from '../clock/causal-context'
-import type { AnyCrdt } from '../crdt/contract'
-import type { StructState } from '../crdt/struct'
-import type { ClassState } from '../node/class-state'
+import { contextLeq, countDots } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
+import type { ClassState } from '../node/replicated/class-state'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
+import type { AnyCrdt } from '../types/contract'
+import type { StructState } from '../types/struct'
+import type { Ended } from './connections/peer-events'
 import type { FewSet } from './few'
 import type { FirstSync } from './first-sync'
-import type { Ended } from './peer-events'
 import type { LocalField } from './plan'
 import type { Clock } from './platform'
 import type { DatumStatus, EnginesStatus, PeerStatus, StorageStatus, StoreStatus } from './status'

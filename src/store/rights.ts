@@ -3,10 +3,10 @@
  *
  * What a server said last holds while it is away. Left out: what others may do here, see `access.ts`.
  */
-import { InvariantError, show } from '../base/error'
+import { InvariantError, show } from '../core/base/error'
+import { type Grant, includes } from './connections/grant'
+import type { LinkedPeer } from './connections/links'
 import { FewMap } from './few'
-import { type Grant, includes } from './grant'
-import type { LinkedPeer } from './links'
 import type { Plan } from './plan'
 
 /** What a store may change. */

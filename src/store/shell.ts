@@ -2,24 +2,24 @@
  * Runs a node: gives it events with the time and a random number, and carries out what it asks for, in order.
  *
  * A step never begins inside another. What a local change causes outside is done after the change, in a microtask, together
- * with that of other changes; what came from outside is taken in one event at a time (`turns.ts`). Left out: what handles and
+ * with that of other changes; what came from outside is taken in one event at a time (`inbound-queue.ts`). Left out: what handles and
  * receipts make of it, and connections, which are given.
  */
 
-import { InvariantError } from '../base/error'
-import { type OperationId, operationId } from '../base/operation-id'
-import type { Outcome } from '../base/outcome'
+import { InvariantError } from '../core/base/error'
+import { type OperationId, operationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
 import type { NodeMachine } from '../node/node'
 import type { NodeEffect, NodeEvent, NodeReply, NodeRequest, PeerEvent } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { Disk } from './disk'
+import { type InboundQueue, inboundQueue } from './inbound-queue'
 import type { Suspended } from './lazy'
 import { NotLoadedError, suspended } from './lazy'
 import { type Clock, soon } from './platform'
 import { namedTimers, type Timers } from './timers'
-import { type InboundQueue, inboundQueue } from './turns'
 
 /** What a shell needs. */
 export interface ShellOptions {

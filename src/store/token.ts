@@ -3,11 +3,11 @@
  *
  * Left out: other algorithms, and who a user is. The backend that signs people in issues the token; `authorize` checks it.
  */
-import { type Duration, duration } from '../base/duration'
-import { invariant } from '../base/error'
-import { fromBase64Url, toBase64Url } from '../codec/base64url'
-import type { Hello } from './hello'
-import type { Admission } from './links'
+import { type Duration, duration } from '../core/base/duration'
+import { invariant } from '../core/base/error'
+import { fromBase64Url, toBase64Url } from '../core/codec/base64url'
+import type { Hello } from './connections/hello'
+import type { Admission } from './connections/links'
 import { checkNames } from './options'
 import { isNameOf } from './own-name'
 

@@ -3,9 +3,9 @@
  *
  * Each is a question that is asked again after every batch of events. Left out: what the questions are.
  */
-import { type Duration, duration } from '../base/duration'
-import type { Outcome } from '../base/outcome'
-import { sharedListener } from '../base/shared-listener'
+import { type Duration, duration } from '../core/base/duration'
+import type { Outcome } from '../core/base/outcome'
+import { sharedListener } from '../core/base/shared-listener'
 import type { AbortSignalLike } from '../quorum/run-operation'
 import { FewMap, FewSet } from './few'
 import type { Clock } from './platform'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Duration, duration } from '../../src/base/duration'
+import { type Duration, duration } from '../../src/core/base/duration'
 
 describe('a duration', () => {
   test.each([

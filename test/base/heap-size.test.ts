@@ -1,8 +1,8 @@
 // How much memory values take, about: what is counted once, what is counted anew, and what is left out.
 
 import { expect, test } from 'vitest'
-import { heapSize } from '../../src/base/heap-size'
-import { emptyLog, logPush } from '../../src/collections/log'
+import { heapSize } from '../../src/core/base/heap-size'
+import { emptyLog, logPush } from '../../src/core/collections/log'
 
 test('text, lists and records count with all that is in them', () => {
   expect(heapSize('a'.repeat(1000))).toBeGreaterThanOrEqual(2000)

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { exp, ln } from '../../src/base/math'
+import { exp, ln } from '../../src/core/base/math'
 
 /** Far more digits than needed, by big integers: x = m * 2^k exactly, ln m by the atanh series at 200 bits. */
 const one = 1n << 200n

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { InvariantError } from '../../src/base/error'
-import { type OperationId, operationId, operationIdParts, parseOperationId } from '../../src/base/operation-id'
-import { failed, mapOutcome, type Outcome, ok, unknown } from '../../src/base/outcome'
+import { InvariantError } from '../../src/core/base/error'
+import { type OperationId, operationId, operationIdParts, parseOperationId } from '../../src/core/base/operation-id'
+import { failed, mapOutcome, type Outcome, ok, unknown } from '../../src/core/base/outcome'
 
 describe('an outcome', () => {
   const operation = operationId('alice', 3)

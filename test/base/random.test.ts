@@ -10,7 +10,7 @@ import {
   randomPick,
   randomShuffle,
   randomSplit,
-} from '../../src/base/random'
+} from '../../src/core/base/random'
 
 const seeds = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER })
 

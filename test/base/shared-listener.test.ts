@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import { sharedListener } from '../../src/base/shared-listener'
+import { sharedListener } from '../../src/core/base/shared-listener'
 
 const onTick = sharedListener((source: EventEmitter, tell) => {
   source.on('tick', tell)

@@ -3,7 +3,7 @@
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { messagePort } from 'meldkit/transport/message-port'
 import { expect, test } from 'vitest'
-import type { LifeLocksLike } from '../../src/transport/life-lock'
+import type { LifeLocksLike } from '../../src/adapters/transport/liveness-lock'
 import { behavesAsTransport, recordingHost, until } from '../transport/support'
 import { fresh, tab } from './support'
 

@@ -3,8 +3,8 @@
 import { Window } from 'happy-dom'
 import { type History, historyHtml, type Operation, type Verdict } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { historyLayout } from '../../src/check/history-layout'
-import { durationText, numberText } from '../../src/check/report-text'
+import { historyLayout } from '../../src/lab/check/history-layout'
+import { durationText, numberText } from '../../src/lab/check/report-text'
 import { hostileTexts, outsideReferences, tagProblems } from '../support/html'
 
 const base = { key: 'x', outcome: 'ok' } as const

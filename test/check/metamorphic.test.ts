@@ -11,7 +11,7 @@ import {
   versionStaleness,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { removableGroups } from '../../src/check/shrink-history'
+import { removableGroups } from '../../src/lab/check/shrink-history'
 import { byDepth } from '../support/depth'
 import { type Dice, diceFrom, seed } from './support/dice'
 import { casRegister, type NaiveObject, naiveObjects, register } from './support/naive-objects'

@@ -3,7 +3,7 @@
 import { InvariantError } from 'meldkit'
 import type { Operation } from 'meldkit/check'
 import { expect, test } from 'vitest'
-import { byCall, wellFormed } from '../../src/check/well-formed'
+import { byCall, wellFormed } from '../../src/lab/check/well-formed'
 
 const read: Operation = { process: 'a', key: 'x', name: 'read', output: 0, outcome: 'ok', call: 1, return: 2 }
 

@@ -1,10 +1,10 @@
 // `meldkit check` without a process: what it says about histories of all formats, and about files that are none.
 
 import { describe, expect, test } from 'vitest'
-import { decide } from '../../src/cli/check-command'
-import { command } from '../../src/cli/command'
-import { modelOf } from '../../src/cli/models'
-import { progressBar } from '../../src/cli/progress'
+import { decide } from '../../src/lab/cli/check-command'
+import { command } from '../../src/lab/cli/command'
+import { modelOf } from '../../src/lab/cli/models'
+import { progressBar } from '../../src/lab/cli/progress'
 import { fakeShell } from './fake-shell'
 
 const operation = (process: string, name: string, call: number, rest: object) =>

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { eventual, guarantees, pnCounter, register, strong } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { command } from '../../src/cli/command'
+import { command } from '../../src/lab/cli/command'
 import { root } from '../support/source'
 import { type FakeMachine, fakeShell } from './fake-shell'
 

@@ -1,7 +1,7 @@
 // Files as people save them become the same text.
 
 import { expect, test } from 'vitest'
-import { fileText } from '../../src/cli/file-text'
+import { fileText } from '../../src/lab/cli/file-text'
 
 const text = '{"name":"größe 名 👩‍🔬 \ufffd"}\n# the end\n'
 const utf16 = (value: string) => Buffer.from(value, 'utf16le')

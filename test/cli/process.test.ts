@@ -21,7 +21,7 @@ const elsewhere = mkdtempSync(join(tmpdir(), 'meldkit-cli-'))
 beforeAll(() =>
   build({
     absWorkingDir: root,
-    entryPoints: ['src/cli/main.ts'],
+    entryPoints: ['src/lab/cli/main.ts'],
     outfile: bundle,
     bundle: true,
     platform: 'node',

@@ -4,8 +4,8 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { command } from '../../src/cli/command'
-import { nodeShell } from '../../src/cli/node-shell'
+import { command } from '../../src/lab/cli/command'
+import { nodeShell } from '../../src/lab/cli/node-shell'
 import { root } from '../support/source'
 
 const folder = process.env.MELDKIT_HISTORIES ?? join(root, '../shared/histories')

@@ -2,9 +2,9 @@
 
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { command } from '../../src/cli/command'
-import { loadModule } from '../../src/cli/load-module'
-import type { AnyScenario } from '../../src/simulate/scenario'
+import { command } from '../../src/lab/cli/command'
+import { loadModule } from '../../src/lab/cli/load-module'
+import type { AnyScenario } from '../../src/lab/simulate/scenario'
 import { type FakeMachine, fakeShell } from './fake-shell'
 import { fixtures } from './fixtures'
 

@@ -15,9 +15,9 @@ import {
   rangeContext,
   subtractContexts,
   versionOf,
-} from '../../src/clock/causal-context'
-import { counterMax, type Dot, dotText } from '../../src/clock/dot'
-import { replicaId } from '../../src/clock/replica-id'
+} from '../../src/core/clock/causal-context'
+import { counterMax, type Dot, dotText } from '../../src/core/clock/dot'
+import { replicaId } from '../../src/core/clock/replica-id'
 
 const ids = ['alice', 'bob', '__proto__'].map(name => replicaId(name))
 const dots: fc.Arbitrary<readonly Dot[]> = fc.array(

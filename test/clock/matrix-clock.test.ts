@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { dot } from '../../src/clock/dot'
+import { dot } from '../../src/core/clock/dot'
 import {
   isStable,
   joinMatrices,
@@ -8,10 +8,10 @@ import {
   matrixClock,
   matrixUpdate,
   stableVector,
-} from '../../src/clock/matrix-clock'
-import { type ReplicaId, replicaId } from '../../src/clock/replica-id'
-import { emptyReplicaMap } from '../../src/clock/replica-map'
-import { counterOf, versionLeq, versionVector } from '../../src/clock/version-vector'
+} from '../../src/core/clock/matrix-clock'
+import { type ReplicaId, replicaId } from '../../src/core/clock/replica-id'
+import { emptyReplicaMap } from '../../src/core/clock/replica-map'
+import { counterOf, versionLeq, versionVector } from '../../src/core/clock/version-vector'
 import { deepFreeze } from './history'
 
 const ids = ['alice', 'bob', 'carol'].map(name => replicaId(name))

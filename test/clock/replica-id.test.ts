@@ -1,7 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { InvariantError } from '../../src/base/error'
-import { isReplicaId, isWellFormed, replicaId, replicaIdLengthMax, replicaIdParts } from '../../src/clock/replica-id'
+import { InvariantError } from '../../src/core/base/error'
+import {
+  isReplicaId,
+  isWellFormed,
+  replicaId,
+  replicaIdLengthMax,
+  replicaIdParts,
+} from '../../src/core/clock/replica-id'
 
 const most = 2 ** 53 - 1
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { InvariantError } from '../../src/base/error'
-import { counterMax } from '../../src/clock/dot'
-import { replicaId } from '../../src/clock/replica-id'
+import { InvariantError } from '../../src/core/base/error'
+import { counterMax } from '../../src/core/clock/dot'
+import { replicaId } from '../../src/core/clock/replica-id'
 import {
   compareVersions,
   counterOf,
@@ -10,7 +10,7 @@ import {
   type VersionVector,
   versionLeq,
   versionVector,
-} from '../../src/clock/version-vector'
+} from '../../src/core/clock/version-vector'
 
 const vectors: fc.Arbitrary<VersionVector> = fc
   .dictionary(fc.constantFrom('alice', 'bob', 'carol', '__proto__'), fc.integer({ min: 1, max: 4 }))

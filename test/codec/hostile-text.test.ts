@@ -3,7 +3,7 @@
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packer } from '../../src/codec/pack'
+import { packer } from '../../src/core/codec/pack'
 import {
   DecodeError,
   type Delta,
@@ -19,9 +19,9 @@ import {
   toJson,
   view,
 } from '../../src/index'
-import { comparePositions } from '../../src/sequence/run'
-import type { Span } from '../../src/sequence/span'
-import { eachSpan } from '../../src/sequence/span-tree'
+import { comparePositions } from '../../src/types/sequences/run'
+import type { Span } from '../../src/types/sequences/span'
+import { eachSpan } from '../../src/types/sequences/span-tree'
 import { byDepth } from '../support/depth'
 import { readGoldens } from './golden-file'
 import { bytesOfBody, framed, readerOf, varint } from './support'

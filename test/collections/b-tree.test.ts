@@ -9,12 +9,18 @@ import {
   bTreeReplace,
   bTreeSize,
   bTreeSplice,
-} from '../../src/collections/b-tree'
-import { bTreeConcat, bTreeSlice } from '../../src/collections/b-tree-concat'
-import { bTreeDiff } from '../../src/collections/b-tree-diff'
-import { bTreeEditor } from '../../src/collections/b-tree-editor'
-import type { BTreeNode, Measure } from '../../src/collections/b-tree-node'
-import { bTreeBisect, bTreeItems, bTreeItemsBackward, bTreeSearch, bTreeSum } from '../../src/collections/b-tree-search'
+} from '../../src/core/collections/b-tree'
+import { bTreeConcat, bTreeSlice } from '../../src/core/collections/b-tree-concat'
+import { bTreeDiff } from '../../src/core/collections/b-tree-diff'
+import { bTreeEditor } from '../../src/core/collections/b-tree-editor'
+import type { BTreeNode, Measure } from '../../src/core/collections/b-tree-node'
+import {
+  bTreeBisect,
+  bTreeItems,
+  bTreeItemsBackward,
+  bTreeSearch,
+  bTreeSum,
+} from '../../src/core/collections/b-tree-search'
 
 const sum: Measure<number, number> = { zero: 0, of: n => n, plus: (a, b) => a + b }
 const group: Measure<number, number> = { ...sum, minus: (a, b) => a - b }

@@ -8,10 +8,10 @@ import {
   champSet,
   champUpdate,
   emptyChamp,
-} from '../../src/collections/champ'
-import { eachDifference } from '../../src/collections/champ-diff'
-import { champsEqual, type JoinCases, joinChamps } from '../../src/collections/champ-join'
-import { compareKeys, type Scalar } from '../../src/collections/key'
+} from '../../src/core/collections/champ'
+import { eachDifference } from '../../src/core/collections/champ-diff'
+import { champsEqual, type JoinCases, joinChamps } from '../../src/core/collections/champ-join'
+import { compareKeys, type Scalar } from '../../src/core/collections/key'
 import { expectCanonical, hardKeys, shape } from './champ-support'
 
 type Numbers = Champ<Scalar, number>

@@ -1,8 +1,8 @@
 // Keys that are hard on a hash map, and what every node of a canonical one must be.
 
 import { expect } from 'vitest'
-import { type AnyChamp, bitAt, champEntries, dataLength, popcount } from '../../src/collections/champ'
-import { hashKey, type Scalar } from '../../src/collections/key'
+import { type AnyChamp, bitAt, champEntries, dataLength, popcount } from '../../src/core/collections/champ'
+import { hashKey, type Scalar } from '../../src/core/collections/key'
 
 const prime = 0x01000193
 /** The state of FNV-1a before the first unit of a text: the avalanche at its end is a bijection, so it can be undone. */

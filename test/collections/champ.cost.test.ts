@@ -1,9 +1,9 @@
 // What joins and floods of colliding keys cost, counted in nodes and in steps.
 
 import { describe, expect, test } from 'vitest'
-import { type Champ, champDelete, champGet, champOf, champSet, champUpdate } from '../../src/collections/champ'
-import { joinChamps } from '../../src/collections/champ-join'
-import { hashKey, type Scalar } from '../../src/collections/key'
+import { type Champ, champDelete, champGet, champOf, champSet, champUpdate } from '../../src/core/collections/champ'
+import { joinChamps } from '../../src/core/collections/champ-join'
+import { hashKey, type Scalar } from '../../src/core/collections/key'
 import { byDepth } from '../support/depth'
 import { stepsOf } from '../support/steps'
 import { doubleFlood, expectCanonical, flood, shape } from './champ-support'

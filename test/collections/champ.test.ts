@@ -11,10 +11,10 @@ import {
   champUpdate,
   emptyChamp,
   sortedEntries,
-} from '../../src/collections/champ'
-import { champFrom } from '../../src/collections/champ-build'
-import { champSlice } from '../../src/collections/champ-part'
-import { compareKeys, type Scalar } from '../../src/collections/key'
+} from '../../src/core/collections/champ'
+import { champFrom } from '../../src/core/collections/champ-build'
+import { champSlice } from '../../src/core/collections/champ-part'
+import { compareKeys, type Scalar } from '../../src/core/collections/key'
 import { byDepth } from '../support/depth'
 import { doubleFlood, expectCanonical, flood, hardKeys, shape, slotMates } from './champ-support'
 

@@ -9,7 +9,7 @@ import {
   logGet,
   logItems,
   logPush,
-} from '../../src/collections/log'
+} from '../../src/core/collections/log'
 
 const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
 

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type OrderedMap, orderedMap } from '../../src/collections/ordered-map'
+import { type OrderedMap, orderedMap } from '../../src/core/collections/ordered-map'
 
 const step = fc.tuple(fc.constantFrom('set', 'set', 'own', 'delete'), fc.integer({ min: 0, max: 40 }), fc.nat(9))
 

@@ -8,9 +8,9 @@ import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { redisCache, redisRelay, redisStrong } from 'meldkit/engine/redis'
 import type { RelayListener } from 'meldkit/store'
 import { afterEach, expect, test, vi } from 'vitest'
-import { answers } from '../../src/engine/answers'
-import type { Session } from '../../src/engine/postgres-session'
-import { wake } from '../../src/engine/postgres-wake'
+import { answers } from '../../src/adapters/engine/answers'
+import type { Session } from '../../src/adapters/engine/postgres-session'
+import { wake } from '../../src/adapters/engine/postgres-wake'
 import { heldTimers } from '../support/timers'
 
 const listener: RelayListener = { message() {}, gap() {}, connected() {} }

@@ -1,8 +1,8 @@
 // Reads of copies that lag behind, several at once: an engine with copies that is only played.
 
 import { expect, test } from 'vitest'
+import { copyReader } from '../../src/guarantees/strong/engine-copies'
 import type { EngineCopies } from '../../src/store/engine-adapter'
-import { copyReader } from '../../src/store/engine-copies'
 import { systemClock } from '../../src/store/platform'
 import { waiters } from '../../src/store/waiters'
 

@@ -1,8 +1,8 @@
 // Watching etcd when its revisions go back, as after a restore from a backup: a cluster that is only played.
 
 import { expect, test } from 'vitest'
-import type { EtcdCluster } from '../../src/engine/etcd-cluster'
-import { type EtcdState, watchEtcd } from '../../src/engine/etcd-watch'
+import type { EtcdCluster } from '../../src/adapters/engine/etcd-cluster'
+import { type EtcdState, watchEtcd } from '../../src/adapters/engine/etcd-watch'
 import type { EngineEntry } from '../../src/store/engine-adapter'
 
 test('who watches is told what there is when revisions go back', async () => {

@@ -1,9 +1,9 @@
 // A stream of NATS that has lost its end while its servers were away, in which others have written as much again: one that is only played.
 
 import { expect, test } from 'vitest'
-import { followStream } from '../../src/engine/nats-follow'
-import type { NatsClient, NatsLink } from '../../src/engine/nats-link'
-import { streamPlace } from '../../src/engine/nats-stream'
+import { followStream } from '../../src/adapters/engine/nats-follow'
+import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
+import { streamPlace } from '../../src/adapters/engine/nats-stream'
 
 interface Stored {
   readonly data: Uint8Array

@@ -1,8 +1,8 @@
 // Strong data in a stream of NATS that has lost its end, as when all its servers lost their power: a stream that is only played.
 
 import { expect, test } from 'vitest'
-import type { NatsClient, NatsLink } from '../../src/engine/nats-link'
-import { strongOver } from '../../src/engine/nats-strong'
+import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
+import { strongOver } from '../../src/adapters/engine/nats-strong'
 
 interface Stored {
   readonly seq: number

@@ -3,8 +3,7 @@
 
 import { casRegisterModel, checkLinearizable, historyRecorder, type Verdict, verdictText } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { randomFrom, randomInt } from '../../src/base/random'
-import type { NatsClient } from '../../src/engine/nats-link'
+import type { NatsClient } from '../../src/adapters/engine/nats-link'
 import {
   appendValue,
   isCounting,
@@ -12,7 +11,8 @@ import {
   tidyValue,
   type ValuePlace,
   type Written,
-} from '../../src/engine/nats-value'
+} from '../../src/adapters/engine/nats-value'
+import { randomFrom, randomInt } from '../../src/core/base/random'
 
 const place: ValuePlace = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
 

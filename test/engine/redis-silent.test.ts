@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'vitest'
-import { redisLink } from '../../src/engine/redis-link'
+import { redisLink } from '../../src/adapters/engine/redis-link'
 
 // The client asks for the state of the server itself before it takes a connection for one.
 test.concurrent.for([

@@ -5,7 +5,7 @@ import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type RelayEngine } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { decodePart } from '../../src/store/engine-parts'
+import { decodePart } from '../../src/guarantees/eventual/engine-chunks'
 import { ownTime } from '../store/support'
 
 const schema = { likes: eventual(pnCounter()) }

@@ -12,11 +12,18 @@ import {
   type TextEdit,
   type TextState,
 } from 'meldkit'
-import { dropElements } from '../../src/sequence/drop'
-import { deleteAt, edit, finish } from '../../src/sequence/editor'
-import { makeSpan, partOf, type Span } from '../../src/sequence/span'
-import { eachSpan, treeOf } from '../../src/sequence/span-tree'
-import { deleteDelta, makePending, makePiece, makeState, noWriterLog, type Piece } from '../../src/sequence/state'
+import { dropElements } from '../../src/types/sequences/drop'
+import { deleteAt, edit, finish } from '../../src/types/sequences/editor'
+import { makeSpan, partOf, type Span } from '../../src/types/sequences/span'
+import { eachSpan, treeOf } from '../../src/types/sequences/span-tree'
+import {
+  deleteDelta,
+  makePending,
+  makePiece,
+  makeState,
+  noWriterLog,
+  type Piece,
+} from '../../src/types/sequences/state'
 import type { Fixture } from '../arbitraries/model'
 import { textFixture } from '../arbitraries/text'
 import type { TextOp } from '../sequence/naive-text'

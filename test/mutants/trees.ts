@@ -9,12 +9,12 @@ import {
   type Tree,
   type TreeState,
 } from 'meldkit'
-import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/collections/champ'
-import { type TreeRules, treeWith } from '../../src/sequence/tree'
-import { type Chunk, isWithin, opsOf, type Placed, placedBy, replay } from '../../src/sequence/tree-log'
-import { compareOps, type NodeId, type Op, type Place } from '../../src/sequence/tree-moves'
-import { makeStep, type Position, positionBetween } from '../../src/sequence/tree-position'
-import { movesIn } from '../../src/sequence/tree-shape'
+import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/core/collections/champ'
+import { type TreeRules, treeWith } from '../../src/types/sequences/tree/tree'
+import { type Chunk, isWithin, opsOf, type Placed, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
+import { compareOps, type NodeId, type Op, type Place } from '../../src/types/sequences/tree/tree-moves'
+import { makeStep, type Position, positionBetween } from '../../src/types/sequences/tree/tree-position'
+import { movesIn } from '../../src/types/sequences/tree/tree-shape'
 import { lwwFixture } from '../arbitraries/registers'
 import { treeFixture } from '../arbitraries/tree'
 import { broken, type Mutant, mutant } from './mutant'

@@ -1,7 +1,7 @@
 // Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then there is silence.
 
 import { expect, test } from 'vitest'
-import { receiptIn } from '../../src/node/receipts'
+import { receiptIn } from '../../src/node/replicated/receipts'
 import { byDepth } from '../support/depth'
 import { connectionMutants } from './mutants/connections'
 import { connections } from './support/connections'

@@ -28,7 +28,7 @@ import {
   summaryWriter,
   summed,
   translated,
-} from '../../src/node/edition'
+} from '../../src/node/replicated/edition'
 import { deltaOf } from '../../src/replica/replica'
 
 const Page = openStruct({

@@ -2,11 +2,11 @@
 
 import { addWinsSet, operationId, quorum, register, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { ChangeFilter } from '../../src/node/incoming'
+import { copiesOf } from '../../src/guarantees/quorum/copy'
+import type { StrongAsk } from '../../src/guarantees/strong/messages'
+import type { ChangeFilter } from '../../src/node/change-filter'
 import { votersOf } from '../../src/node/members'
 import type { AskName } from '../../src/node/node-message'
-import { copiesOf } from '../../src/node/quorum-copy'
-import type { StrongAsk } from '../../src/node/strong-message'
 import type { NodeMessage, NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 

@@ -2,7 +2,7 @@
 
 import { change, encode, fromJson, type Json, lwwRegister, openStruct, replica, toJson } from 'meldkit'
 import { expect, test } from 'vitest'
-import { load } from '../../src/node/load'
+import { load } from '../../src/node/replicated/load'
 
 test('a record is read whose content is beyond the limits of decoding', () => {
   const Notes = openStruct({ note: lwwRegister<Json>('') })

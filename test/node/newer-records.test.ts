@@ -2,11 +2,11 @@
 
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, openStruct, pnCounter, register, strong, view } from 'meldkit' // biome-ignore format: one line
 import { describe, expect, test } from 'vitest'
-import { seal } from '../../src/codec/envelope'
-import { fingerprintOf } from '../../src/crdt/shape'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { seal } from '../../src/core/codec/envelope'
 import { status } from '../../src/node/status'
-import { memoryStorage } from '../../src/storage/memory'
 import { open } from '../../src/store/index'
+import { fingerprintOf } from '../../src/types/shape'
 import { until } from '../store/support'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'

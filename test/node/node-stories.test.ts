@@ -12,9 +12,9 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { valueOfDatum, withChange } from '../../src/node/datum'
+import { valueOfDatum, withChange } from '../../src/guarantees/strong/register-value'
 import type { NodeReply } from '../../src/node/node-event'
-import { receiptIn } from '../../src/node/receipts'
+import { receiptIn } from '../../src/node/replicated/receipts'
 import { status } from '../../src/node/status'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'

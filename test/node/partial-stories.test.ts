@@ -2,7 +2,7 @@
 
 import { addWinsSet, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { emptyPartial, peersOf } from '../../src/node/partial-state'
+import { emptyPartial, peersOf } from '../../src/node/replicated/partial-state'
 import { status } from '../../src/node/status'
 import type { NodeRequest } from './support/full-node'
 import { encodeMessage } from './support/full-node'

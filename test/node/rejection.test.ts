@@ -15,7 +15,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { ChangeFilter } from '../../src/node/incoming'
+import type { ChangeFilter } from '../../src/node/change-filter'
 import { type Network, network } from './support/pair'
 
 const Board = struct({

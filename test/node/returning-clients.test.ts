@@ -2,8 +2,8 @@
 
 import { change, compact, diff, type Edit, encode, merge, operationId, replica, text, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { joinsOf } from '../../src/node/aside'
-import { editionOf } from '../../src/node/edition'
+import { joinsOf } from '../../src/node/replicated/deferred-merge'
+import { editionOf } from '../../src/node/replicated/edition'
 import { connections } from './support/connections'
 import type { NodeOptions } from './support/full-node'
 import { dice } from './support/reliable-run'

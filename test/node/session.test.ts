@@ -2,7 +2,7 @@
 
 import { addWinsSet, lwwRegister, type SessionToken, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import { isTokenLong, missingIn, tokenIn } from '../../src/node/session'
+import { isTokenLong, missingIn, tokenIn } from '../../src/guarantees/session/frontier'
 import { type Network, network } from './support/pair'
 
 const Tags = struct({ tags: addWinsSet<string>() })

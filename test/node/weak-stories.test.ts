@@ -2,12 +2,12 @@
 
 import { type Json, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { WeakMessage } from '../../src/node/weak-codec'
-import { decodeNews, encodeNews } from '../../src/node/weak-codec'
-import { liveNews } from '../../src/node/weak-send'
-import type { WeakDatum, WeakTimes } from '../../src/node/weak-state'
-import { latestOf, shownOf } from '../../src/node/weak-state'
-import { randomBits } from '../../src/simulate/keyed-random'
+import type { WeakMessage } from '../../src/guarantees/weak/codec'
+import { decodeNews, encodeNews } from '../../src/guarantees/weak/codec'
+import { liveNews } from '../../src/guarantees/weak/send'
+import type { WeakDatum, WeakTimes } from '../../src/guarantees/weak/state'
+import { latestOf, shownOf } from '../../src/guarantees/weak/state'
+import { randomBits } from '../../src/lab/simulate/keyed-random'
 import { byDepth } from '../support/depth'
 import { type Network, network, pairOf } from './support/pair'
 

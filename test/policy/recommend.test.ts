@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'
 import { type DatumAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { declarationText } from '../../src/policy/declaration-text'
+import { declarationText } from '../../src/planner/declaration-text'
 import { root } from '../support/source'
 
 const all: readonly DatumAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(

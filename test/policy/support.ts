@@ -2,7 +2,7 @@
 
 import { view } from 'meldkit'
 import { type Action, type Run, runSchedule } from 'meldkit/simulate'
-import { ageIn } from '../../src/node/age'
+import { ageIn } from '../../src/guarantees/bounded/age'
 import { Eventual, type Request } from '../node/support/cluster-request'
 import { node } from '../node/support/full-node'
 import { type ClusterMachine, nodeCluster } from '../node/support/node-cluster'

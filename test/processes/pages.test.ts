@@ -7,8 +7,8 @@ import { type Browser, type BrowserContext, chromium as engine, type Page } from
 import { afterAll, beforeAll, expect, test } from 'vitest'
 // @ts-expect-error A script, which has no types.
 import { chromium } from '../../scripts/chromium.mjs'
+import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { open } from '../../src/store/index'
-import { webSocketServer } from '../../src/transport/websocket-server'
 import { pageScript } from './support/page-script'
 import { type PageStore, schema } from './support/presence-schema'
 

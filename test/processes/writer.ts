@@ -2,7 +2,7 @@
 // the same number, so that half of one would show.
 
 import { writeSync } from 'node:fs'
-import { classicLevelStorage } from '../../src/storage/classic-level'
+import { classicLevelStorage } from '../../src/adapters/storage/classic-level'
 
 const [, , folder = '', from = '0', mistake] = process.argv
 const session = await classicLevelStorage(folder).open()

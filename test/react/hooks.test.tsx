@@ -4,10 +4,10 @@
 import { StrictMode, useState } from 'react'
 import { flushSync } from 'react-dom'
 import { describe, expect, test, vi } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import type { Live } from '../../src/react/index'
 import { useDatum, useStatus, useView } from '../../src/react/index'
 import { systemClock } from '../../src/store/platform'
-import { inProcessHub } from '../../src/transport/in-process'
 import { doing, openShop, type ShopStore, show, type } from './support'
 
 /** A component that shows a hook's result, and remembers each one. */

@@ -5,8 +5,8 @@ import { StrictMode } from 'react'
 import { expect, test, vi } from 'vitest'
 import { Cart } from '../../examples/next/cart'
 import { ShopProvider } from '../../examples/next/shop'
+import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
 import { useDatum, useStatus, useView } from '../../src/react/index'
-import { indexedDbStorage } from '../../src/storage/indexed-db'
 import { html } from './support'
 
 test('the server opens nothing, and renders a placeholder', () => {

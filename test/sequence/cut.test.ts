@@ -2,9 +2,9 @@
 
 import { type AnyCrdt, type Delta, encode } from 'meldkit'
 import { expect, test } from 'vitest'
-import { emptyContext } from '../../src/clock/causal-context'
+import { emptyContext } from '../../src/core/clock/causal-context'
+import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
 import { makeDelta } from '../../src/replica/replica'
-import { decodeState, encodeState } from '../../src/sync/fragments/fragment'
 import { history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'
 

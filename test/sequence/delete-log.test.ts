@@ -18,7 +18,7 @@ import {
   partOfDeletion,
   pushDeletion,
   withoutDeletions,
-} from '../../src/sequence/delete-log'
+} from '../../src/types/sequences/delete-log'
 
 /** What each dot deletes, dot by dot: the meaning of a log, whatever its entries. */
 function meaning(log: Iterable<Deletion>): readonly string[] {

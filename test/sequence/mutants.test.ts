@@ -2,7 +2,7 @@
 
 import { at, change, merge, orMap, replica, type Text, type TextState, text, versionOf, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { makePending, makeState } from '../../src/sequence/state'
+import { makePending, makeState } from '../../src/types/sequences/state'
 
 const Note = text()
 

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Replacement, replacements } from '../../src/sequence/myers'
+import { type Replacement, replacements } from '../../src/types/sequences/myers'
 
 const scriptOf = (old: string, next: string) => replacements(old.length, next.length, (i, j) => old[i] === next[j])
 

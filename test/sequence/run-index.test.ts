@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { replicaId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { makeRun, type Run, right, rootRun } from '../../src/sequence/run'
+import { makeRun, type Run, right, rootRun } from '../../src/types/sequences/run'
 import {
   addRun,
   countRuns,
@@ -13,7 +13,7 @@ import {
   nextStart,
   type RunIndex,
   runIndexOf,
-} from '../../src/sequence/run-index'
+} from '../../src/types/sequences/run-index'
 import { byDepth } from '../support/depth'
 
 const alice = replicaId('alice')

@@ -3,8 +3,8 @@
 import fc from 'fast-check'
 import { replicaId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { makeRun, right, rootRun } from '../../src/sequence/run'
-import { makeSpan, type Span } from '../../src/sequence/span'
+import { makeRun, right, rootRun } from '../../src/types/sequences/run'
+import { makeSpan, type Span } from '../../src/types/sequences/span'
 import {
   eachSpan,
   firstSpan,
@@ -16,7 +16,7 @@ import {
   spanAt,
   splice,
   treeOf,
-} from '../../src/sequence/span-tree'
+} from '../../src/types/sequences/span-tree'
 import { byDepth } from '../support/depth'
 
 const run = makeRun(replicaId('alice'), 1, rootRun, 0, right)

@@ -3,10 +3,10 @@
 import fc from 'fast-check'
 import { change, merge, type Replica, replica, type TreeNode, tree, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { treeWith } from '../../src/sequence/tree'
-import { chunkLength, isWithin, opsOf, placedBy, placeOf, replay } from '../../src/sequence/tree-log'
-import { compareOps, type Op } from '../../src/sequence/tree-moves'
-import { positionBetween } from '../../src/sequence/tree-position'
+import { treeWith } from '../../src/types/sequences/tree/tree'
+import { chunkLength, isWithin, opsOf, placedBy, placeOf, replay } from '../../src/types/sequences/tree/tree-log'
+import { compareOps, type Op } from '../../src/types/sequences/tree/tree-moves'
+import { positionBetween } from '../../src/types/sequences/tree/tree-position'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const nodes = ['1@a', '2@a', '3@a', '4@a']

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { change, merge, type NodeId, type Replica, type ReplicaId, replica, tree, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { comparePositions, type Position, positionBetween } from '../../src/sequence/tree-position'
+import { comparePositions, type Position, positionBetween } from '../../src/types/sequences/tree/tree-position'
 import { byDepth } from '../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)

@@ -2,7 +2,7 @@
 
 import { change, decode, encode, merge, type Replica, replica, type Text, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { adopter, walkPair } from '../../src/sequence/walk'
+import { adopter, walkPair } from '../../src/types/sequences/walk'
 
 const Note = text()
 type Version = Replica<Text>

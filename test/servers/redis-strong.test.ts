@@ -11,8 +11,8 @@ import type { ServerGroup } from '../../scripts/servers/group'
 import type { ServerNode } from '../../scripts/servers/process'
 import { haveServers } from '../../scripts/servers/programs'
 import { startRedis } from '../../scripts/servers/redis'
-import { redisLink } from '../../src/engine/redis-link'
-import { askMember, identity, memberKeys, type RedisState } from '../../src/engine/redis-member'
+import { redisLink } from '../../src/adapters/engine/redis-link'
+import { askMember, identity, memberKeys, type RedisState } from '../../src/adapters/engine/redis-member'
 import { type Network, networkTo } from './support/faults'
 
 const isHere = haveServers('redis')

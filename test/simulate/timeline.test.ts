@@ -4,7 +4,7 @@
 import { Window } from 'happy-dom'
 import { type Run, runText, simulate, type TraceEntry, timelineHtml } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
-import { timelineScript } from '../../src/simulate/timeline-html'
+import { timelineScript } from '../../src/lab/simulate/timeline-html'
 import { abdScenario } from '../protocols/abd'
 import { isDeep } from '../support/depth'
 import { hostileTexts, outsideReferences, tagProblems } from '../support/html'

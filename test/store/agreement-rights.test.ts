@@ -1,10 +1,10 @@
 // Who may change strong data, quorum data and the members, where a store judges its peers.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { type Outcome, pnCounter, quorum, register, type Schema, strong } from '../../src/index'
-import type { IncomingChange } from '../../src/node/incoming'
+import type { IncomingChange } from '../../src/node/change-filter'
 import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { quick } from './support'
 
 const Shop = {

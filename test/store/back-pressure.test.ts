@@ -1,7 +1,7 @@
 // When a connection counts as slow, and when it has caught up.
 
 import { expect, test } from 'vitest'
-import { backPressure, slowBytes } from '../../src/store/outbound-queue'
+import { backPressure, slowBytes } from '../../src/store/connections/outbound-queue'
 import { testTimers } from './wires'
 
 test('what a port has not told of yet keeps no connection slow', () => {

@@ -1,9 +1,9 @@
 // Bounded data in real stores: what a reader is told while others write, are out of reach, or while a machine sleeps.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { bounded, eventual, lwwRegister, pnCounter } from '../../src/index'
 import { type Clock, open, type Store, type StoreOptions } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { ownTime, quick, until } from './support'
 
 const schema = {

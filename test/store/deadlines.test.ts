@@ -1,9 +1,9 @@
 // Deadlines of operations that first wait for something else.
 
 import { expect, test } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { quorum, register } from '../../src/index'
 import { open } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { ownTime, quick, world } from './support'
 
 test('a deadline counts from the call, also while the store does not know the members yet', async () => {

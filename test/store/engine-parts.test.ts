@@ -1,12 +1,12 @@
 // How a store works on the registers of an engine: an engine that is only played.
 
 import { expect, test } from 'vitest'
-import { operationId } from '../../src/base/operation-id'
+import { operationId } from '../../src/core/base/operation-id'
+import { copyReader } from '../../src/guarantees/strong/engine-copies'
+import { runUpdate } from '../../src/guarantees/strong/engine-operation'
+import { bytesOfRegister, changed, registerOf } from '../../src/guarantees/strong/engine-registers'
 import { ok, unknown } from '../../src/index'
 import type { EngineCopies } from '../../src/store/engine-adapter'
-import { copyReader } from '../../src/store/engine-copies'
-import { runUpdate } from '../../src/store/engine-operation'
-import { bytesOfRegister, changed, registerOf } from '../../src/store/engine-registers'
 import { systemClock } from '../../src/store/platform'
 import { waiters } from '../../src/store/waiters'
 

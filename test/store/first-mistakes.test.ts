@@ -1,6 +1,7 @@
 // What people type on their first day: each mistake is refused at once, with what to write in its place.
 
 import { afterEach, expect, test, vi } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
 import {
   addWinsSet,
   bounded,
@@ -20,7 +21,6 @@ import {
   tree,
   weak,
 } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import { open } from '../../src/store/index'
 
 afterEach(() => void vi.restoreAllMocks())

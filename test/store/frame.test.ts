@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type FrameLimits, frameHeaderBytes, frameReader, frameWriter } from '../../src/store/frame'
+import { type FrameLimits, frameHeaderBytes, frameReader, frameWriter } from '../../src/store/connections/frame'
 
 const limits: FrameLimits = { frameBytesMax: frameHeaderBytes + 16, messageBytesMax: 100 }
 const bodies = fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 6 })

@@ -1,12 +1,12 @@
 // Which writers a store has after it was closed and opened again.
 
 import { afterEach, expect, test, vi } from 'vitest'
+import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { addWinsSet, boundedCounter, causal, eventual } from '../../src/index'
-import { indexedDbStorage } from '../../src/storage/indexed-db'
-import { memoryStorage } from '../../src/storage/memory'
 import { open, type Storage, type Store, type StoreOptions } from '../../src/store/index'
 import { systemClock } from '../../src/store/platform'
-import { inProcessHub } from '../../src/transport/in-process'
 import { fakeLocks } from '../support/locks'
 import { uncopied } from '../support/uncopied'
 import { fakePage, pause, until } from './support'

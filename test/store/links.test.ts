@@ -3,9 +3,9 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/frame'
-import { decodeHello, encodeHello, type Hello } from '../../src/store/hello'
-import { links } from '../../src/store/links'
+import { frameWriter } from '../../src/store/connections/frame'
+import { decodeHello, encodeHello, type Hello } from '../../src/store/connections/hello'
+import { links } from '../../src/store/connections/links'
 import { connect, hello, pump, type TestNode, testEnd, testNode, testTimers } from './wires'
 
 const bytes = (...numbers: number[]) => new Uint8Array(numbers)

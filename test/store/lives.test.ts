@@ -1,8 +1,8 @@
 // What survives: restarts, crashes, another holder of the storage, failing disks, backups.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
 import { DecodeError, type OperationId } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import { open } from '../../src/store/index'
 import { systemClock } from '../../src/store/platform'
 import { pause, Shop, until, type World, world } from './support'

@@ -1,15 +1,15 @@
 // The parts of the shell by themselves, on a clock that the test moves.
 
 import { describe, expect, test } from 'vitest'
-import { contextOf } from '../../src/clock/causal-context'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { contextOf } from '../../src/core/clock/causal-context'
 import { failed, type Outcome, ok, versionVector } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import type { StorageSession } from '../../src/store/adapter'
 import { openDisk } from '../../src/store/disk'
 import { firstSync } from '../../src/store/first-sync'
+import { inboundQueue } from '../../src/store/inbound-queue'
 import type { Clock } from '../../src/store/platform'
 import { namedTimers } from '../../src/store/timers'
-import { inboundQueue } from '../../src/store/turns'
 import { waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
 import { pause } from './support'

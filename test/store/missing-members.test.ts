@@ -1,9 +1,9 @@
 // Strong data waits for members. When they do not answer, the outcome names those that are not connected.
 
 import { expect, test } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { register, strong } from '../../src/index'
 import { open } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 
 const schema = { stock: strong(register(10)) }
 const members = ['server', 'till-1', 'till-2']

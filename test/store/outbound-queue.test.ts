@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/store/adapter'
-import { outboundQueue, repeats } from '../../src/store/outbound-queue'
+import { outboundQueue, repeats } from '../../src/store/connections/outbound-queue'
 import { testTimers } from './wires'
 
 const mebi = 1024 * 1024

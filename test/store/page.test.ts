@@ -1,13 +1,13 @@
 // A store in a page that is closed, left, restored, and loses the network: by events that the test makes.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import type { LevelOperation } from '../../src/adapters/storage/abstract-level'
+import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
+import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { addWinsSet, eventual, presence, register, strong, weak } from '../../src/index'
-import type { LevelOperation } from '../../src/storage/abstract-level'
-import { indexedDbStorage } from '../../src/storage/indexed-db'
-import { type MemoryStorage, memoryStorage } from '../../src/storage/memory'
 import { open, type PageEvent, type Store, type StoreOptions } from '../../src/store/index'
 import { pageEvents } from '../../src/store/page-events'
-import { inProcessHub } from '../../src/transport/in-process'
 import { fakeLocks } from '../support/locks'
 import { fakePage, ownTime, until } from './support'
 

@@ -3,9 +3,9 @@
 import { addWinsSet, bounded, causal, eventual, lwwRegister, quorum, register, session, strong, weak } from 'meldkit'
 import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'
 import { afterEach, describe, expect, test } from 'vitest'
-import { memoryStorage } from '../../src/storage/memory'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { open } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { quick, until } from './support'
 
 /** Of each guarantee a field for all, and one that clients cannot read. */

@@ -1,6 +1,8 @@
 // Stories of quorum data over several stores, and of operations that are asked until they are answered.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import {
   addWinsSet,
   type Outcome,
@@ -11,9 +13,7 @@ import {
   type Schema,
   strong,
 } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { pause, quick, until } from './support'
 
 const Board = {

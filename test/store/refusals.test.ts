@@ -4,7 +4,7 @@ import { addWinsSet, eventual, lwwMap, pnCounter } from 'meldkit'
 import { open, type Rejection, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { refusals } from '../../src/store/refusals'
+import { refusals } from '../../src/store/connections/refusals'
 import { ownTime, quick, until } from './support'
 
 const schema = { likes: eventual(pnCounter()) }

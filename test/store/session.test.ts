@@ -1,6 +1,8 @@
 // Sessions in real stores: a client that takes its token from server to server.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import {
   addWinsSet,
   DecodeError,
@@ -12,9 +14,7 @@ import {
   sessionToken,
   text,
 } from '../../src/index'
-import { type MemoryStorage, memoryStorage } from '../../src/storage/memory'
 import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { pause, quick } from './support'
 
 const schema = { profile: session(lwwMap<string>()), posts: session(addWinsSet<string>()), draft: session(text()) }

@@ -3,8 +3,8 @@
 import { eventual, text } from 'meldkit'
 import type { Connection, Transport } from 'meldkit/store'
 import { afterEach, expect, test } from 'vitest'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { open } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { until } from './support'
 
 const opened: { close(): Promise<void> }[] = []

@@ -1,8 +1,8 @@
 // Stories of several stores over in-process transports: what an application sees of sync, receipts, strong data and status.
 
 import { afterEach, describe, expect, test } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import { open, type Rejection } from '../../src/store/index'
 import { quick, settled, until, type World, world } from './support'
 

@@ -3,9 +3,9 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/frame'
-import { encodeHello, type Hello } from '../../src/store/hello'
-import { strangers } from '../../src/store/strangers'
+import { frameWriter } from '../../src/store/connections/frame'
+import { encodeHello, type Hello } from '../../src/store/connections/hello'
+import { strangers } from '../../src/store/connections/pending-peers'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 
 const server = (options: Parameters<typeof testNode>[1] = {}) =>

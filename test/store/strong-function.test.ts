@@ -1,7 +1,7 @@
 // The warning of a strong change whose function reads a weaker value: for which reads it is logged, how often, and when it is not.
 
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { memoryEngine } from '../../src/engine/memory'
+import { memoryEngine } from '../../src/adapters/engine/memory'
 import {
   assume,
   bounded,

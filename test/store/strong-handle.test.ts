@@ -1,13 +1,13 @@
 // What the handle of a strong datum makes of answers, when its function throws in one run and not in another.
 
 import { expect, test } from 'vitest'
-import { operationId } from '../../src/base/operation-id'
-import { type Outcome, ok, unknown } from '../../src/base/outcome'
+import { operationId } from '../../src/core/base/operation-id'
+import { type Outcome, ok, unknown } from '../../src/core/base/outcome'
+import { registerHandle } from '../../src/guarantees/strong/handle'
+import type { RegisterChange } from '../../src/guarantees/strong/messages'
 import { register, strong } from '../../src/index'
 import type { NodeReply } from '../../src/node/node-event'
-import type { RegisterChange } from '../../src/node/strong-message'
-import type { StoreContext } from '../../src/store/core'
-import { registerHandle } from '../../src/store/strong-handle'
+import type { StoreContext } from '../../src/store/context'
 
 const operation = operationId('till-1', 1)
 const stock = { name: 'stock', key: 'stock', type: register(0), at: 0, datum: strong(register(0)) } as const

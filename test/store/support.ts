@@ -1,5 +1,7 @@
 // What tests of stores share: a schema, several stores on one hub, and a way to wait.
 
+import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
+import { type InProcessHub, inProcessHub } from '../../src/adapters/transport/in-process'
 import {
   addWinsSet,
   bounded,
@@ -13,9 +15,7 @@ import {
   text,
   weak,
 } from '../../src/index'
-import { type MemoryStorage, memoryStorage } from '../../src/storage/memory'
 import { type Clock, open, type PageEvent, type PageEvents, type Store, type StoreOptions } from '../../src/store/index'
-import { type InProcessHub, inProcessHub } from '../../src/transport/in-process'
 
 export const Shop = {
   cart: eventual(addWinsSet<string>()),

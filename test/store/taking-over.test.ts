@@ -1,12 +1,12 @@
 // A storage that becomes free, or fails, in the middle of something else.
 
 import { expect, test } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { addWinsSet, causal, eventual, presence, weak } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import type { Storage, StorageSession, StoreOptions, Transport } from '../../src/store/index'
 import { open } from '../../src/store/index'
 import { systemClock } from '../../src/store/platform'
-import { inProcessHub } from '../../src/transport/in-process'
 import { pause, quick, until } from './support'
 
 const schema = { cart: eventual(addWinsSet<string>()) }

@@ -1,7 +1,7 @@
 // Who listens to something that changes with time alone is woken in time, and nobody else is.
 
 import { expect, test } from 'vitest'
-import { timeKeeper } from '../../src/store/bounded-handle'
+import { timeKeeper } from '../../src/guarantees/bounded/handle'
 import type { Clock } from '../../src/store/index'
 
 function fakeClock() {

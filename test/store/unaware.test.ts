@@ -4,7 +4,7 @@ import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/frame'
+import { frameWriter } from '../../src/store/connections/frame'
 import { localFields, pause, quick, until } from './support'
 
 const schema = {

@@ -1,10 +1,10 @@
 // Weak data of open stores: presence and registers, who hears of what, and what a store that goes or takes over says.
 
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { memoryStorage } from '../../src/adapters/storage/memory'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { eventual, type InvariantError, lwwRegister, pnCounter, presence, register, weak } from '../../src/index'
-import { memoryStorage } from '../../src/storage/memory'
 import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { inProcessHub } from '../../src/transport/in-process'
 import { ownTime, pause, settled, until } from './support'
 
 type Point = {

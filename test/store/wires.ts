@@ -1,9 +1,9 @@
 // Connections in the hands of a test: what is sent waits until it is pumped, and can be changed on its way.
 
 import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
-import type { Hello } from '../../src/store/hello'
-import type { LinksLimits } from '../../src/store/link-limits'
-import { type LinkEvents, type Links, type LinksOptions, links } from '../../src/store/links'
+import type { Hello } from '../../src/store/connections/hello'
+import type { LinksLimits } from '../../src/store/connections/link-limits'
+import { type LinkEvents, type Links, type LinksOptions, links } from '../../src/store/connections/links'
 import { repeating } from '../../src/store/timers'
 
 export const hello = (name: string, more: Partial<Hello> = {}): Hello => ({

@@ -32,11 +32,17 @@ function resolve(from: string, name: string): string {
   return new URL(name, `file:///${from}`).pathname.slice(1).replace(/\.[jt]s$/, '')
 }
 
-const folderOf = (path: string): string => (path.includes('/') ? path.slice(0, path.indexOf('/')) : '')
+/** The row of a file: the one that claims it, or that of its nearest folder. Without either, its top folder. */
+export function rowOf(file: string, folders: Table['folders']): string {
+  const path = file.replace(/\.ts$/, '')
+  const names = Object.keys(folders)
+  const [nearest] = names.filter(name => path.startsWith(`${name}/`)).sort((a, b) => b.length - a.length)
+  return names.find(name => folders[name]?.also?.test(path)) ?? nearest ?? path.slice(0, Math.max(0, path.indexOf('/')))
+}
 
 /** Complaints about imports that the table does not name. */
 export function importProblems(file: Source, { folders, entries }: Table): string[] {
-  const own = folderOf(file.path)
+  const own = rowOf(file.path, folders)
   const row = folders[own]
   const allowed = entries[file.path] ?? row?.mayImport
   if (allowed === undefined) return [`src/${file.path}: the folder is not in test/architecture-table.ts`]
@@ -44,7 +50,9 @@ export function importProblems(file: Source, { folders, entries }: Table): strin
   for (const { name, node } of importsOf(file)) {
     const target = resolve(file.path, name)
     const isAllowed = name.startsWith('.')
-      ? allowed.includes(folderOf(target)) || allowed.includes(target) || (own !== '' && folderOf(target) === own)
+      ? allowed.includes(rowOf(target, folders)) ||
+        allowed.includes(target) ||
+        (own !== '' && rowOf(target, folders) === own)
       : name.startsWith('node:')
         ? row?.impure === true
         : [own, resolve('', file.path)].includes(row?.packages?.[name] ?? 'none')
@@ -56,7 +64,7 @@ export function importProblems(file: Source, { folders, entries }: Table): strin
 /** Complaints about the form of one file. */
 export function formProblems(file: Source, { entries, folders }: Table): string[] {
   const problems: string[] = []
-  const mayHaveClasses = folders[folderOf(file.path)]?.classes?.some(name => file.path.endsWith(`/${name}.ts`))
+  const mayHaveClasses = folders[rowOf(file.path, folders)]?.classes?.some(name => file.path.endsWith(`/${name}.ts`))
   const complain = (node: ts.Node, what: string) => problems.push(`${place(file, node)}: ${what}`)
   if (!/^([a-z][a-z0-9]*(-[a-z0-9]+)*\/)*[a-z][a-z0-9]*(-[a-z0-9]+)*\.ts$/.test(file.path)) {
     problems.push(`src/${file.path}: names of files and folders are kebab-case`)
@@ -103,7 +111,7 @@ const isRecord = (node: ts.ClassLikeDeclaration): boolean =>
   !ts.getModifiers(node as ts.ClassDeclaration)?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword)
 
 /** Cycles among files, and among folders; entry files belong to no folder. */
-export function cycles(files: readonly Source[], { entries }: Table): string[] {
+export function cycles(files: readonly Source[], { entries, folders }: Table): string[] {
   const known = new Set(files.map(({ path }) => path))
   const byFile = new Map<string, Set<string>>()
   const byFolder = new Map<string, Set<string>>()
@@ -113,7 +121,7 @@ export function cycles(files: readonly Source[], { entries }: Table): string[] {
       const target = [`${resolve(file.path, name)}.ts`, `${resolve(file.path, name)}/index.ts`].find(p => known.has(p))
       if (target === undefined) continue
       put(byFile, file.path, target)
-      const [from, to] = [folderOf(file.path), folderOf(target)]
+      const [from, to] = [rowOf(file.path, folders), rowOf(target, folders)]
       if (from !== to && !(file.path in entries)) put(byFolder, from, to)
     }
   }

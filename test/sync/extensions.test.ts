@@ -4,9 +4,9 @@ import { build } from 'esbuild'
 import { type AnyCrdt, replica, type SyncEvent, type SyncOptions, sync } from 'meldkit'
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'
-import type { ExtensionName } from '../../src/sync/extensions'
-import { allExtensions } from '../../src/sync/full-sync'
-import { syncMachine } from '../../src/sync/sync-machine'
+import type { ExtensionName } from '../../src/node/sync/extensions'
+import { allExtensions } from '../../src/node/sync/full-sync'
+import { syncMachine } from '../../src/node/sync/sync-machine'
 import { root } from '../support/source'
 import { tampered } from './mutants/tampering'
 import { network } from './support/by-hand'
@@ -82,7 +82,7 @@ function star(machineOf: typeof sync, role?: 'client', options: Partial<SyncOpti
 }
 
 test('the machine imports no extension and no sequence code', async () => {
-  const entryPoints = ['src/sync/sync-machine.ts']
+  const entryPoints = ['src/node/sync/sync-machine.ts']
   const { metafile } = await build({ entryPoints, absWorkingDir: root, bundle: true, write: false, metafile: true })
   expect(Object.keys(metafile.inputs).filter(path => /ranges\/|fragments\/|broadcast|sequence/.test(path))).toEqual([])
 })

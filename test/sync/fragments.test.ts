@@ -27,7 +27,7 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/sync/fragments/fragment'
+} from '../../src/node/sync/fragments/fragment'
 import { goldenTypes, history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'
 import { same } from './support/same'

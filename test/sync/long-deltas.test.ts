@@ -2,9 +2,9 @@
 
 import { change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type AnyChamp, champEntries } from '../../src/collections/champ'
-import { itemProblem } from '../../src/sync/item-size'
-import { emptyOutbox, outboxInterval, outboxPush } from '../../src/sync/outbox'
+import { type AnyChamp, champEntries } from '../../src/core/collections/champ'
+import { itemProblem } from '../../src/node/sync/item-size'
+import { emptyOutbox, outboxInterval, outboxPush } from '../../src/node/sync/outbox'
 
 const Notes = text()
 const reader = (peer: string) => ({ peer, life: 1, seen: replica(Notes, 'reader').seen })

@@ -2,10 +2,10 @@
 
 import { change, lwwMap, replica, text, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { heapSize } from '../../src/base/heap-size'
+import { heapSize } from '../../src/core/base/heap-size'
+import { sync } from '../../src/node/sync/full-sync'
+import type { SyncState } from '../../src/node/sync/sync-state'
 import { loggedDeltas } from '../../src/replica/replica'
-import { sync } from '../../src/sync/full-sync'
-import type { SyncState } from '../../src/sync/sync-state'
 import { noise } from '../codec/pack-samples'
 import { network } from './support/by-hand'
 

@@ -13,8 +13,8 @@ import {
   type State,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { hashWriter } from '../../src/codec/hash-writer'
-import type { AnyChamp } from '../../src/collections/champ'
+import { hashWriter } from '../../src/core/codec/hash-writer'
+import type { AnyChamp } from '../../src/core/collections/champ'
 import {
   type Assembly,
   assembled,
@@ -24,8 +24,8 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/sync/fragments/fragment'
-import { fingerprinterOf, samePrint } from '../../src/sync/ranges/fingerprint'
+} from '../../src/node/sync/fragments/fragment'
+import { fingerprinterOf, samePrint } from '../../src/node/sync/ranges/fingerprint'
 import { history, typeOf } from '../codec/golden'
 import { findOut, type RangeSteps, rightSteps } from './support/ranges'
 import { same } from './support/same'

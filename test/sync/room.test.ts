@@ -2,9 +2,9 @@
 
 import { addWinsSet, change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { DecodeError } from '../../src/codec/decode-error'
+import { DecodeError } from '../../src/core/codec/decode-error'
+import { limitsOf } from '../../src/node/sync/decode-limit'
 import { decode } from '../../src/replica/encode'
-import { limitsOf } from '../../src/sync/room'
 
 const Doc = openStruct({ map: lwwMap<string>(), notes: text(), rows: list<null>(), tags: addWinsSet<number>() })
 const room = { bytes: 1_000_000, option: 'limits.storeBytesMax' }

@@ -9,8 +9,8 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { backoffMs } from '../../src/transport/backoff'
-import { portWay } from '../../src/transport/port-way'
+import { backoffMs } from '../../src/adapters/transport/backoff'
+import { portWay } from '../../src/adapters/transport/port-connection'
 import { behavesAsTransport, recordingHost, until } from './support'
 
 const fast = { firstMs: 5, mostMs: 20 }

@@ -1,9 +1,9 @@
 // The incremental views with their naive twins, and variants with faults that somebody might make.
 
-import { champOf } from '../../src/collections/champ'
-import { compareKeys } from '../../src/collections/key'
-import { mapView } from '../../src/crdt/champ-view'
+import { champOf } from '../../src/core/collections/champ'
+import { compareKeys } from '../../src/core/collections/key'
 import { count, filter, fold, mapValues, type Sorted, sortBy, sum } from '../../src/index'
+import { mapView } from '../../src/types/champ-view'
 import type { Input, LiveView } from './live'
 
 type Entry = readonly [string, number]

@@ -2,9 +2,9 @@
  * A toy guarantee, made by the guide in CONTRIBUTING.md: a high score that never goes down.
  */
 
-import type { Register } from '../../../src/crdt/register'
-import { register } from '../../../src/crdt/register'
-import type { GuaranteeFacts } from '../../../src/policy/guarantee'
+import type { GuaranteeFacts } from '../../../src/guarantees/facts'
+import type { Register } from '../../../src/types/register'
+import { register } from '../../../src/types/register'
 
 export interface Highest {
   readonly guarantee: 'highest'

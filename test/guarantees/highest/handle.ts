@@ -2,7 +2,7 @@
  * What a store loads for the toy guarantee.
  */
 
-import { invariant, show } from '../../../src/base/error'
+import { invariant, show } from '../../../src/core/base/error'
 import type { Runtime } from '../../../src/store/runtime'
 import type { Highest, HighestHandle } from './declaration'
 import { highestPart, type RaiseRequest, type WithScores } from './part'

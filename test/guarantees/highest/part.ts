@@ -2,12 +2,12 @@
  * The node part of the toy guarantee.
  */
 
-import { ok } from '../../../src/base/outcome'
-import { checked, opened, readText, writeText } from '../../../src/node/blobs'
+import { ok } from '../../../src/core/base/outcome'
+import { persist, reply, send, setTimer } from '../../../src/node/effects'
 import type { NodeOptions } from '../../../src/node/node-state'
 import type { Part, StepContext } from '../../../src/node/part'
-import { hiddenFor, peersOf } from '../../../src/node/partial-state'
-import { persist, reply, send, setTimer } from '../../../src/node/turn'
+import { hiddenFor, peersOf } from '../../../src/node/replicated/partial-state'
+import { checked, opened, readText, writeText } from '../../../src/node/wire/blobs'
 
 export interface Score {
   readonly key: string

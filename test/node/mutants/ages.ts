@@ -1,9 +1,9 @@
 // The usual mistakes of a node that says how old it is, each as a wrapper around a right one.
 
 import { emptyContext } from 'meldkit'
-import { ageIn, othersIn } from '../../../src/node/age'
+import { ageIn, othersIn } from '../../../src/guarantees/bounded/age'
 import type { DataClass } from '../../../src/node/node-message'
-import { sessionOf } from '../../../src/sync/known'
+import { sessionOf } from '../../../src/node/sync/queries'
 import { isDeep } from '../../support/depth'
 import type { AgingOptions } from '../support/age-cluster'
 import type { NodeState } from '../support/full-node'

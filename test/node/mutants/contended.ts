@@ -1,7 +1,7 @@
 // The usual mistakes with clients that change one register through members, each as a wrapper around right members.
 
-import type { StrongMessage } from '../../../src/node/strong-message'
-import type { ClientQueue } from '../../../src/node/strong-state'
+import type { StrongMessage } from '../../../src/guarantees/strong/messages'
+import type { ClientQueue } from '../../../src/guarantees/strong/state'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { guardedMembers } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'

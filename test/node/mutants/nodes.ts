@@ -1,8 +1,8 @@
 // The usual mistakes of a node, each as a wrapper around a right one.
 
 import { operationId, operationIdParts, type ReceiptState } from 'meldkit'
-import { writersRecord } from '../../../src/node/handover'
-import { receiptIn } from '../../../src/node/receipts'
+import { writersRecord } from '../../../src/node/replicated/handover'
+import { receiptIn } from '../../../src/node/replicated/receipts'
 import type { NodeEffect } from '../support/full-node'
 import { handing } from '../support/handing'
 import type { ClusterEvent, ClusterMachine, ClusterOptions, Parts } from '../support/node-cluster'

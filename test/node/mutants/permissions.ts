@@ -1,6 +1,6 @@
 // The usual mistakes of servers that have rules, one for each way to write.
 
-import type { ChangeFilter, IncomingChange } from '../../../src/node/incoming'
+import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
 import type { NodeMachine } from '../support/full-node'
 import { type Fields, isServer, type PermissionOptions, rule, servers } from '../support/permission-cluster'
 

@@ -1,6 +1,6 @@
 // The usual mistakes with quorum data, each as a wrapper around a right node.
 
-import { champDelete } from '../../../src/collections/champ'
+import { champDelete } from '../../../src/core/collections/champ'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { type QuorumClusterOptions, quorumMembers } from '../support/quorum-cluster'
 

@@ -1,10 +1,10 @@
 // Mistakes with writers who are forgotten.
 
 import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
-import { mapReplicas } from '../../../src/clock/replica-map'
-import type { Retired } from '../../../src/node/class-state'
-import { isSummary } from '../../../src/node/edition'
+import { mapReplicas } from '../../../src/core/clock/replica-map'
 import type { RetiredMessage } from '../../../src/node/node-message'
+import type { Retired } from '../../../src/node/replicated/class-state'
+import { isSummary } from '../../../src/node/replicated/edition'
 import type { NodeMessage, NodeState } from '../support/full-node'
 import type { Mistake } from '../support/reliable-run'
 import type { Feature } from '../support/retiring-run'

@@ -1,8 +1,8 @@
 // The usual mistakes of sessions, each as a part that replaces a right one.
 
 import { emptyReplicaMap } from 'meldkit'
-import { tokenIn } from '../../../src/node/session'
-import { tokenOf } from '../../../src/policy/session-token'
+import { tokenIn } from '../../../src/guarantees/session/frontier'
+import { tokenOf } from '../../../src/guarantees/session/token'
 import type { ClientOptions } from '../support/client-cluster'
 import { judges } from '../support/judges'
 

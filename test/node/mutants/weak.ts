@@ -1,8 +1,8 @@
 // The usual mistakes with weak data, each as a wrapper around a right node.
 
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
-import type { WeakMessage } from '../../../src/node/weak-codec'
-import { never, type WeakDatum, type WeakState } from '../../../src/node/weak-state'
+import type { WeakMessage } from '../../../src/guarantees/weak/codec'
+import { never, type WeakDatum, type WeakState } from '../../../src/guarantees/weak/state'
 import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { strict, type WeakClusterOptions } from '../support/weak-cluster'
 

@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 import type { Operation } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { isTokenLong } from '../../../src/node/session'
+import { isTokenLong } from '../../../src/guarantees/session/frontier'
 import { checkedWire } from './checked-wire'
 import { type ClientData, clientData, Last, type Policy } from './client-data'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'

@@ -11,12 +11,12 @@ import {
   struct,
   versionOf,
 } from 'meldkit'
-import { ageIn } from '../../../src/node/age'
+import { ageIn } from '../../../src/guarantees/bounded/age'
+import { missingIn, tokenIn } from '../../../src/guarantees/session/frontier'
+import type { WeakDatum } from '../../../src/guarantees/weak/state'
+import { shownOf } from '../../../src/guarantees/weak/state'
 import type { DataClass } from '../../../src/node/node-message'
-import { receiptIn } from '../../../src/node/receipts'
-import { missingIn, tokenIn } from '../../../src/node/session'
-import type { WeakDatum } from '../../../src/node/weak-state'
-import { shownOf } from '../../../src/node/weak-state'
+import { receiptIn } from '../../../src/node/replicated/receipts'
 import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
 /** One type for all, so that they differ in nothing but what is promised. */

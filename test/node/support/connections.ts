@@ -2,9 +2,9 @@
 // its way when it ends. Either end learns that by itself, and may have a new connection by then.
 
 import { type CausalContext, emptyContext } from 'meldkit'
-import { type LastShort, lastShort } from '../../../src/node/connection-codec'
 import type { DataClass } from '../../../src/node/node-message'
-import type { Broadcast } from '../../../src/sync/sync'
+import type { Broadcast } from '../../../src/node/sync/sync'
+import { type LastShort, lastShort } from '../../../src/node/wire/connection-codec'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeState } from './full-node'
 import { type ConnectionCodec, connectionCodec, node } from './full-node'
 

@@ -1,12 +1,12 @@
 // Nodes of which some may not write: n1 to n3 are the members, n6 may only read, n7 also tries whatever is forbidden, and others may write.
 
 import { type OperationId, operationId } from 'meldkit'
-import { champGet } from '../../../src/collections/champ'
-import { withBlobs, writeText } from '../../../src/node/blobs'
-import type { ChangeFilter, IncomingChange } from '../../../src/node/incoming'
+import { champGet } from '../../../src/core/collections/champ'
+import type { StrongAsk } from '../../../src/guarantees/strong/messages'
+import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
 import { membersOf, votersOf } from '../../../src/node/members'
 import type { AskName } from '../../../src/node/node-message'
-import type { StrongAsk } from '../../../src/node/strong-message'
+import { withBlobs, writeText } from '../../../src/node/wire/blobs'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 
 export const guardedMembers = ['n1', 'n2', 'n3']

@@ -2,8 +2,8 @@
 // its order, but which message arrives next is drawn: a seed is a schedule. Every allowed change must be everywhere in the end, exactly once.
 
 import { addWinsSet, encode, growOnlySet, operationId, orMap, pnCounter, struct, text, view } from 'meldkit'
-import type { ChangeFilter } from '../../../src/node/incoming'
-import { sendsOf } from '../../../src/node/partial'
+import type { ChangeFilter } from '../../../src/node/change-filter'
+import { sendsOf } from '../../../src/node/rebase/partial-copies'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node } from './full-node'
 

@@ -2,7 +2,7 @@
 // Every word says of which field it is, so that messages can be searched for what they must not hold.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
-import { partialType, partOf } from '../../../src/node/partial-type'
+import { partialType, partOf } from '../../../src/node/replicated/partial-type'
 import type { NodeMachine, NodeMessage } from './full-node'
 import { encodeMessage } from './full-node'
 import { type Network, network } from './pair'

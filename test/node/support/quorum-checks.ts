@@ -2,7 +2,7 @@
 
 import { type AnyCrdt, type Delta, merge, view } from 'meldkit'
 import { type History, type Operation, operationText, type Verdict } from 'meldkit/check'
-import { champGet } from '../../../src/collections/champ'
+import { champGet } from '../../../src/core/collections/champ'
 import type { NodeState } from './full-node'
 
 export interface Shown {

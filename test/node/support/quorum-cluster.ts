@@ -3,7 +3,7 @@
 import { addWinsSet, type Machine, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, type QuorumOptions, quorum, randomInt, register, struct } from 'meldkit' // biome-ignore format: one line
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { ChangeFilter } from '../../../src/node/incoming'
+import type { ChangeFilter } from '../../../src/node/change-filter'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'

@@ -17,9 +17,9 @@ import {
   text,
   view,
 } from 'meldkit'
-import { memoByIdentity } from '../../../src/base/memo'
-import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/clock/causal-context'
-import { receiptIn } from '../../../src/node/receipts'
+import { memoByIdentity } from '../../../src/core/base/memo'
+import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/core/clock/causal-context'
+import { receiptIn } from '../../../src/node/replicated/receipts'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'
 import type { NodeOptions, NodeState } from './full-node'
 

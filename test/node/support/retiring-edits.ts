@@ -15,9 +15,9 @@ import {
   text,
   view,
 } from 'meldkit'
-import { hasSeen } from '../../../src/clock/causal-context'
+import { hasSeen } from '../../../src/core/clock/causal-context'
 import type { DataClass } from '../../../src/node/node-message'
-import { withoutFields } from '../../../src/node/partial-type'
+import { withoutFields } from '../../../src/node/replicated/partial-type'
 import { type connections, dataClasses } from './connections'
 
 const common = { likes: pnCounter(), note: text(), tasks: orMap(struct({ votes: pnCounter() })) }

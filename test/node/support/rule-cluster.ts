@@ -2,9 +2,9 @@
 
 import { addWinsSet, encode, growOnlySet, isReached, type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, randomInt, struct, unknown, view } from 'meldkit' // biome-ignore format: one line
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { ChangeFilter } from '../../../src/node/incoming'
+import type { ChangeFilter } from '../../../src/node/change-filter'
 import type { DataClass } from '../../../src/node/node-message'
-import { receiptIn, rejectionOf } from '../../../src/node/receipts'
+import { receiptIn, rejectionOf } from '../../../src/node/replicated/receipts'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
-import { frameReader, frameWriter } from '../../../src/store/frame'
-import { encodeHello, type Hello } from '../../../src/store/hello'
+import { frameReader, frameWriter } from '../../../src/store/connections/frame'
+import { encodeHello, type Hello } from '../../../src/store/connections/hello'
 import type { NodeMessage } from '../../node/support/full-node'
 import { decodeMessage, encodeMessage } from '../../node/support/full-node'
 

@@ -1,6 +1,6 @@
 // Mistakes in removing deleted CASPaxos registers, each in one part, and how many schedules must suffice to see it.
 
-import { champGet } from '../../../src/collections/champ'
+import { champGet } from '../../../src/core/collections/champ'
 import { type AcceptorFloor, type AcceptorsState, acceptors, type RegisterAsk } from '../../../src/quorum/acceptors'
 import { ballotOf, isBelow } from '../../../src/quorum/ballot'
 import { casRemove } from '../../../src/quorum/cas-removal'

@@ -1,11 +1,11 @@
 // Sample runs for the pictures: one written by hand with everything in it, and long ones from a generator. Neither comes
 // from the simulator, so the pictures are tried also on what it does not do yet.
 
-import { randomFrom, randomInt } from '../../../src/base/random'
-import type { Operation } from '../../../src/check/history'
-import type { Violation } from '../../../src/check/verdict'
-import type { Run, TraceEntry } from '../../../src/simulate/run'
-import type { Schedule } from '../../../src/simulate/schedule'
+import { randomFrom, randomInt } from '../../../src/core/base/random'
+import type { Operation } from '../../../src/lab/check/history'
+import type { Violation } from '../../../src/lab/check/verdict'
+import type { Run, TraceEntry } from '../../../src/lab/simulate/run'
+import type { Schedule } from '../../../src/lab/simulate/schedule'
 
 type Part = TraceEntry extends infer Entry ? (Entry extends unknown ? Omit<Entry, 'step' | 'atUs'> : never) : never
 

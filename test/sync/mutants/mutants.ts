@@ -11,8 +11,8 @@ import {
   stableVector,
   versionOf,
 } from 'meldkit'
-import type { OutboxEntry } from '../../../src/sync/outbox'
-import type { SyncState } from '../../../src/sync/sync-state'
+import type { OutboxEntry } from '../../../src/node/sync/outbox'
+import type { SyncState } from '../../../src/node/sync/sync-state'
 import type { SyncScenarioOptions } from '../support/scenarios'
 import { hearing, saying, type Tampering, tampered } from './tampering'
 

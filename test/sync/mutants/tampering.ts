@@ -1,7 +1,7 @@
 // Ways to make a machine wrong: what it hears, what it says, and what it remembers may be changed on the way.
 
 import type { AnyCrdt, SyncEffect, SyncEvent, SyncMachine, SyncMessage, SyncView } from 'meldkit'
-import type { SyncState } from '../../../src/sync/sync-state'
+import type { SyncState } from '../../../src/node/sync/sync-state'
 import { inner } from '../support/checks'
 
 type Machine<T extends AnyCrdt> = SyncMachine<T, SyncView<T>>

@@ -1,8 +1,8 @@
 // Two versions that find out where they differ, with every message in the hands of a test.
 
 import type { AnyCrdt, Delta } from 'meldkit'
-import { encodeHead } from '../../../src/sync/fragments/fragment'
-import { answerRanges } from '../../../src/sync/ranges/range-answer'
+import { encodeHead } from '../../../src/node/sync/fragments/fragment'
+import { answerRanges } from '../../../src/node/sync/ranges/range-answer'
 import {
   askRanges,
   isAsking,
@@ -10,7 +10,7 @@ import {
   rangeAsker,
   reconciled,
   withAnswer,
-} from '../../../src/sync/ranges/range-asker'
+} from '../../../src/node/sync/ranges/range-asker'
 
 export interface Found<T extends AnyCrdt> {
   /** The other version, as far as it came to that. */

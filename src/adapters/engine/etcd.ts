@@ -1,0 +1,107 @@
+/**
+ * Strong data in etcd: the package etcd3, and a cluster that agrees on each write by Raft.
+ *
+ * Reads are linearizable, a compare-and-set may concern several keys, and what was acknowledged has been synced to the disks of a
+ * majority. A revision is the `mod_revision` of a key, 0 where there is none. Left out: leases, since nothing that strong data need
+ * goes by itself.
+ */
+import { failed, ok } from '../../core/base/outcome'
+import type { EngineEntry, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
+import { type EtcdCluster, type EtcdOptions, type EtcdResponse, etcdCluster } from './etcd-cluster'
+import { type EtcdState, watchEtcd } from './etcd-watch'
+
+export type { EtcdOptions } from './etcd-cluster'
+
+/** etcd takes requests of 1.5 MiB unless it is told otherwise. */
+const valueBytesMax = 1024 * 1024
+
+/** How long a watch waits for one read. */
+const watchReadMs = 3000
+
+/**
+ * An etcd cluster for `strong` data.
+ *
+ * It connects when it is first asked. Of several servers one is asked, and another when that one fails. One operation names at most 128 keys, as etcd has it by default.
+ *
+ * Cost: a read is one round trip and a confirmation among the servers, a write one round trip and a synced disk write at a majority.
+ * A watch holds a stream, and reads its keys every 5 s.
+ *
+ * @example
+ * ```ts
+ * import { etcd } from 'meldkit/engine/etcd'
+ *
+ * const engine = etcd({ hosts: ['127.0.0.1:2379'] })
+ * engine.isTransactional // => true
+ * await engine.close()
+ * ```
+ */
+export function etcd(options: EtcdOptions): StrongEngine {
+  const cluster = etcdCluster(options)
+  const read = (keys: readonly string[], deadlineMs: number) =>
+    cluster.read((server, call) => server.kv.txn(readsOf(keys), call), { deadlineMs })
+  return {
+    capability: 'strong',
+    label: `etcd ${options.hosts.join(' ')}`,
+    isTransactional: true,
+    valueBytesMax,
+    async read(keys, { deadlineMs }) {
+      const outcome = await read(keys, deadlineMs)
+      return outcome.kind === 'ok' ? ok(stateOf(keys, outcome.value).entries) : outcome
+    },
+    compareAndSet: (writes, deadline) => compareAndSet(cluster, writes, deadline.deadlineMs),
+    watch(keys, changed) {
+      const now = async () => {
+        const outcome = await read(keys, watchReadMs)
+        return outcome.kind === 'ok' ? stateOf(keys, outcome.value) : undefined
+      }
+      return watchEtcd(cluster, keys, now, changed)
+    },
+    async close() {
+      cluster.close()
+    },
+  }
+}
+
+const keyOf = (key: string): Buffer => Buffer.from(key)
+
+/** All at one revision. Without a condition, etcd carries out what stands under `success`. */
+const readsOf = (keys: readonly string[]) => ({ success: keys.map(key => ({ request_range: { key: keyOf(key) } })) })
+
+function stateOf(keys: readonly string[], { header, responses }: EtcdResponse): EtcdState {
+  const entries = keys.map((key, at): EngineEntry => {
+    const found = responses[at]?.response_range.kvs[0]
+    if (found === undefined) return { key, value: undefined, revision: '0' }
+    return { key, value: new Uint8Array(found.value), revision: found.mod_revision }
+  })
+  return { revision: Number(header.revision), entries }
+}
+
+async function compareAndSet(
+  cluster: EtcdCluster,
+  writes: readonly EngineWrite[],
+  deadlineMs: number,
+): Promise<EngineOutcome<EngineSwap>> {
+  const large = writes.find(({ value }) => value !== undefined && value.length > valueBytesMax)
+  if (large !== undefined)
+    return failed(`A value has at most ${valueBytesMax} bytes, got ${large.value?.length} for ${large.key}.`)
+  const request = {
+    compare: writes.map(({ key, revision }) => ({
+      ...({ key: keyOf(key), target: 'Mod', result: 'Equal', mod_revision: revision } as const),
+    })),
+    success: writes.map(({ key, value }) =>
+      value === undefined
+        ? { request_delete_range: { key: keyOf(key) } }
+        : { request_put: { key: keyOf(key), value: Buffer.from(value) } },
+    ),
+  }
+  const outcome = await cluster.write((server, call) => server.kv.txn(request, call), { deadlineMs })
+  if (outcome.kind !== 'ok') return outcome
+  const { succeeded, header } = outcome.value
+  if (!succeeded) return ok({ kind: 'changed' })
+  const entries = writes.map(({ key, value }) => ({
+    key,
+    value,
+    revision: value === undefined ? '0' : header.revision,
+  }))
+  return ok({ kind: 'swapped', entries })
+}

@@ -1,0 +1,102 @@
+/**
+ * Weak data in memcached, through the package memjs.
+ *
+ * Values are in memory alone and may go at any time: by their age, for want of room, or with their server. Left out: `listen`, since
+ * memcached tells nobody of changes; a store asks it now and then.
+ */
+import { InvariantError, show } from '../../core/base/error'
+import { publicAddress } from '../../core/base/public-address'
+import { placement, replicasOf } from '../../quorum/placement'
+import type { CacheEngine } from '../../store/engine-adapter'
+import { answers } from './answers'
+import { type MemcachedServer, memcachedServer } from './memcached-server'
+
+/** How to reach the servers. */
+export interface MemcachedOptions {
+  /** As `127.0.0.1:11211`. Each key is at one of them; all clients must name the same, in any order. */
+  readonly servers: readonly string[]
+  /** Where the servers ask for it (SASL). */
+  readonly username?: string
+  readonly password?: string
+}
+
+/** memcached takes 1 MiB for a value with its key and its own notes. */
+const valueBytesMax = 1_000_000
+/** Longer times are taken for a date. */
+const expireSMax = 30 * 24 * 3600
+/** How long a server that did not answer is left alone. */
+const restMs = 200
+
+/**
+ * Servers of memcached for `weak` data.
+ *
+ * A server that is gone is a miss, never an error: what was there is said again by its writers, and the keys of the other servers stay
+ * where they are. Updates at once are merged, as each is made by compare-and-set. A value goes up to two seconds after its time, and
+ * after 30 days at most.
+ *
+ * Cost: a get is one round trip, an update two, and two more whenever somebody else was faster.
+ *
+ * @throws InvariantError `argument` when no server is named, or one twice.
+ *
+ * @example
+ * ```ts
+ * import { memcached } from 'meldkit/engine/memcached'
+ *
+ * // Nobody is there, so nothing is.
+ * const engine = memcached({ servers: ['127.0.0.1:9'] })
+ * await engine.get('where', { deadlineMs: 100 }) // => undefined
+ * await engine.close()
+ * ```
+ */
+export function memcached({ servers: addresses, username, password }: MemcachedOptions): CacheEngine {
+  const shown = addresses.map(publicAddress)
+  if (addresses.length === 0 || new Set(addresses).size < addresses.length) {
+    const message = `memcached: expected different servers, as ["127.0.0.1:11211"], got ${show(shown)}.`
+    throw new InvariantError('argument', message, shown)
+  }
+  const places = placement({ members: addresses.map(id => ({ id })), replicas: 1 })
+  const servers = new Map(
+    addresses.map(address => [address, { server: memcachedServer({ address, username, password }), restsUntilMs: 0 }]),
+  )
+  const { within, isClosed, close } = answers()
+
+  /** What the server of the key says; undefined when it does not, which costs the next ones no time. */
+  async function ask<T>(
+    key: string,
+    ms: number,
+    call: (server: MemcachedServer) => Promise<T>,
+  ): Promise<T | undefined> {
+    const place = servers.get(replicasOf(places, key)[0] as string)
+    if (place === undefined || isClosed() || performance.now() < place.restsUntilMs) return undefined
+    try {
+      return await within(ms, () => call(place.server))
+    } catch {
+      place.restsUntilMs = performance.now() + restMs
+      place.server.drop()
+      return undefined
+    }
+  }
+
+  return {
+    capability: 'cache',
+    label: `memcached ${shown.join(' ')}`,
+    valueBytesMax,
+    get: async (key, { deadlineMs }) => (await ask(key, deadlineMs, server => server.get(key)))?.value,
+    async update(key, change, expireMs, { deadlineMs }) {
+      // Its clock ticks once a second.
+      const expireS = Math.min(Math.ceil(expireMs / 1000) + 1, expireSMax)
+      const endMs = performance.now() + deadlineMs
+      await ask(key, deadlineMs, async server => {
+        for (let isStored = false; !isStored && performance.now() < endMs; ) {
+          const before = await server.get(key)
+          const value = change(before?.value)
+          isStored = value.length > valueBytesMax || (await server.store(key, value, expireS, before))
+        }
+      })
+    },
+    async close() {
+      close()
+      for (const { server } of servers.values()) server.drop()
+    },
+  }
+}

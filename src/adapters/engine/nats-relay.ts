@@ -1,0 +1,55 @@
+/**
+ * Streams of messages in NATS JetStream: the relay engine. How a stream is followed stands in `nats-follow.ts`.
+ */
+import { failed, ok } from '../../core/base/outcome'
+import type { EngineDeadline, EngineOutcome, EnginePosition, RelayEngine } from '../../store/engine-adapter'
+import { followStream } from './nats-follow'
+import { type NatsClient, type NatsLink, timeLeft } from './nats-link'
+import { snapshotsOver } from './nats-snapshot'
+import { birthOf, isWhole, positionIn, positionText, type StreamPlace, streamPlace } from './nats-stream'
+
+/** The relay of a connection. */
+export function relayOver(link: NatsLink, label: string): RelayEngine {
+  const places = new Map<string, StreamPlace>()
+  function placeOf(name: string): StreamPlace {
+    const place = places.get(name) ?? streamPlace(link, name)
+    places.set(name, place)
+    return place
+  }
+
+  async function publish(
+    name: string,
+    message: Uint8Array,
+    deadline: EngineDeadline,
+  ): Promise<EngineOutcome<EnginePosition>> {
+    const { made, subject, news } = placeOf(name)
+    const left = timeLeft(deadline)
+    const stream = await made.ensure(left())
+    if (stream.kind !== 'ok') return stream
+    const append = async ({ jetstream }: NatsClient, timeout: number) =>
+      jetstream.publish(subject, message, { timeout })
+    const outcome = await link.write(append, left())
+    if (outcome.kind !== 'failed') link.tell(news)
+    return outcome.kind === 'ok' ? ok(positionText({ born: birthOf(stream.value), seq: outcome.value.seq })) : outcome
+  }
+
+  async function drop({ manager }: NatsClient, name: string, upTo: EnginePosition): Promise<void> {
+    const { stream } = placeOf(name)
+    const { born, seq } = positionIn(upTo)
+    if (birthOf(await manager.streams.info(stream)) === born) await manager.streams.purge(stream, { seq: seq + 1 })
+  }
+
+  return {
+    capability: 'relay',
+    label,
+    messageBytesMax: link.bytesMax,
+    async publish(stream, message, deadline) {
+      if (message.length > link.bytesMax)
+        return failed(`A message has at most ${link.bytesMax} bytes, got ${message.length}.`)
+      return publish(stream, message.slice(), deadline)
+    },
+    follow: async (stream, after, listener) => followStream(link, placeOf(stream), after, listener),
+    ...snapshotsOver(link, label, { drop, isWhole: (client, stream) => isWhole(client, placeOf(stream)) }),
+    close: link.close,
+  }
+}

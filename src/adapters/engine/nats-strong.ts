@@ -1,0 +1,171 @@
+/**
+ * Strong data in a stream of NATS JetStream, one key at a time (`nats-value.ts` says how a key is one copy).
+ */
+import { failed, ok } from '../../core/base/outcome'
+import type {
+  EngineDeadline,
+  EngineEntry,
+  EngineOutcome,
+  EngineSwap,
+  EngineWrite,
+  StrongEngine,
+} from '../../store/engine-adapter'
+import { type NatsLink, streamOf, timeLeft } from './nats-link'
+import { birthOf, positionIn, positionText } from './nats-stream'
+import { appendValue, isCounting, readValue, tidyValue, type ValuePlace, type Written } from './nats-value'
+import { again } from './polling'
+
+/** How often a watch looks though it was told nothing, and how long it waits for an answer. */
+const lookMs = 5000
+const answerMs = 3000
+/** After how many writes of a key old ones are removed. */
+const tidyEvery = 8
+
+/**
+ * What is known of one life of the stream: in another one the same numbers mean something else. So they may after the connection broke, when
+ * the servers have lost what was written last.
+ */
+interface Life {
+  readonly born: number
+  readonly breaks: number
+  /** What counted last, as far as it was seen here. */
+  readonly known: Map<string, Written>
+}
+
+/** The strong engine of a connection; `kind` keeps the keys of several apart. */
+export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapshot' = 'key'): StrongEngine {
+  const stream = `${link.name}-values`
+  const { ensure } = streamOf(link, { name: stream, subjects: [`${link.name}.values.>`], allow_rollup_hdrs: true })
+  let life: Life = { born: 0, breaks: 0, known: new Map() }
+  /** How many writes of a key were made here. */
+  const writes = new Map<string, number>()
+
+  function placeOf(key: string): ValuePlace & { readonly news: string } {
+    const token = `${kind}.${Buffer.from(key).toString('base64url')}`
+    const place = `${link.name}.values.${token}`
+    return {
+      stream,
+      value: `${place}.value`,
+      mark: `${place}.mark`,
+      both: `${place}.*`,
+      news: `${link.name}-news.${token}`,
+    }
+  }
+
+  /** The stream as it is now; it is made where there is none. */
+  async function prepare(deadline: EngineDeadline) {
+    const found = await ensure(deadline)
+    if (found.kind !== 'ok') return found
+    const [born, breaks] = [birthOf(found.value), link.breaks()]
+    if (born !== life.born || breaks !== life.breaks) life = { born, breaks, known: new Map() }
+    return ok(life)
+  }
+
+  function learn({ known }: Life, key: string, written: Written | undefined): void {
+    if (written !== undefined && written.seq > (known.get(key)?.seq ?? 0)) known.set(key, written)
+  }
+
+  async function readOne(key: string, now: Life, deadline: EngineDeadline) {
+    const outcome = await link.read(client => readValue(client, placeOf(key), now.known.get(key)), deadline)
+    if (outcome.kind !== 'ok') return outcome
+    learn(now, key, outcome.value)
+    return ok(entryOf(key, now, outcome.value))
+  }
+
+  async function read(keys: readonly string[], deadline: EngineDeadline): ReturnType<StrongEngine['read']> {
+    const left = timeLeft(deadline)
+    const now = await prepare(left())
+    if (now.kind !== 'ok') return now
+    const outcomes = await Promise.all(keys.map(key => readOne(key, now.value, left())))
+    const entries: EngineEntry[] = []
+    for (const outcome of outcomes) {
+      if (outcome.kind !== 'ok') return outcome
+      entries.push(outcome.value)
+    }
+    return ok(entries)
+  }
+
+  async function swap(
+    { key, revision, value }: EngineWrite,
+    deadline: EngineDeadline,
+  ): Promise<EngineOutcome<EngineSwap>> {
+    const left = timeLeft(deadline)
+    const prepared = await prepare(left())
+    if (prepared.kind !== 'ok') return prepared
+    const now = prepared.value
+    const place = placeOf(key)
+    const { born, seq: replaces } = positionIn(revision)
+    // Refused without a message, where it is known here that it would not count.
+    if (revision !== absent && born !== now.born) return ok({ kind: 'changed' })
+    if ((now.known.get(key)?.seq ?? 0) > replaces) return ok({ kind: 'changed' })
+    const appended = await link.write((client, ms) => appendValue(client, place, { replaces, value }, ms), left())
+    if (appended.kind === 'failed') return appended
+    link.tell(place.news)
+    if (appended.kind !== 'ok') return appended
+    const written = { seq: appended.value, replaces, value }
+    const counts = await link.read(client => isCounting(client, place, written), left())
+    if (counts.kind !== 'ok') return { kind: 'unknown', reason: counts.reason }
+    if (counts.value === undefined) return { kind: 'unknown', reason: 'NATS: others have written since.' }
+    if (!counts.value) return ok({ kind: 'changed' })
+    learn(now, key, written)
+    const count = (writes.get(key) ?? 0) + 1
+    writes.set(key, count)
+    // Nobody waits for it, and when it fails the next one does its work.
+    if (count % tidyEvery === 0) void link.read(client => tidyValue(client, place, written), { deadlineMs: answerMs })
+    return ok({ kind: 'swapped', entries: [entryOf(key, now, written)] })
+  }
+
+  async function watch(keys: readonly string[], changed: (entry: EngineEntry) => void): Promise<() => void> {
+    const before = await read(keys, { deadlineMs: answerMs })
+    const ends = keys.map((key, at) => {
+      let told = (before.kind === 'ok' && before.value[at]?.revision) || absent
+      const looking = again(async () => {
+        const now = await read([key], { deadlineMs: answerMs })
+        if (link.isClosed()) end()
+        const entry = now.kind === 'ok' ? now.value[0] : undefined
+        if (entry === undefined || looking.isOver() || entry.revision === told) return lookMs
+        told = entry.revision
+        changed(entry)
+        return lookMs
+      })
+      const leave = link.listen(placeOf(key).news, looking.wake)
+      const end = () => {
+        leave()
+        looking.end()
+      }
+      looking.wake()
+      return end
+    })
+    return () => {
+      for (const end of ends) end()
+    }
+  }
+
+  return {
+    capability: 'strong',
+    label,
+    isTransactional: false,
+    valueBytesMax: link.bytesMax,
+    read,
+    async compareAndSet(writes, deadline) {
+      const [write] = writes
+      if (write === undefined || writes.length > 1)
+        return failed(`NATS changes one key at a time, got ${writes.length}. Take etcd or PostgreSQL for several.`)
+      const size = write.value?.length ?? 0
+      if (size > link.bytesMax)
+        return failed(`A value has at most ${link.bytesMax} bytes, got ${size} for ${write.key}.`)
+      return swap({ ...write, value: write.value?.slice() }, deadline)
+    },
+    watch,
+    close: link.close,
+  }
+}
+
+/** The revision of a key that was never written. */
+const absent = '0'
+
+/** Nobody outside holds the bytes that are remembered here. */
+function entryOf(key: string, { born }: Life, written: Written | undefined): EngineEntry {
+  const revision = written === undefined ? absent : positionText({ born, seq: written.seq })
+  return { key, value: written?.value?.slice(), revision }
+}

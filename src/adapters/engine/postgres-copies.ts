@@ -1,0 +1,45 @@
+/**
+ * Standby servers as copies: read by who knows up to where it has seen the log of the primary one.
+ */
+import type { EngineCopies, EngineDeadline } from '../../store/engine-adapter'
+import type { Asking, Statement } from './postgres-session'
+import { findAll } from './postgres-strong'
+
+/** A commit that was answered lies before the place where the next record goes. */
+const written: Statement = { name: 'meldkit_written', text: 'SELECT pg_current_wal_insert_lsn()::text AS at' }
+/** Asked before the data are read, so that these are as new at least. */
+const replayed: Statement = {
+  name: 'meldkit_replayed',
+  text: `SELECT at::text, at IS NOT NULL AND at >= ALL (string_to_array($1, ' ')::pg_lsn[]) AS has
+    FROM (SELECT pg_last_wal_replay_lsn() AS at) AS now`,
+}
+/** How long it is waited before the standbys are asked again, at first and at most. */
+const pauseMs = { least: 2, most: 50 }
+
+/** @param standbys where to read; the first that has enough is taken, beginning with another each time. */
+export function copiesOver(primary: Asking, standbys: readonly Asking[]): EngineCopies {
+  let turn = 0
+  return {
+    position: deadline => primary.read(async ({ ask }) => String((await ask(written, []))[0]?.at), deadline),
+    async read(keys, since, { deadlineMs }) {
+      const endMs = performance.now() + deadlineMs
+      const left = (): EngineDeadline => ({ deadlineMs: Math.max(1, Math.ceil(endMs - performance.now())) })
+      const first = turn++
+      for (let tries = 0; ; tries++) {
+        const standby = standbys[(first + tries) % standbys.length] as Asking
+        const outcome = await standby.read(async ({ ask }) => {
+          const [now] = await ask(replayed, [since.join(' ')])
+          if (now?.has !== true) return undefined
+          return { entries: await findAll(ask, keys, 'copy'), position: String(now.at) }
+        }, left())
+        if (outcome.kind === 'ok' && outcome.value !== undefined) return { kind: 'ok', value: outcome.value }
+        if (performance.now() >= endMs || !standby.isOpen()) {
+          const reason = outcome.kind === 'failed' ? outcome.reason : 'No standby has what was seen before.'
+          return { kind: 'failed', reason }
+        }
+        const waitMs = Math.min(pauseMs.least << Math.min(tries, 10), pauseMs.most, left().deadlineMs)
+        await new Promise<void>(resolve => void setTimeout(resolve, waitMs))
+      }
+    },
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Streams in tables of PostgreSQL: the relay part of the engine.
+ *
+ * Who appends holds the row of its stream until the commit, so positions become visible in their order and without gaps; a sequence
+ * would not do, since it counts before the commit.
+ */
+import { failed, ok } from '../../core/base/outcome'
+import type { RelayEngine, RelayListener } from '../../store/engine-adapter'
+import { bytesOfName, hexOfName, plainBytes } from './postgres-bytes'
+import { channel } from './postgres-schema'
+import type { Asking, Statement } from './postgres-session'
+import { again, type Wake } from './postgres-wake'
+
+const messageBytesMax = 8 * 1024 * 1024
+/** How long one look at a stream may take, and how much it brings. */
+const lookMs = 10_000
+
+const append: Statement = {
+  name: 'meldkit_append',
+  text: `WITH next AS (INSERT INTO meldkit_stream (name, last) VALUES ($1, 1)
+      ON CONFLICT (name) DO UPDATE SET last = meldkit_stream.last + 1 RETURNING last),
+    done AS (INSERT INTO meldkit_message (stream, position, message) SELECT $1, last, $2 FROM next RETURNING position)
+    SELECT position::text, pg_notify('${channel}', $3)::text FROM done`,
+}
+/** The next messages, 4 MiB of them or one, up to where the stream was dropped, where it ends, and what the last message was that was read. */
+const next: Statement = {
+  name: 'meldkit_next',
+  text: `SELECT coalesce((SELECT dropped FROM meldkit_snapshot WHERE stream = $1), 0)::text AS dropped,
+      coalesce((SELECT last FROM meldkit_stream WHERE name = $1), 0)::text AS last,
+      (SELECT encode(sha256(message), 'hex') FROM meldkit_message WHERE stream = $1 AND position = $2) AS known,
+      position::text, message, encode(sha256(message), 'hex') AS digest
+    FROM (VALUES (1)) AS one LEFT JOIN (
+      SELECT position, message, sum(length(message)) OVER (ORDER BY position) - length(message) AS before
+      FROM (SELECT position, message FROM meldkit_message WHERE stream = $1 AND position > $2 ORDER BY position LIMIT 500) AS later
+    ) AS few ON before < 4194304 ORDER BY few.position`,
+}
+/** No row when the stream ends before what the snapshot holds: then it is one of a stream that was lost. */
+const save: Statement = {
+  name: 'meldkit_save',
+  text: `WITH whole AS (SELECT name FROM meldkit_stream WHERE name = $1 AND last >= $2::bigint),
+    done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) SELECT name, $2::bigint, 0, $3::bytea FROM whole
+      ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, up_to = excluded.up_to, snapshot = excluded.snapshot
+      WHERE meldkit_snapshot.up_to < excluded.up_to RETURNING dropped),
+    gone AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
+    SELECT 1 AS whole FROM whole`,
+}
+const load: Statement = {
+  name: 'meldkit_load',
+  text: 'SELECT up_to::text, snapshot FROM meldkit_snapshot WHERE stream = $1',
+}
+
+/** A client for eventual and causal data. */
+export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngine {
+  const { read, write } = asking
+  return {
+    capability: 'relay',
+    label,
+    messageBytesMax,
+    async publish(stream, message, deadline) {
+      if (message.length > messageBytesMax)
+        return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
+      return write(async ({ ask }) => {
+        const [row] = await ask(append, [bytesOfName(stream), message, hexOfName(stream)])
+        return String(row?.position)
+      }, deadline)
+    },
+    follow: async (stream, after, listener) => follow(asking, wake, stream, after ?? '0', listener),
+    async saveSnapshot(stream, { bytes, upTo }, deadline) {
+      const saved = await write(({ ask }) => ask(save, [bytesOfName(stream), upTo, bytes]), deadline)
+      if (saved.kind !== 'ok') return saved
+      return saved.value.length > 0
+        ? ok(undefined)
+        : failed('PostgreSQL has lost the stream that this is a snapshot of.')
+    },
+    loadSnapshot: (stream, deadline) =>
+      read(async ({ ask }) => {
+        const [row] = await ask(load, [bytesOfName(stream)])
+        return row && { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
+      }, deadline),
+    async close() {
+      asking.close()
+      wake.close()
+    },
+  }
+}
+
+function follow(
+  { read, isOpen }: Asking,
+  { on }: Wake,
+  stream: string,
+  after: string,
+  listener: RelayListener,
+): () => void {
+  let last = after
+  /** The digest of the message at that position, once one was read. */
+  let known: unknown
+  let isOver = false
+  let isConnected: boolean | undefined
+  const goesOn = () => !isOver && isOpen()
+
+  /** Gives what is there; whether there may be more. */
+  async function give(): Promise<boolean> {
+    const outcome = await read(({ ask }) => ask(next, [bytesOfName(stream), last]), { deadlineMs: lookMs })
+    if (!goesOn()) return false
+    if (isConnected !== (outcome.kind === 'ok')) {
+      isConnected = outcome.kind === 'ok'
+      listener.connected(isConnected, outcome.kind === 'ok' ? undefined : outcome.reason)
+    }
+    if (outcome.kind !== 'ok') return false
+    const rows = outcome.value
+    const at = BigInt(last)
+    // A server that came back with less than it had gives numbers a second time, perhaps before anybody looks.
+    const isOther = known !== undefined && (rows[0]?.known ?? known) !== known
+    if (isOther || at < BigInt(String(rows[0]?.dropped)) || at > BigInt(String(rows[0]?.last))) {
+      end()
+      listener.gap()
+      return false
+    }
+    for (const { position, message, digest } of rows) {
+      if (position === null || !goesOn()) return false
+      last = String(position)
+      known = digest
+      await listener.message(plainBytes(message), last)
+    }
+    return true
+  }
+
+  const look = again(async () => {
+    while (goesOn() && (await give()));
+  })
+  const off = on(hexOfName(stream), look)
+  function end(): void {
+    isOver = true
+    off()
+  }
+  look()
+  return end
+}

@@ -1,0 +1,251 @@
+/**
+ * PostgreSQL as an engine: for `strong` data, and for the stream that brings `eventual` and `causal` data to others.
+ *
+ * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary servers, which is
+ * what other systems are for; and administration: users, backups, failover.
+ */
+import { publicAddress } from '../../core/base/public-address'
+import { sharedListener } from '../../core/base/shared-listener'
+import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import { copiesOver } from './postgres-copies'
+import { relayOver } from './postgres-relay'
+import { migrate } from './postgres-schema'
+import { type Ask, asking, type Database, type Session, type Statement } from './postgres-session'
+import { strongOver, updateAll } from './postgres-strong'
+import { updatesOn } from './postgres-updates'
+import { wake } from './postgres-wake'
+
+/** What of a pool of the package `pg` is used. */
+export interface PostgresPool {
+  connect(): Promise<PostgresClient>
+  on(event: 'error', listener: (error: Error) => void): unknown
+  removeListener(event: 'error', listener: (error: Error) => void): unknown
+}
+
+/** What of a client of such a pool is used. */
+export interface PostgresClient {
+  query(statement: { name?: string; text: string; values?: unknown[] }): Promise<{ readonly rows: unknown[] }>
+  release(isBroken?: boolean): void
+  on(event: 'notification', listener: (message: { readonly payload?: string | undefined }) => void): unknown
+  on(event: 'notice', listener: (notice: { readonly routine?: string | undefined }) => void): unknown
+  on(event: 'error', listener: (error: Error) => void): unknown
+  on(event: 'end', listener: () => void): unknown
+}
+
+/** What of a PGlite is used. */
+export interface PostgresInProcess {
+  query(text: string, values?: unknown[]): Promise<{ readonly rows: unknown[] }>
+  transaction<T>(
+    work: (inside: { query(text: string, values?: unknown[]): Promise<{ readonly rows: unknown[] }> }) => Promise<T>,
+  ): Promise<T>
+  listen(channel: string, heard: (text: string) => void): Promise<() => Promise<void>>
+}
+
+/** How PostgreSQL is used. */
+export interface PostgresOptions {
+  /**
+   * When a write counts as done, as the setting `synchronous_commit` of PostgreSQL says: on the disk of the primary server alone, or
+   * received, written or shown by its synchronous standbys, too. What the server is set to if left out; `off` would promise what may
+   * be lost, and is none of these. It stays set on connections of the pool: what else the application asks them for takes it over.
+   */
+  readonly synchronousCommit?: 'local' | 'remote_write' | 'on' | 'remote_apply'
+  /** How often it is looked for changes when no notification comes, as behind a pooler that does not pass them on; 1,000 if left out. */
+  readonly lookMs?: number
+  /** What follows `postgres` in status and messages, such as the name of the server; nothing if left out. */
+  readonly label?: string
+}
+
+/** How strong data are kept. */
+export interface PostgresStrongOptions extends PostgresOptions {
+  /**
+   * Pools on standby servers of the same cluster, for `readCopy`: they take reads off the primary one, and lag behind it. They stay open
+   * when the store is closed.
+   */
+  readonly copies?: readonly PostgresPool[]
+}
+
+/**
+ * Strong data in PostgreSQL: linearizable on its primary server, also over several keys at once.
+ *
+ * An update that nobody else came before costs one round trip, else one more for each who did. One connection more is held while
+ * something is watched.
+ *
+ * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
+ *
+ * @example
+ * ```ts
+ * import pg from 'pg'
+ * import { postgresStrong } from 'meldkit/engine/postgres'
+ *
+ * const pool = new pg.Pool({ host: '127.0.0.1', port: 9 })
+ * const engine = postgresStrong(pool)
+ * // Nobody is there.
+ * const read = await engine.read(['stock'], { deadlineMs: 1000 })
+ * read.kind // => 'failed'
+ * await engine.close()
+ * ```
+ */
+export function postgresStrong(
+  database: PostgresPool | PostgresInProcess,
+  options: PostgresStrongOptions = {},
+): StrongEngine {
+  const { lookMs = 1000, copies = [] } = options
+  const label = labelOf(options)
+  const from = databaseOf(database, options)
+  const primary = asking(from, migrate)
+  // A standby takes the tables over from the primary server.
+  const standbys = copies.map(pool => asking(poolOf(pool, {}), async () => {}))
+  const updates = updatesOn(database, options.synchronousCommit, () => asking(databaseOf(database, options), migrate), updateAll) // biome-ignore format: one line
+  const engine = strongOver(label, primary, wake(from, lookMs), updates, standbys.length > 0 ? copiesOver(primary, standbys) : undefined) // biome-ignore format: one line
+  return {
+    ...engine,
+    async close() {
+      for (const standby of standbys) standby.close()
+      await engine.close()
+    },
+  }
+}
+
+/**
+ * A stream in PostgreSQL, for eventual and causal data. One connection is held by each store that follows it.
+ *
+ * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
+ *
+ * @example
+ * ```ts
+ * import pg from 'pg'
+ * import { postgresRelay } from 'meldkit/engine/postgres'
+ *
+ * const pool = new pg.Pool({ host: '127.0.0.1', port: 9 })
+ * const engine = postgresRelay(pool)
+ * const sent = await engine.publish('orders', Uint8Array.of(1), { deadlineMs: 1000 })
+ * sent.kind // => 'failed'
+ * await engine.close()
+ * ```
+ */
+export function postgresRelay(database: PostgresPool | PostgresInProcess, options: PostgresOptions = {}): RelayEngine {
+  const { lookMs = 1000 } = options
+  const from = databaseOf(database, options)
+  return relayOver(labelOf(options), asking(from, migrate), wake(from, lookMs))
+}
+
+/** The system comes first, as with all engines: telemetry tells them apart by it. */
+function labelOf({ label = '' }: PostgresOptions): string {
+  const shown = label.includes('://') ? publicAddress(label) : label
+  return /^postgres/i.test(shown) ? shown : `postgres ${shown}`.trim()
+}
+
+function databaseOf(database: PostgresPool | PostgresInProcess, options: PostgresOptions): Database {
+  return 'connect' in database ? poolOf(database, options) : inProcess(database)
+}
+
+const setCommit: Statement = {
+  name: 'meldkit_commit',
+  text: "SELECT set_config('synchronous_commit', $1, false)",
+}
+const resetCommit: Statement = { name: 'meldkit_usual_commit', text: 'RESET synchronous_commit' }
+
+/** What PostgreSQL names when it gives up waiting for standbys: the write is done here, and perhaps nowhere else. */
+const givenUp = 'SyncRepWaitForLSN'
+
+/** What is known of a client, which serves one session after another, and perhaps several engines. */
+interface Known {
+  isDoubtful: boolean
+  synchronousCommit: PostgresOptions['synchronousCommit']
+}
+
+/** Each is listened to once, whoever uses it. */
+const clients = new WeakMap<PostgresClient, Known>()
+
+function knownOf(client: PostgresClient): Known {
+  const known = clients.get(client)
+  if (known !== undefined) return known
+  const next: Known = { isDoubtful: false, synchronousCommit: undefined }
+  client.on('error', ignore)
+  client.on('notice', ({ routine }) => {
+    next.isDoubtful ||= routine === givenUp
+  })
+  clients.set(client, next)
+  return next
+}
+
+// A connection that breaks while nobody uses it would end the process if nobody listened.
+const ignore = () => {}
+const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) => {
+  pool.on('error', tell)
+  return () => void pool.removeListener('error', tell)
+})
+
+function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Database {
+  const unsubscribe = onPoolError(pool, ignore)
+  return {
+    async connect() {
+      const client = await pool.connect()
+      return sessionOf(client, knownOf(client), synchronousCommit)
+    },
+    close: unsubscribe,
+  }
+}
+
+function sessionOf(client: PostgresClient, known: Known, synchronousCommit: Known['synchronousCommit']): Session {
+  let isEnded = false
+  known.isDoubtful = false
+  const ask: Ask = async ({ name, text }, values) => {
+    const { rows } = await client.query({ name, text, values: [...values] })
+    if (known.isDoubtful) throw new Error('The write is on the primary server, and not known to be on its standbys.')
+    return rows as never
+  }
+  const plain = (text: string) => client.query({ text })
+  return {
+    ask,
+    async settle() {
+      if (known.synchronousCommit === synchronousCommit) return
+      await (synchronousCommit === undefined ? ask(resetCommit, []) : ask(setCommit, [synchronousCommit]))
+      known.synchronousCommit = synchronousCommit
+    },
+    async together(work, isolation = 'SERIALIZABLE') {
+      await plain(`BEGIN ISOLATION LEVEL ${isolation}`)
+      try {
+        const result = await work(ask)
+        await plain('COMMIT')
+        if (known.isDoubtful)
+          throw new Error('The writes are on the primary server, and not known to be on its standbys.')
+        return result
+      } catch (error) {
+        await plain('ROLLBACK').catch(() => {})
+        throw error
+      }
+    },
+    async listen(channel, heard, lost) {
+      client.on('notification', ({ payload = '' }) => heard(payload))
+      client.on('end', lost)
+      await plain(`LISTEN ${channel}`)
+    },
+    end(isBroken) {
+      if (!isEnded) client.release(isBroken)
+      isEnded = true
+    },
+  }
+}
+
+function inProcess(database: PostgresInProcess): Database {
+  return {
+    close() {},
+    async connect() {
+      let off = async () => {}
+      return {
+        settle: async () => {},
+        ask: async ({ text }, values) => (await database.query(text, [...values])).rows as never,
+        together: (work, isolation = 'SERIALIZABLE') =>
+          database.transaction(async inside => {
+            await inside.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
+            return work(async ({ text }, values) => (await inside.query(text, [...values])).rows as never)
+          }),
+        async listen(channel, heard) {
+          off = await database.listen(channel, heard)
+        },
+        end: () => void off().catch(() => {}),
+      }
+    },
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * Weak data in Redis: values that go by themselves, and news of them by publish and subscribe.
+ */
+import type { CacheEngine, EngineDeadline } from '../../store/engine-adapter'
+import { type RedisAddress, type RedisLink, redisLink } from './redis-link'
+
+const valueBytesMax = 1024 * 1024
+
+/** Stores the value and tells of it if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds. */
+const updateScript = `
+  local before = redis.call('GET', KEYS[1])
+  if ARGV[1] == '1' and before ~= ARGV[2] or ARGV[1] == '0' and before then return 0 end
+  redis.call('SET', KEYS[1], ARGV[3], 'PX', ARGV[4])
+  redis.call('PUBLISH', KEYS[1], ARGV[3])
+  return 1
+`
+
+/** Keys and channels have one name. */
+const nameOf = (key: string): string => `meldkit:cache:${key}`
+
+/** Connects, and again for who listens. */
+export function cacheOver(address: RedisAddress): CacheEngine {
+  const link = redisLink(address)
+  let news: RedisNews | undefined
+
+  async function get(key: string, deadline: EngineDeadline): Promise<Uint8Array | undefined> {
+    const outcome = await link.read(['GET', nameOf(key)], deadline)
+    return outcome.kind === 'ok' && outcome.value !== null ? new Uint8Array(outcome.value as Buffer) : undefined
+  }
+
+  return {
+    capability: 'cache',
+    label: `Redis ${link.label}`,
+    valueBytesMax,
+    get,
+    async update(key, change, expireMs, { deadlineMs }) {
+      const endMs = performance.now() + deadlineMs
+      for (let leftMs = deadlineMs; leftMs > 0; leftMs = endMs - performance.now()) {
+        const found = await link.read(['GET', nameOf(key)], { deadlineMs: leftMs })
+        if (found.kind !== 'ok') return
+        const before = found.value as Buffer | null
+        const value = change(before === null ? undefined : new Uint8Array(before))
+        if (value.length > valueBytesMax) return
+        const known = before === null ? ['0', ''] : ['1', before]
+        const given = [Buffer.from(value), Math.max(1, Math.ceil(expireMs))]
+        const stored = await link.write(['EVAL', updateScript, 1, nameOf(key), ...known, ...given], {
+          deadlineMs: endMs - performance.now(),
+        })
+        if (stored.kind !== 'ok' || stored.value === 1) return
+      }
+    },
+    async listen(keys, changed) {
+      if (link.isClosed()) return () => {}
+      news ??= redisNews(redisLink(address), get)
+      return news.listen(keys, changed)
+    },
+    async close() {
+      link.close()
+      news?.close()
+    },
+  }
+}
+
+type Changed = (key: string, value: Uint8Array) => void
+
+interface RedisNews {
+  readonly listen: (keys: readonly string[], changed: Changed) => Promise<() => void>
+  readonly close: () => void
+}
+
+/** How long a subscription may take, and a read after a lost connection. */
+const deadline: EngineDeadline = { deadlineMs: 3000 }
+
+/** Who wants to hear of which keys, over one connection. */
+function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline) => Promise<Uint8Array | undefined>) {
+  const listeners = new Map<string, Set<Changed>>()
+  const tell = (key: string, value: Uint8Array) => {
+    if (!link.isClosed()) for (const changed of [...(listeners.get(key) ?? [])]) changed(key, value)
+  }
+  const subscribe = (keys: readonly string[]) =>
+    keys.length === 0 ? undefined : link.read(['subscribe', ...keys.map(nameOf)], deadline)
+
+  link.hear((channel, message) => tell(channel.toString().slice(nameOf('').length), new Uint8Array(message)))
+  link.watch(async isConnected => {
+    if (!isConnected) return
+    const keys = [...listeners.keys()]
+    await subscribe(keys)
+    // What was published in the meantime is gone, its last effect is not.
+    for (const key of keys) {
+      const value = await get(key, deadline)
+      if (value !== undefined) tell(key, value)
+    }
+  })
+
+  return {
+    async listen(keys: readonly string[], changed: Changed) {
+      const fresh = keys.filter(key => !listeners.has(key))
+      for (const key of keys) listeners.set(key, new Set([...(listeners.get(key) ?? []), changed]))
+      await subscribe(fresh)
+      return () => {
+        const gone = keys.filter(key => {
+          const left = listeners.get(key)
+          left?.delete(changed)
+          return left?.size === 0 && listeners.delete(key)
+        })
+        if (gone.length > 0) void link.read(['unsubscribe', ...gone.map(nameOf)], deadline)
+      }
+    },
+    close: link.close,
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Which Redis servers keep registers together: how they begin, and how one that is lost makes room for another.
+ *
+ * The new one knows nothing of what the lost one had promised or accepted. So first everything is brought to a majority of the others,
+ * under a ballot above all that were seen, and the new one promises nothing below that.
+ */
+import { InvariantError } from '../../core/base/error'
+import { counts, majorityOf } from '../../quorum/counts'
+import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
+import { redisLink } from './redis-link'
+import { identity, memberKeys } from './redis-member'
+import { redisRegisters } from './redis-register'
+import { checkInstances, type RedisInstances } from './redis-strong'
+
+/** How long one answer of a server is awaited. */
+const deadline = { deadlineMs: 5000 }
+/** For a register to be brought to a majority, however many others want it. */
+const settling = { deadlineMs: 30_000 }
+
+/** How far above all ballots that were seen the new one begins: further than any operation under way comes. */
+const margin = 1_000_000
+
+/** Names a server, unless it has a name or holds registers. ARGV: the name, and the floor. */
+const nameScript = `${identity}
+  local name = identity(ARGV[1])
+  local known = redis.call('GET', KEYS[1])
+  if known == name then return 'ok' end
+  if known or redis.call('HLEN', KEYS[2]) > 0 then return 'used' end
+  redis.call('SET', KEYS[5], ARGV[2])
+  redis.call('SET', KEYS[1], name)
+  return 'ok'
+`
+
+/** Sends a script about the member's keys, and gives its answer or throws. */
+async function tell(link: RedisLink, script: string, ...args: readonly RedisArgument[]): Promise<RedisReply> {
+  return answerOf(link, ['EVAL', script, memberKeys.length, ...memberKeys, ...args])
+}
+
+async function answerOf(link: RedisLink, command: readonly RedisArgument[]): Promise<RedisReply> {
+  const outcome = await link.write(command, deadline)
+  if (outcome.kind === 'ok') return outcome.value
+  throw new Error(outcome.reason)
+}
+
+/** Works with connections to some servers, and closes them. */
+async function linked<T>(
+  instances: RedisInstances,
+  work: (links: ReadonlyMap<string, RedisLink>) => Promise<T>,
+): Promise<T> {
+  const links = new Map(Object.entries(instances).map(([name, address]) => [name, redisLink(address)]))
+  try {
+    return await work(links)
+  } finally {
+    for (const link of links.values()) link.close()
+  }
+}
+
+async function nameServer(link: RedisLink, name: string, floor: number): Promise<void> {
+  const memory = String(await answerOf(link, ['INFO', 'memory']))
+  const [, evicts] = /maxmemory_policy:(allkeys-\S+)/.exec(memory) ?? []
+  refuse(
+    evicts !== undefined,
+    `Redis ${link.label}: a member must forget nothing. Set maxmemory-policy to noeviction, got ${evicts}.`,
+  )
+  const answer = String(await tell(link, nameScript, name, floor))
+  refuse(
+    answer === 'used',
+    `Redis ${link.label}: a new member must be empty, and this one has registers or another name. Run FLUSHALL on it if nobody needs them.`,
+  )
+}
+
+function refuse(isWrong: boolean, message: string): void {
+  if (isWrong) throw new InvariantError('argument', message)
+}
+
+/** See `introduceRedis`. */
+export async function introduce(instances: RedisInstances): Promise<void> {
+  checkInstances(instances)
+  await linked(instances, async links => {
+    // All of them, before any has a name: where one holds registers, an empty one among them has lost its own.
+    for (const link of links.values()) {
+      const count = await answerOf(link, ['HLEN', memberKeys[1] as string])
+      refuse(
+        count !== 0,
+        `Redis ${link.label}: it holds registers already, so the members are not new. To let another one in, use replaceRedis.`,
+      )
+    }
+    for (const [name, link] of links) await nameServer(link, name, 0)
+  })
+}
+
+/** Who goes, and who comes. */
+export interface RedisReplacement {
+  readonly instances: RedisInstances
+  /** The name of the member that is lost. */
+  readonly lost: string
+  /** An empty server, which may be the lost one after a restart, and a name that no member has had. */
+  readonly by: { readonly name: string; readonly address: RedisAddress }
+  /** Says that the lost one will never answer again, where it cannot be asked to be silent. */
+  readonly isGone?: boolean
+}
+
+/** See `replaceRedis`. */
+export async function replaceMember({
+  instances,
+  lost,
+  by,
+  isGone = false,
+}: RedisReplacement): Promise<RedisInstances> {
+  checkInstances(instances)
+  const { [lost]: address, ...others } = instances
+  refuse(address === undefined, `Redis: the lost one must be a member, got ${lost}.`)
+  refuse(by.name in instances, `Redis: a new member needs a name that no member has had, got ${by.name}.`)
+  if (!isGone) await silence(lost, address as RedisAddress)
+  const floor = await linked(others, links => settleAll(links, Object.keys(instances).length))
+  await linked({ [by.name]: by.address }, links => nameServer(links.get(by.name) as RedisLink, by.name, floor))
+  return { ...others, [by.name]: by.address }
+}
+
+/** Takes its name from the lost one, so that it refuses everything if it still has a memory. */
+async function silence(lost: string, address: RedisAddress): Promise<void> {
+  await linked({ [lost]: address }, async links => {
+    const link = links.get(lost) as RedisLink
+    try {
+      await answerOf(link, ['DEL', ...memberKeys])
+    } catch (error) {
+      throw new Error(
+        `${(error as Error).message} If ${lost} came back with what it knew, it would contradict its successor. Make sure that it never does, then say isGone: true.`,
+      )
+    }
+  })
+}
+
+/** Brings all registers to a majority, without the lost one; gives a counter above all ballots. */
+async function settleAll(links: ReadonlyMap<string, RedisLink>, size: number): Promise<number> {
+  const needed = majorityOf(size)
+  const names = [...links.keys()]
+  const found = await Promise.allSettled(
+    [...links.values()].map(link => answerOf(link, ['HGETALL', memberKeys[1] as string])),
+  )
+  const lists = found.flatMap(one => (one.status === 'fulfilled' ? [one.value as readonly Buffer[]] : []))
+  // Whatever a majority has heard of, one of these has.
+  if (lists.length < needed)
+    throw new Error(`Redis: ${lists.length} of the other members answer, and ${needed} are needed.`)
+  const registers = redisRegisters(links, counts(names, { read: needed, write: needed }))
+  const keys = new Set(lists.flatMap(list => list.filter((_, at) => at % 2 === 0).map(String)))
+  for (const key of keys) {
+    const outcome = await registers.read(key, settling)
+    if (outcome.kind !== 'ok') throw new Error(`${outcome.reason} ${registers.problems()}`)
+  }
+  const counters = lists.flatMap(list =>
+    list.filter((_, at) => at % 2 === 1).map(ballot => Number.parseInt(String(ballot), 10)),
+  )
+  return counters.reduce((a, b) => Math.max(a, b), 0) + margin
+}

@@ -1,0 +1,136 @@
+/**
+ * Registers that several Redis servers keep together, by CASPaxos: whoever asks a majority reads the newest value, or changes it.
+ *
+ * Left out: what an engine is (`redis-strong.ts`).
+ */
+import { type OperationId, operationId } from '../../core/base/operation-id'
+import type { Outcome } from '../../core/base/outcome'
+import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/acceptor'
+import type { CasAnswer, CasHint, CasOperation, CasOptions } from '../../quorum/cas-operation'
+import { casChange, casRead } from '../../quorum/cas-paxos'
+import type { CasChange } from '../../quorum/cas-state'
+import type { QuorumSystem } from '../../quorum/quorums'
+import { runOperation } from '../../quorum/run-operation'
+import type { EngineDeadline } from '../../store/engine-adapter'
+import type { RedisLink } from './redis-link'
+import { askMember, type RedisState } from './redis-member'
+
+/** The value of a key and how often it was replaced; undefined and 0 for one that was never written. */
+export type Versioned = Pick<RedisState, 'value' | 'version'>
+
+/** The registers, by key. */
+export interface RedisRegisters {
+  /** The newest value, when a majority shows it; undefined when a change is under way, or too few answer. Has no effect. */
+  readonly look: (key: string, deadline: EngineDeadline) => Promise<Versioned | undefined>
+  /** The newest value; also brings to its end what others have left half done. */
+  readonly read: (key: string, deadline: EngineDeadline) => Promise<Outcome<Versioned>>
+  /** Replaces the value if the key is at a version, once at most; tells whether it was, and the version afterwards. */
+  readonly replace: (
+    key: string,
+    expected: number,
+    value: Uint8Array | undefined,
+    deadline: EngineDeadline,
+  ) => Promise<Outcome<{ readonly isReplaced: boolean; readonly version: number }>>
+  /** Why members did not answer last, in words; empty when all did. */
+  readonly problems: () => string
+}
+
+/** How many writers' last operations a register remembers. An operation lives some seconds; so many others seldom come between. */
+const rowsMax = 32
+/** After how many attempts an operation would end by itself; its deadline comes first. */
+const attemptsMax = 10_000
+
+/** Asks the members of the system over these links. */
+export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: QuorumSystem): RedisRegisters {
+  // A name that nobody else has, so that no ballot stands for two values.
+  const self = [...crypto.getRandomValues(new Uint32Array(3))].map(part => part.toString(36)).join('')
+  const hints = new Map<string, CasHint<Uint8Array>>()
+  /** By key the writers of changes that are under way: operations of one writer must come to a register in their order. */
+  const writing = new Map<string, Set<string>>()
+  const problems = new Map<string, string>()
+  let runs = 0
+
+  async function ask(to: string, key: string, asked: Parameters<typeof askMember>[3], deadline: EngineDeadline) {
+    const outcome = await askMember(links.get(to) as RedisLink, to, key, asked, deadline)
+    const isStranger = outcome.kind === 'ok' && outcome.value.kind === 'stranger'
+    if (outcome.kind !== 'ok') problems.set(to, outcome.reason)
+    else if (isStranger) problems.set(to, `${to} is new, or was restarted and may have forgotten. See replaceRedis.`)
+    else problems.delete(to)
+    if (outcome.kind === 'ok' && !isStranger) return outcome.value
+    throw Object.assign(new Error(problems.get(to)), { isCertain: outcome.kind !== 'unknown' })
+  }
+
+  async function run<Result>(
+    key: string,
+    writer: string,
+    operation: (id: OperationId, options: CasOptions<Uint8Array>) => CasOperation<Uint8Array, Result>,
+    { deadlineMs }: EngineDeadline,
+  ): Promise<Outcome<CasAnswer<Uint8Array, Result>>> {
+    const endMs = performance.now() + deadlineMs
+    const number = ++runs
+    const hint = hints.get(key)
+    // What was promised is promised for one operation.
+    hints.delete(key)
+    const options = { system, proposer: `${self}#${number}`, hint, rowsMax, attemptsMax }
+    const outcome = await runOperation(operation(operationId(writer, number), options), {
+      ask: (to, asked: AcceptorAsk<RedisState>) =>
+        ask(to, key, asked, { deadlineMs: endMs - performance.now() }) as Promise<AcceptorAnswer<RedisState>>,
+      now: Date.now,
+      random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
+      sleep,
+      signal: AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs))),
+    })
+    if (outcome.kind === 'ok') hints.set(key, outcome.value.hint)
+    return outcome
+  }
+
+  return {
+    problems: () => [...problems.values()].join('; '),
+    look(key, deadline) {
+      const seen = new Map<string, number>()
+      return new Promise(resolve => {
+        const answers = system.members.map(async member => {
+          const answer = await ask(member, key, { kind: 'look' }, deadline)
+          if (answer.kind !== 'found') return
+          // What a majority has accepted was agreed on, and anything newer would have met one of them.
+          const count = (seen.get(answer.ballot) ?? 0) + 1
+          seen.set(answer.ballot, count)
+          const { value, version } = answer.value ?? { value: undefined, version: 0 }
+          if (count > system.members.length / 2) resolve({ value, version })
+        })
+        void Promise.allSettled(answers).then(() => resolve(undefined))
+      })
+    },
+    async read(key, deadline) {
+      const outcome = await run(key, self, (id, options) => casRead<Uint8Array>(id, options), deadline)
+      if (outcome.kind !== 'ok') return outcome
+      const { result: value, version } = outcome.value
+      return { ...outcome, value: { value, version } }
+    },
+    async replace(key, expected, value, deadline) {
+      const writers = writing.get(key) ?? new Set()
+      writing.set(key, writers)
+      let writer = self
+      for (let at = 1; writers.has(writer); at++) writer = `${self}.${at}`
+      writers.add(writer)
+      const change: CasChange<Uint8Array, boolean> = (before, version) =>
+        version === expected ? { value, result: true } : { value: before, result: false }
+      const outcome = await run(key, writer, (id, options) => casChange(id, change, options), deadline)
+      writers.delete(writer)
+      if (writers.size === 0) writing.delete(key)
+      if (outcome.kind !== 'ok') return outcome
+      const { result: isReplaced, version } = outcome.value
+      return { ...outcome, value: { isReplaced, version } }
+    },
+  }
+}
+
+function sleep(ms: number, over: Promise<void>): Promise<void> {
+  return new Promise(resolve => {
+    const timer = setTimeout(resolve, ms)
+    void over.then(() => {
+      clearTimeout(timer)
+      resolve()
+    })
+  })
+}

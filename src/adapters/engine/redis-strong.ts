@@ -1,0 +1,105 @@
+/**
+ * Strong data on several Redis servers: registers as an engine.
+ */
+import { InvariantError } from '../../core/base/error'
+import { failed, ok } from '../../core/base/outcome'
+import { majorities } from '../../quorum/counts'
+import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
+import { type RedisAddress, type RedisLink, redisLink } from './redis-link'
+import { type RedisRegisters, redisRegisters, type Versioned } from './redis-register'
+import { watchRegisters } from './redis-watch'
+
+/** The servers by the names that they were given; a name is for one life of a server. */
+export type RedisInstances = Readonly<Record<string, RedisAddress>>
+
+const valueBytesMax = 1024 * 1024
+
+/** How often a read looks before it steps in, and how long it waits between. */
+const [looksMax, lookMs] = [3, 2]
+
+/**
+ * Throws unless these can be one register together.
+ *
+ * @throws InvariantError `argument` when there are fewer than three, or they are not given by name.
+ */
+export function checkInstances(instances: RedisInstances | undefined): void {
+  const count = typeof instances === 'object' && instances !== null ? Object.keys(instances).length : 1
+  if (count >= 3) return
+  throw new InvariantError(
+    'argument',
+    `Redis: strong data need three or five servers that know nothing of each other, as { a: 'redis://…', b: …, c: … }, got ${count}. One Redis loses acknowledged writes when it fails over or restarts, also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.`,
+    count,
+  )
+}
+
+/** Connects to all of them. */
+export function strongOver(instances: RedisInstances): StrongEngine {
+  checkInstances(instances)
+  const names = Object.keys(instances)
+  const links = new Map(names.map(name => [name, redisLink(instances[name] as RedisAddress)]))
+  const registers = redisRegisters(links, majorities(names))
+  const closing = new Set<() => void>()
+  const isClosed = () => ([...links.values()] as [RedisLink])[0].isClosed()
+  return {
+    capability: 'strong',
+    label: `Redis ${names.map(name => `${name} ${links.get(name)?.label}`).join(', ')}`,
+    isTransactional: false,
+    valueBytesMax,
+    async read(keys, deadline) {
+      const entries = await Promise.all(keys.map(key => readKey(registers, key, deadline)))
+      const without = entries.find(entry => typeof entry === 'string')
+      if (without !== undefined) return failed(without)
+      return ok(entries as EngineEntry[])
+    },
+    async compareAndSet(writes, deadline): Promise<EngineOutcome<EngineSwap>> {
+      const [write, ...others] = writes
+      if (write === undefined) return ok({ kind: 'swapped', entries: [] })
+      if (others.length > 0) return failed('Redis: a compare-and-set concerns one key; each is a register of its own.')
+      const { key, revision, value } = write
+      if (value !== undefined && value.length > valueBytesMax)
+        return failed(`A value has at most ${valueBytesMax} bytes, got ${value.length} for ${key}.`)
+      if (deadline.deadlineMs <= 0) return failed('The time was over before anything was sent.')
+      const outcome = await registers.replace(key, Number(revision), value?.slice(), deadline)
+      if (outcome.kind === 'failed') return failed(`${outcome.reason} ${registers.problems()}`)
+      if (outcome.kind === 'unknown') return { kind: 'unknown', reason: `${outcome.reason} ${registers.problems()}` }
+      const { isReplaced, version } = outcome.value
+      return ok(
+        isReplaced ? { kind: 'swapped', entries: [{ key, value, revision: `${version}` }] } : { kind: 'changed' },
+      )
+    },
+    async watch(keys, changed) {
+      const parts = { addresses: Object.values(instances), registers, isClosed }
+      const end = await watchRegisters(parts, keys, (key, versioned) => changed(entryOf(key, versioned)))
+      if (isClosed()) end()
+      else closing.add(end)
+      return () => {
+        closing.delete(end)
+        end()
+      }
+    },
+    async close() {
+      for (const link of links.values()) link.close()
+      for (const end of closing) end()
+    },
+  }
+}
+
+const entryOf = (key: string, { value, version }: Versioned): EngineEntry => ({ key, value, revision: `${version}` })
+
+/** The entry, or why there is none. Whoever looks disturbs nobody; only what stays half done needs more than that. */
+async function readKey(
+  registers: RedisRegisters,
+  key: string,
+  { deadlineMs }: EngineDeadline,
+): Promise<EngineEntry | string> {
+  const endMs = performance.now() + deadlineMs
+  const left = () => ({ deadlineMs: endMs - performance.now() })
+  for (let looks = 1; looks <= looksMax; looks++) {
+    // A member that does not answer must leave time for more.
+    const seen = await registers.look(key, { deadlineMs: left().deadlineMs / 2 })
+    if (seen !== undefined) return entryOf(key, seen)
+    if (looks < looksMax) await new Promise(resolve => setTimeout(resolve, lookMs * looks))
+  }
+  const outcome = await registers.read(key, left())
+  return outcome.kind === 'ok' ? entryOf(key, outcome.value) : `${outcome.reason} ${registers.problems()}`
+}

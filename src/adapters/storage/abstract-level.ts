@@ -1,0 +1,151 @@
+/**
+ * A storage over any database with the interface of `abstract-level`: the application opens one and hands it in.
+ *
+ * Each record carries a checksum, so that one that was torn or has rotted is told and not believed. A write is one batch with
+ * `sync: true`. Left out: a lock; the database below has one or the caller sees to it, see `classic-level.ts` and
+ * `indexed-db.ts`.
+ */
+import { checksum } from '../../core/codec/checksum'
+import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
+
+/** What this needs of a database; `AbstractLevel` has it. */
+export interface LevelLike {
+  open(): Promise<void>
+  close(): Promise<void>
+  batch(operations: LevelOperation[], options: LevelEncodings & { readonly sync: boolean }): Promise<void>
+  iterator(options: LevelEncodings): { all(): Promise<[string, Uint8Array][]> }
+}
+
+/** One change of a batch. */
+export type LevelOperation =
+  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
+  | { readonly type: 'del'; readonly key: string }
+
+/** How keys and values are kept. */
+export interface LevelEncodings {
+  readonly keyEncoding: 'utf8'
+  readonly valueEncoding: 'view'
+}
+
+/**
+ * A storage over a database, all of whose keys belong to it. It is opened with the storage, and closed with it.
+ *
+ * State: key → checksum of key and value (4 bytes), value. Cost: opening reads everything; a write is one batch.
+ *
+ * @example
+ * ```ts
+ * import { levelStorage } from 'meldkit/storage/abstract-level'
+ * import { MemoryLevel } from 'memory-level'
+ *
+ * const level = new MemoryLevel()
+ * const session = await levelStorage(level).open()
+ * if ('write' in session) await session.write([{ key: 'a', value: new Uint8Array([1]) }])
+ * await level.keys().all() // => ['a']
+ * ```
+ */
+export function levelStorage(level: LevelLike, label = 'level'): Storage {
+  return { label, open: () => openLevel(level, label) }
+}
+
+/**
+ * Opens the database and reads it; what it rejects with is not wrapped, so that a caller can see who holds it.
+ *
+ * @param check is awaited after each write, which fails if it throws.
+ */
+export async function openLevel(
+  level: LevelLike,
+  label: string,
+  check: () => Promise<void> = async () => {},
+): Promise<Required<Omit<StorageSession, 'uncopiedId'>>> {
+  const { records, damaged } = await openAndRead(level)
+  /** Writes are queued, so that each is after every one that was asked for before. */
+  let last: Promise<void> = Promise.resolve()
+  let isClosed = false
+  return {
+    records,
+    damaged,
+    write(changes) {
+      if (isClosed) return Promise.reject(new StorageError('closed', `The storage ${label} is closed.`))
+      const operations = changes.map(operationOf)
+      // A write after one that failed fails in the same way.
+      last = last.then(() => writeBatch(level, label, operations)).then(check)
+      return last
+    },
+    async close() {
+      if (isClosed) return
+      isClosed = true
+      // Whether it failed was told to who asked for it.
+      await last.catch(() => {})
+      await level.close()
+    },
+    closeNow(changes) {
+      if (isClosed) return
+      isClosed = true
+      // Both begin at once. Nobody is left who could be told of an error.
+      for (const done of [writeBatch(level, label, changes.map(operationOf)), level.close()]) done.catch(() => {})
+    },
+  }
+}
+
+async function writeBatch(level: LevelLike, label: string, operations: LevelOperation[]): Promise<void> {
+  if (operations.length === 0) return
+  try {
+    await level.batch(operations, { ...encodings, sync: true })
+  } catch (cause) {
+    throw new StorageError('failed', `The storage ${label} did not take a write: ${textOf(cause)}.`, cause)
+  }
+}
+
+const encodings: LevelEncodings = { keyEncoding: 'utf8', valueEncoding: 'view' }
+
+/** What could be opened and not read must not stay open: a folder would stay locked. */
+async function openAndRead(level: LevelLike) {
+  try {
+    await level.open()
+    return await readAll(level)
+  } catch (cause) {
+    await level.close().catch(() => {})
+    throw cause
+  }
+}
+
+async function readAll(level: LevelLike) {
+  const records = new Map<string, Uint8Array>()
+  const damaged: string[] = []
+  for (const [key, bytes] of await level.iterator(encodings).all()) {
+    const value = valueIn(key, bytes)
+    if (value === undefined) damaged.push(key)
+    else records.set(key, value)
+  }
+  return { records, damaged }
+}
+
+const sumBytes = 4
+
+function operationOf({ key, value }: RecordChange): LevelOperation {
+  if (value === undefined) return { type: 'del', key }
+  const bytes = new Uint8Array(sumBytes + value.length)
+  bytes.set(value, sumBytes)
+  new DataView(bytes.buffer).setUint32(0, sumOf(key, bytes))
+  return { type: 'put', key, value: bytes }
+}
+
+/** The value of a record; undefined when it is not what was written. A copy: the database may reuse its buffers. */
+function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined {
+  if (bytes.length < sumBytes) return undefined
+  const sum = new DataView(bytes.buffer, bytes.byteOffset, sumBytes).getUint32(0)
+  return sum === sumOf(key, bytes) ? new Uint8Array(bytes.subarray(sumBytes)) : undefined
+}
+
+/** Of the key, too: a value that was found under another one is no less wrong. */
+function sumOf(key: string, bytes: Uint8Array): number {
+  let seed = key.length
+  for (let i = 0; i < key.length; i++) seed = Math.imul(seed ^ key.charCodeAt(i), 0x01000193)
+  return checksum(bytes, sumBytes, bytes.length, seed)
+}
+
+/** What an error says, with the reason that it gives. */
+export function textOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error)
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message
+}

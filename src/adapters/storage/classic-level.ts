@@ -1,0 +1,113 @@
+/**
+ * A storage in a folder, on Node, by LevelDB: the package classic-level, which has its own lock.
+ */
+import { stat } from 'node:fs/promises'
+import { ClassicLevel } from 'classic-level'
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type LevelLike, openLevel, textOf } from './abstract-level'
+
+/** What to do when another process holds the folder. */
+export interface ClassicLevelOptions {
+  /**
+   * `fail` rejects at once, since two processes on one folder are mostly a mistake. `wait` tries again until it is free, as when
+   * a new version of a server starts while the old one ends. Default `fail`.
+   */
+  readonly whenLocked?: 'fail' | 'wait'
+  /** The time between two attempts. Default 500. */
+  readonly retryMs?: number
+}
+
+/**
+ * A storage in the folder, which is made when it is missing.
+ *
+ * What `write` has resolved for has been synced to the disk, and survives the death of the process and of the machine, as far as the
+ * disk keeps its word.
+ *
+ * @example
+ * ```ts
+ * import { classicLevelStorage } from 'meldkit/storage/classic-level'
+ *
+ * classicLevelStorage('data/shop').label // => 'classic-level data/shop'
+ * ```
+ */
+export function classicLevelStorage(folder: string, options: ClassicLevelOptions = {}): Storage {
+  const label = `classic-level ${folder}`
+  const { whenLocked = 'fail', retryMs = 500 } = options
+
+  async function attempt(): Promise<StorageSession | 'locked'> {
+    const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
+    try {
+      return await openWhileThere(level, folder, label)
+    } catch (cause) {
+      if (isLocked(cause)) return 'locked'
+      throw new StorageError(
+        'failed',
+        `The storage ${label} cannot be opened: ${textOf(cause)}. Is the folder there and ours to write?`,
+        cause,
+      )
+    }
+  }
+
+  return {
+    label,
+    async open(whenFree) {
+      const session = await attempt()
+      if (session !== 'locked') return session
+      if (whenLocked === 'wait' && whenFree !== undefined) return tryAgain(attempt, whenFree, retryMs)
+      throw new StorageError(
+        'locked',
+        `The storage ${label} is held by another process, or by another store of this one. End that one, give this one a folder of its own, or use { whenLocked: 'wait' }.`,
+      )
+    },
+  }
+}
+
+/**
+ * Opens a session whose writes fail once its folder was deleted: the system still takes them then, into files that nobody can open
+ * again. The store then opens a new folder and writes everything into it.
+ */
+async function openWhileThere(level: LevelLike, folder: string, label: string): Promise<StorageSession> {
+  // Made when the folder is opened, and never replaced while it is.
+  const find = () => stat(`${folder}/LOCK`).catch(() => undefined)
+  let lock: Awaited<ReturnType<typeof find>>
+  const session = await openLevel(level, label, async () => {
+    const now = await find()
+    if (now?.ino === lock?.ino) return
+    const problem = `The storage ${label} did not keep a write: its folder was deleted while it was open.`
+    throw new StorageError('failed', problem)
+  })
+  lock = await find()
+  return session
+}
+
+const isLocked = (error: unknown): boolean =>
+  error instanceof Error && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'
+
+function tryAgain(
+  attempt: () => Promise<StorageSession | 'locked'>,
+  whenFree: (session: StorageSession) => void,
+  retryMs: number,
+): WaitingForLock {
+  let isCancelled = false
+  const later = () => {
+    timer = setTimeout(async () => {
+      // Who waits cannot be told of an error; the next attempt may fare better.
+      const session = await attempt().catch(() => 'locked' as const)
+      if (session === 'locked') {
+        if (!isCancelled) later()
+      } else if (isCancelled) await session.close()
+      else whenFree(session)
+    }, retryMs)
+    // No store keeps a process alive, waiting or not.
+    timer.unref()
+  }
+  let timer: ReturnType<typeof setTimeout>
+  later()
+  return {
+    kind: 'waiting',
+    cancel() {
+      isCancelled = true
+      clearTimeout(timer)
+    },
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * A storage in the browser's IndexedDB, held by one tab at a time through a Web Lock. Needs no package.
+ *
+ * The tab that comes second waits and takes over when the first is closed, crashes, or lets go; the browser sees to that. Left out:
+ * browser-level, which needs a bundler that brings Node's `events`, and does not ask the browser to sync to the disk.
+ */
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
+
+/** What this needs of Web Locks. */
+export interface LocksLike {
+  request(
+    name: string,
+    options: { readonly ifAvailable?: boolean; readonly signal?: AbortSignal },
+    hold: (lock: unknown) => Promise<void>,
+  ): Promise<unknown>
+}
+
+/** How the database is kept. */
+export interface IndexedDbOptions {
+  /**
+   * `strict` asks the browser to sync each write to the disk; `relaxed` lets it do so when it likes, which is several times as fast, and may
+   * lose the last moments when the machine loses power, though not when the tab or the browser dies. Default `strict`.
+   */
+  readonly durability?: 'strict' | 'relaxed'
+  /** In place of `navigator.locks`. */
+  readonly locks?: LocksLike
+  /** In place of IndexedDB, for tests: what holds the records. */
+  readonly openLevel?: (name: string) => LevelLike
+}
+
+/**
+ * A storage in the database of this name, which is made when it is missing.
+ *
+ * State: one object store, key → checksum of key and value (4 bytes), value. Cost: opening reads everything; a write is one
+ * transaction. A browser may delete the data of a site that it thinks little of: ask for `navigator.storage.persist()`.
+ *
+ * `open` rejects with a `StorageError`: `locked` when another tab holds it and nobody waits; `failed` when the browser has no Web Locks,
+ * or gives no database, as in some private windows, and on a server that renders a page.
+ *
+ * @example
+ * ```ts
+ * import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+ *
+ * indexedDbStorage('shop').label // => 'indexed-db shop'
+ * ```
+ */
+export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): Storage {
+  const label = `indexed-db ${name}`
+  const { durability = 'strict', openLevel: make = database => indexedDbLevel(database, durability) } = options
+
+  async function session(release: () => void): Promise<StorageSession> {
+    try {
+      const opened = await openLevel(make(`meldkit ${name}`), label)
+      const uncopiedId = durability === 'strict' ? tabId() : undefined
+      return {
+        ...opened,
+        ...(uncopiedId && { uncopiedId }),
+        close: () => opened.close().finally(release),
+        closeNow(changes) {
+          // The write is requested before the lock is free. IndexedDB runs it before a read that another tab requests later.
+          opened.closeNow(changes)
+          release()
+        },
+      }
+    } catch (cause) {
+      release()
+      throw new StorageError('failed', `The storage ${label} cannot be opened: ${textOf(cause)}.`, cause)
+    }
+  }
+
+  return {
+    label,
+    async open(whenFree) {
+      if (options.openLevel === undefined && !('indexedDB' in globalThis))
+        throw new StorageError(
+          'failed',
+          `The storage ${label} needs IndexedDB, which only browsers have. While a server renders a page, open no store with it: open it in an effect, as docs/react.md shows under "Next.js".`,
+        )
+      const locks = locksOf(options, label)
+      const lock = `meldkit ${name}`
+      const release = await takeLock(locks, lock)
+      if (release !== undefined) return session(release)
+      if (whenFree !== undefined) return waitForLock(locks, lock, session, whenFree)
+      throw new StorageError('locked', `The storage ${label} is held by another tab. Close that one, or wait for it.`)
+    },
+  }
+}
+
+/** What this needs of a page. */
+interface Tab {
+  readonly sessionStorage?: { getItem(key: string): string | null; setItem(key: string, value: string): void }
+  readonly IDBTransaction?: { readonly prototype: object }
+}
+
+const tabKey = 'meldkit tab'
+
+/**
+ * An id that a tab keeps while it is reloaded. Copies of the database do not have it: browser profiles are restored and moved to other
+ * devices, and tests begin with saved databases. Undefined where there are no tabs, as in workers, and where a browser does not know `strict`.
+ */
+function tabId(): string | undefined {
+  try {
+    const { sessionStorage: tab, IDBTransaction: transaction } = globalThis as Tab
+    if (tab === undefined || transaction === undefined || !('durability' in transaction.prototype)) return undefined
+    const id = tab.getItem(tabKey) ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
+    tab.setItem(tabKey, id)
+    return id
+  } catch {
+    // It is full, or the page may not use it.
+    return undefined
+  }
+}
+
+function locksOf({ locks }: IndexedDbOptions, label: string): LocksLike {
+  const found = locks ?? (globalThis as { navigator?: { locks?: LocksLike } }).navigator?.locks
+  if (found === undefined)
+    throw new StorageError(
+      'failed',
+      `The storage ${label} needs Web Locks (navigator.locks), which browsers offer on https pages and localhost only.`,
+    )
+  return found
+}
+
+/** Takes the lock if it is free; gives back what frees it. */
+function takeLock(locks: LocksLike, name: string): Promise<(() => void) | undefined> {
+  return new Promise((resolve, reject) => {
+    const held = locks.request(name, { ifAvailable: true }, lock => {
+      if (lock !== null) return new Promise<void>(free => resolve(free))
+      resolve(undefined)
+      return Promise.resolve()
+    })
+    held.catch(reject)
+  })
+}
+
+const nothing = (): void => {}
+
+/** The time between two attempts to open a database whose lock was had. */
+const retryMs = 500
+
+function waitForLock(
+  locks: LocksLike,
+  name: string,
+  session: (release: () => void) => Promise<StorageSession>,
+  whenFree: (session: StorageSession) => void,
+): WaitingForLock {
+  const request = new AbortController()
+  let isCancelled = false
+  /** Frees the lock while the database is being opened. */
+  let release = nothing
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const ask = () => {
+    locks.request(name, { signal: request.signal }, hold).catch(() => {})
+  }
+  const hold = () =>
+    new Promise<void>(free => {
+      release = free
+      if (isCancelled) return free()
+      session(free).then(
+        opened => {
+          release = nothing
+          return isCancelled ? opened.close() : whenFree(opened)
+        },
+        // Who waits cannot be told of an error. The lock is free again, and the next attempt may fare better.
+        () => {
+          if (!isCancelled) timer = setTimeout(ask, retryMs)
+        },
+      )
+    })
+  ask()
+  return {
+    kind: 'waiting',
+    cancel() {
+      isCancelled = true
+      clearTimeout(timer)
+      // At once: a page that is frozen keeps its place in the queue, and then the lock.
+      request.abort()
+      release()
+    },
+  }
+}
+
+/** What this needs of IndexedDB. */
+interface Request<Result> {
+  readonly result: Result
+  readonly error: unknown
+  onsuccess: (() => void) | null
+  onerror: (() => void) | null
+}
+interface Database {
+  createObjectStore(name: string): unknown
+  transaction(name: string, mode: string, options?: object): Transaction
+  close(): void
+}
+interface Transaction {
+  objectStore(name: string): {
+    put(value: Uint8Array, key: string): unknown
+    delete(key: string): unknown
+    getAll(): Request<Uint8Array[]>
+    getAllKeys(): Request<string[]>
+  }
+  commit?(): void
+  readonly error: unknown
+  oncomplete: (() => void) | null
+  onabort: (() => void) | null
+}
+interface Factory {
+  open(name: string, version: number): Request<Database> & { onupgradeneeded: (() => void) | null }
+}
+
+const storeName = 'records'
+
+/** A database with one object store, in the shape that all level storages have. */
+function indexedDbLevel(name: string, durability: string): LevelLike {
+  let database: Database
+  return {
+    async open() {
+      const factory = (globalThis as { indexedDB?: Factory }).indexedDB
+      if (factory === undefined) throw new Error('there is no IndexedDB')
+      const request = factory.open(name, 1)
+      request.onupgradeneeded = () => request.result.createObjectStore(storeName)
+      database = await resultOf(request)
+    },
+    async close() {
+      database?.close()
+    },
+    batch(operations: readonly LevelOperation[]) {
+      const transaction = database.transaction(storeName, 'readwrite', { durability })
+      const store = transaction.objectStore(storeName)
+      for (const operation of operations) {
+        if (operation.type === 'put') store.put(operation.value, operation.key)
+        else store.delete(operation.key)
+      }
+      transaction.commit?.()
+      return new Promise((resolve, reject) => {
+        transaction.oncomplete = resolve as () => void
+        // An error of one request ends here, too: it aborts the transaction.
+        transaction.onabort = () => reject(transaction.error ?? new Error('the transaction was aborted'))
+      })
+    },
+    iterator: () => ({
+      async all() {
+        const store = database.transaction(storeName, 'readonly').objectStore(storeName)
+        const [keys, values] = await Promise.all([resultOf(store.getAllKeys()), resultOf(store.getAll())])
+        return keys.map((key, i) => [key, values[i] as Uint8Array])
+      },
+    }),
+  }
+}
+
+function resultOf<Result>(request: Request<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result)
+    request.onerror = () => reject(request.error)
+  })
+}

@@ -1,0 +1,203 @@
+/**
+ * A hub that connects stores of one process: for tests, examples, and workers of one program that need no network.
+ *
+ * It can be slow, cut, and silently lossy, so that a test can say what the network does. Left out: bytes are not copied; who
+ * sends a frame must not write into it afterwards.
+ */
+import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
+import { backoffMs } from './backoff'
+import { later } from './later'
+
+/** How the hub behaves. */
+export interface InProcessOptions {
+  /** How long a frame takes. Default 0: it arrives in a microtask. */
+  readonly delayMs?: number
+  /** The first wait before a lost connection is made again; it doubles up to 100 times as much. Default 10. */
+  readonly reconnectMs?: number
+}
+
+/** A network within one process. */
+export interface InProcessHub {
+  /** The transport of one participant; it is connected with all others that have started. Names must differ. */
+  readonly transport: (name: string) => Transport
+  /** Frames sent from now on take so long. */
+  readonly setDelay: (delayMs: number) => void
+  /** Closes the connection of the two, and keeps them apart until `heal`. */
+  readonly cut: (a: string, b: string) => void
+  /** Frames between the two are lost and nobody is told, as behind a router that died, until `heal`. */
+  readonly stall: (a: string, b: string) => void
+  /** Undoes `cut` and `stall` of the two. */
+  readonly heal: (a: string, b: string) => void
+}
+
+/** Two ends, and what the hub knows of the way between them. */
+interface Way {
+  readonly names: readonly [string, string]
+  state: 'whole' | 'cut' | 'stalled'
+  /** Undefined while there is no connection. */
+  close: ((reason: string) => void) | undefined
+  failures: number
+  timer: ReturnType<typeof setTimeout> | undefined
+}
+
+/**
+ * Makes a hub.
+ *
+ * @example
+ * ```ts
+ * import { inProcessHub } from 'meldkit/transport/in-process'
+ *
+ * const hub = inProcessHub()
+ * const heard: string[] = []
+ * const host = (name: string) => ({
+ *   frameBytesMax: 1024,
+ *   random: () => 0,
+ *   connected: (connection: { label: string; send(frame: Uint8Array): void }) => {
+ *     connection.send(new Uint8Array([1, 2]))
+ *     return { frame: (frame: Uint8Array) => heard.push(`${name} got ${frame.length}`), closed: () => {} }
+ *   },
+ * })
+ * await hub.transport('a').start(host('a'))
+ * await hub.transport('b').start(host('b'))
+ * await new Promise(resolve => setTimeout(resolve, 5))
+ * heard.sort() // => ['a got 2', 'b got 2']
+ * ```
+ */
+export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions = {}): InProcessHub {
+  const hosts = new Map<string, TransportHost>()
+  const ways = new Map<string, Way>()
+  const delay = { ms: delayMs }
+  const backoff = { firstMs: reconnectMs, mostMs: 100 * reconnectMs }
+
+  function wayOf(a: string, b: string): Way {
+    const names = a < b ? ([a, b] as const) : ([b, a] as const)
+    const key = JSON.stringify(names)
+    const known = ways.get(key)
+    if (known !== undefined) return known
+    const way: Way = { names, state: 'whole', close: undefined, failures: 0, timer: undefined }
+    ways.set(key, way)
+    return way
+  }
+
+  function connect(way: Way): void {
+    const [a, b] = way.names.map(name => hosts.get(name))
+    if (a === undefined || b === undefined || way.state === 'cut' || way.close !== undefined) return
+    way.close = openPair(way, [a, b], delay, () => {
+      way.close = undefined
+      way.failures++
+      way.timer = later(() => connect(way), backoffMs(way.failures, a.random(), backoff))
+    })
+  }
+
+  return {
+    transport: name => ({
+      label: `in-process ${name}`,
+      async start(host) {
+        hosts.set(name, host)
+        for (const other of hosts.keys()) if (other !== name) connect(wayOf(name, other))
+        return async () => {
+          hosts.delete(name)
+          for (const way of ways.values()) {
+            if (!way.names.includes(name)) continue
+            clearTimeout(way.timer)
+            way.close?.('closed')
+          }
+        }
+      },
+    }),
+    setDelay(ms) {
+      delay.ms = ms
+    },
+    cut(a, b) {
+      const way = wayOf(a, b)
+      way.state = 'cut'
+      way.close?.('cut')
+    },
+    stall(a, b) {
+      wayOf(a, b).state = 'stalled'
+    },
+    heal(a, b) {
+      const way = wayOf(a, b)
+      way.state = 'whole'
+      way.failures = 0
+      clearTimeout(way.timer)
+      connect(way)
+    },
+  }
+}
+
+/** One end of a connection. */
+interface End {
+  handlers: ConnectionHandlers | undefined
+  /** Frames under way to here, in their order: a timer lets the first arrive, whichever frame it was set for. */
+  flying: Uint8Array[]
+  /** Frames that have arrived and wait to be taken. */
+  inbox: Uint8Array[]
+  isReading: boolean
+  /** Bytes sent from here that the other end has not taken. */
+  sentBytes: number
+}
+
+const newEnd = (): End => ({ handlers: undefined, flying: [], inbox: [], isReading: true, sentBytes: 0 })
+
+/** Opens both ends; gives back what closes them. `onClosed` is called once, after both were told. */
+function openPair(
+  way: Way,
+  hosts: readonly [TransportHost, TransportHost],
+  delay: { readonly ms: number },
+  onClosed: () => void,
+): (reason: string) => void {
+  const ends = [newEnd(), newEnd()] as const
+  let isOpen = true
+  let isClosing = false
+
+  function close(reason: string, code: CloseCode = 'ended'): void {
+    if (isClosing) return
+    isClosing = true
+    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent before arrives.
+    queueMicrotask(() => {
+      isOpen = false
+      for (const { handlers } of ends) handlers?.closed(reason, code)
+      onClosed()
+    })
+  }
+
+  function take(from: End, to: End): void {
+    while (isOpen && to.isReading && to.inbox.length > 0) {
+      const frame = to.inbox.shift() as Uint8Array
+      from.sentBytes -= frame.length
+      to.handlers?.frame(frame)
+    }
+  }
+
+  const connectionOf = (from: End, to: End, label: string): Connection => ({
+    label: `in-process ${label}`,
+    info: { name: label },
+    bufferedBytes: () => from.sentBytes,
+    close,
+    send(frame) {
+      if (isClosing || way.state === 'stalled') return
+      from.sentBytes += frame.length
+      to.flying.push(frame)
+      const arrive = () => {
+        const first = to.flying.shift() as Uint8Array
+        if (way.state === 'stalled') {
+          from.sentBytes -= first.length
+          return
+        }
+        to.inbox.push(first)
+        take(from, to)
+      }
+      if (delay.ms === 0) queueMicrotask(arrive)
+      else later(arrive, delay.ms)
+    },
+    setReading(isReading) {
+      from.isReading = isReading
+      if (isReading) queueMicrotask(() => take(to, from))
+    },
+  })
+
+  ends[0].handlers = hosts[0].connected(connectionOf(ends[0], ends[1], way.names[1]))
+  ends[1].handlers = hosts[1].connected(connectionOf(ends[1], ends[0], way.names[0]))
+  return close
+}

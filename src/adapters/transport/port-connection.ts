@@ -1,0 +1,160 @@
+/**
+ * One connection over something that carries messages in order and says nothing of who listens: ports, and channels of which
+ * each pair of members makes one.
+ *
+ * Both sides say `open` with a number of their own until they have heard the number of the other. Every other message names the
+ * number of the side it is for, so that what belongs to an earlier connection is not taken for this one. Frames are confirmed
+ * every so many bytes, which makes what waits known. A side that pauses after a loss does not answer; the one that pauses longer
+ * says `open`.
+ */
+import { escapeControls } from '../../core/base/escape'
+import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
+import { type Backoff, backoffMs, stableMsDefault } from './backoff'
+
+/** What goes over the wire: plain objects that every platform can copy. */
+type Word =
+  | { readonly meldkit: 'open'; readonly mine: number; readonly yours: number | undefined }
+  | { readonly meldkit: 'frame'; readonly to: number; readonly frame: Uint8Array }
+  | { readonly meldkit: 'taken'; readonly to: number; readonly bytes: number }
+  | { readonly meldkit: 'close'; readonly to: number; readonly reason: string; readonly code: CloseCode }
+
+/** A connection to one other side, opened again when it was lost. */
+export interface PortWay {
+  /** Says that this side is there; the other side answers if it is there, too. */
+  readonly open: () => void
+  /** A message has come. Anything that is not ours is not looked at. */
+  readonly hear: (message: unknown) => void
+  /** Ends the connection, if there is one; another may follow. */
+  readonly close: (reason: string) => void
+  /** Ends the connection, if there is one, for good. */
+  readonly stop: (reason: string) => void
+  readonly isOpen: () => boolean
+}
+
+/** Each time that so many bytes were taken, the other side is told. `store/back-pressure.ts` relies on it. */
+const confirmBytes = 64 * 1024
+
+const reasonLengthMax = 200
+
+/** Makes a way that is not open yet. `post` sends a message to the other side. */
+export function portWay(
+  post: (message: unknown) => void,
+  label: string,
+  info: Readonly<Record<string, unknown>>,
+  host: TransportHost,
+  backoff: Backoff,
+): PortWay {
+  let mine = 0
+  let theirs = 0
+  let handlers: ConnectionHandlers | undefined
+  let sentBytes = 0
+  let takenBytes = 0
+  let failures = 0
+  let openedAt = 0
+  /** Runs while we do not want to be connected again yet. */
+  let pause: ReturnType<typeof setTimeout> | undefined
+  let isStopped = false
+  const say = (word: Word): void => post(word)
+
+  function open(): void {
+    if (isStopped || handlers !== undefined) return
+    if (mine === 0) mine = 1 + host.random()
+    say({ meldkit: 'open', mine, yours: theirs === 0 ? undefined : theirs })
+  }
+
+  function opened(number: number): void {
+    if (handlers !== undefined) {
+      if (number === theirs) return
+      end('the other side has started again', 'ended')
+    }
+    // During a pause the other side waits for us to say that we are there.
+    if (isStopped || pause !== undefined) return
+    theirs = number
+    open()
+    openedAt = performance.now()
+    handlers = host.connected(connectionOf(mine))
+  }
+
+  const connectionOf = (own: number): Connection => ({
+    label,
+    info,
+    send(frame) {
+      if (own !== mine) return
+      sentBytes += frame.length
+      say({ meldkit: 'frame', to: theirs, frame })
+    },
+    bufferedBytes: () => (own === mine ? sentBytes : 0),
+    // Later: who closes may be in the middle of `connected`, and has no handlers yet.
+    close: (reason, code) => queueMicrotask(() => own === mine && close(reason, code)),
+  })
+
+  function frame(bytes: unknown): void {
+    if (!isBytes(bytes) || bytes.length > host.frameBytesMax) {
+      close(`expected frames of at most ${host.frameBytesMax} bytes`)
+      return
+    }
+    takenBytes += bytes.length
+    if (takenBytes >= confirmBytes) {
+      say({ meldkit: 'taken', to: theirs, bytes: takenBytes })
+      takenBytes = 0
+    }
+    handlers?.frame(bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length))
+  }
+
+  function end(reason: string, code: CloseCode | undefined): void {
+    const ending = handlers
+    if (ending === undefined) return
+    handlers = undefined
+    mine = 0
+    theirs = 0
+    sentBytes = 0
+    takenBytes = 0
+    failures = performance.now() - openedAt >= (backoff.stableMs ?? stableMsDefault) ? 1 : failures + 1
+    ending.closed(reason, code)
+    if (isStopped) return
+    pause = setTimeout(
+      () => {
+        pause = undefined
+        open()
+      },
+      backoffMs(failures, host.random(), backoff),
+    )
+  }
+
+  function close(reason: string, code: CloseCode = 'ended'): void {
+    if (handlers === undefined) return
+    say({ meldkit: 'close', to: theirs, reason: reason.slice(0, reasonLengthMax), code })
+    end(reason, code)
+  }
+
+  return {
+    open,
+    close,
+    isOpen: () => handlers !== undefined,
+    hear(message) {
+      const word = message as Partial<Record<string, unknown>> | null
+      if (typeof word !== 'object' || word === null) return
+      if (word.meldkit === 'open' && isNumber(word.mine)) opened(word.mine)
+      else if (handlers === undefined || word.to !== mine) return
+      else if (word.meldkit === 'frame') frame(word.frame)
+      else if (word.meldkit === 'taken' && isNumber(word.bytes)) sentBytes = Math.max(0, sentBytes - word.bytes)
+      else if (word.meldkit === 'close')
+        end(
+          typeof word.reason === 'string' ? escapeControls(word.reason.slice(0, reasonLengthMax)) : 'closed',
+          // Earlier releases send none.
+          word.code === 'refused' || word.code === 'ended' ? word.code : undefined,
+        )
+    },
+    stop(reason) {
+      isStopped = true
+      clearTimeout(pause)
+      close(reason)
+    },
+  }
+}
+
+const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) > 0
+
+/** Also of another realm, such as a frame of the page, whose arrays are instances of their own class. */
+const isBytes = (value: unknown): value is { buffer: ArrayBuffer; byteOffset: number; length: number } =>
+  ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]'

@@ -1,0 +1,267 @@
+/**
+ * Connects to a WebSocket server, in browsers and on Node from version 22 on; on Node 20 pass the `WebSocket` of the package ws.
+ *
+ * Lost connections are made again, with growing, jittered waits. Encryption is the `wss:` of the address; what the server
+ * learns of the client is its request and its hello. Left out: the server, see `websocket-server.ts`.
+ */
+import { InvariantError, show } from '../../core/base/error'
+import { escapeControls } from '../../core/base/escape'
+import { publicAddress } from '../../core/base/public-address'
+import type {
+  CloseCode,
+  Connection,
+  ConnectionHandlers,
+  NetworkEvent,
+  Transport,
+  TransportHost,
+} from '../../store/adapter'
+import { type Backoff, backoffMs, stableMsDefault } from './backoff'
+import { later } from './later'
+
+export type { Backoff } from './backoff'
+
+/** What this needs of a WebSocket: that of browsers, of Node, and of ws have it. */
+export interface WebSocketLike {
+  binaryType: string
+  readonly bufferedAmount: number
+  onopen: ((event: never) => void) | null
+  onmessage: ((event: never) => void) | null
+  onclose: ((event: never) => void) | null
+  onerror: ((event: never) => void) | null
+  send(data: Uint8Array): void
+  close(code?: number, reason?: string): void
+  /** Of ws alone: ends it without waiting for the other side. */
+  terminate?(): void
+}
+
+/** How to connect. */
+export interface WebSocketOptions extends Backoff {
+  /** The class to use, where there is no global one, or to give it options of its own: `class extends WebSocket { … }`. */
+  readonly WebSocket?: new (
+    url: string,
+    protocols: string[],
+  ) => WebSocketLike
+  /**
+   * The address for each attempt, so that a short-lived token can be part of it. Default the one that was given. When it throws, rejects, or
+   * takes longer than `connectMs`, nobody is told, and it is asked again after the usual wait.
+   */
+  readonly url?: () => string | Promise<string>
+  /** How long one attempt may take. Default 10 000. */
+  readonly connectMs?: number
+}
+
+const connectMsDefault = 10_000
+
+/** The subprotocol that both sides name, so that a server for other things does not answer by accident. */
+export const subprotocol = 'meldkit.1'
+
+/**
+ * A transport that keeps one connection to a WebSocket server.
+ *
+ * Cost: a frame is one binary message, not copied here.
+ *
+ * @throws InvariantError `argument` when there is no global `WebSocket` and none was given; and when a store is opened with it,
+ *   if `url` is no address of a WebSocket.
+ *
+ * @example
+ * ```ts
+ * import { webSocket } from 'meldkit/transport/websocket'
+ * import { WebSocket } from 'ws'
+ *
+ * webSocket('ws://127.0.0.1:8080', { WebSocket }).label // => 'websocket ws://127.0.0.1:8080'
+ * ```
+ */
+export function webSocket(url: string, options: WebSocketOptions = {}): Transport {
+  const Socket = options.WebSocket ?? (globalThis as { WebSocket?: WebSocketOptions['WebSocket'] }).WebSocket
+  if (Socket === undefined)
+    throw new InvariantError(
+      'argument',
+      'webSocket needs a global WebSocket, or options.WebSocket: on Node 20 install ws and pass its WebSocket.',
+    )
+  return {
+    label: `websocket ${publicAddress(url)}`,
+    async start(host) {
+      const attempts = keepConnected(host, url, Socket, options)
+      // An address that is asked for may take its time.
+      if (options.url === undefined) await attempts.first
+      return async () => attempts.stop()
+    },
+  }
+}
+
+interface Attempts {
+  /** Rejects when the address that was given is none. */
+  readonly first: Promise<void>
+  readonly stop: () => void
+}
+
+function keepConnected(
+  host: TransportHost,
+  url: string,
+  Socket: NonNullable<WebSocketOptions['WebSocket']>,
+  options: WebSocketOptions,
+): Attempts {
+  let isStopped = false
+  let isFirst = true
+  let failures = 0
+  let timer: ReturnType<typeof setTimeout> | undefined
+  /** Runs between two attempts. */
+  let pause: ReturnType<typeof setTimeout> | undefined
+  let socket: FollowedSocket | undefined
+
+  function again(lastedMs: number): void {
+    if (isStopped) return
+    failures = lastedMs >= (options.stableMs ?? stableMsDefault) ? 1 : failures + 1
+    pause = setTimeout(attempt, backoffMs(failures, host.random(), options))
+  }
+
+  /** An address that never comes must not end the attempts. */
+  function inTime(address: string | Promise<string>): Promise<string> {
+    return new Promise<string>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error('no address in time')), options.connectMs ?? connectMsDefault)
+      Promise.resolve(address).then(resolve, reject)
+    }).finally(() => clearTimeout(timer))
+  }
+
+  async function attempt(): Promise<void> {
+    pause = undefined
+    const mayThrow = isFirst && options.url === undefined
+    isFirst = false
+    try {
+      const address = options.url === undefined ? url : await inTime(options.url())
+      if (isStopped) return
+      socket = followSocket(new Socket(address, [subprotocol]), `websocket ${publicAddress(url)}`, host, options, again)
+    } catch (cause) {
+      if (mayThrow) {
+        unsubscribe?.()
+        throw new InvariantError(
+          'argument',
+          `webSocket: expected an address such as "ws://localhost:8080", got ${show(publicAddress(url))}.`,
+          // Its message repeats the address.
+          publicAddress(url) === url ? cause : undefined,
+        )
+      }
+      // The address could not be had or is none: nothing was opened, and the next attempt may fare better.
+      again(0)
+    }
+  }
+
+  /** What the browser says is a reason to look, not a proof: a connection that answers stays, and attempts go on in any case. */
+  function networkChanged(event: NetworkEvent): void {
+    if (event !== 'visible') socket?.doubt(event)
+    if (event === 'offline' || pause === undefined) return
+    clearTimeout(pause)
+    failures = 0
+    void attempt()
+  }
+
+  const unsubscribe = host.subscribeNetwork?.(networkChanged)
+  return {
+    first: attempt(),
+    stop() {
+      isStopped = true
+      unsubscribe?.()
+      clearTimeout(timer)
+      clearTimeout(pause)
+      socket?.end('closed')
+    },
+  }
+}
+
+/** A socket, open or not yet. */
+interface FollowedSocket {
+  readonly end: (reason: string) => void
+  /** The network has changed: an open connection is to answer, and an attempt over a network that was not there begins again. */
+  readonly doubt: (event: NetworkEvent) => void
+}
+
+/** Follows one socket to its end. `ended` is called with how long it was open. */
+function followSocket(
+  socket: WebSocketLike,
+  label: string,
+  host: TransportHost,
+  options: WebSocketOptions,
+  ended: (lastedMs: number) => void,
+): FollowedSocket {
+  let handlers: ConnectionHandlers | undefined
+  let openedAt: number | undefined
+  let isOver = false
+  const giveUp = setTimeout(() => end('no connection in time'), options.connectMs ?? connectMsDefault)
+  socket.binaryType = 'arraybuffer'
+
+  function end(reason: string, number = closeNumbers.ended): void {
+    if (isOver) return
+    isOver = true
+    clearTimeout(giveUp)
+    closeSocket(socket, number, reason)
+    // A server that does not answer the closing would hold the process for half a minute.
+    if (socket.terminate !== undefined) later(() => socket.terminate?.(), 1000)
+    handlers?.closed(reason, codeOf(number))
+    ended(openedAt === undefined ? 0 : performance.now() - openedAt)
+  }
+
+  socket.onopen = () => {
+    if (isOver) return
+    clearTimeout(giveUp)
+    openedAt = performance.now()
+    handlers = host.connected(connectionOf(socket, label, () => isOver, end))
+  }
+  socket.onmessage = ({ data }: { readonly data: unknown }) => {
+    if (isOver) return
+    if (data instanceof ArrayBuffer && data.byteLength <= host.frameBytesMax) handlers?.frame(new Uint8Array(data))
+    else end(`expected binary messages of at most ${host.frameBytesMax} bytes, got ${sizeOf(data)}`)
+  }
+  socket.onclose = ({ reason, code }: { readonly reason: string; readonly code: number }) =>
+    end(escapeControls(reason) || 'the connection was lost', code)
+  // What went wrong is in no event of a browser; the closing that follows is what counts.
+  socket.onerror = () => {}
+  return {
+    end,
+    doubt(event) {
+      if (openedAt !== undefined) handlers?.doubt?.()
+      else if (event === 'online') end('the network has changed')
+    },
+  }
+}
+
+function connectionOf(
+  socket: WebSocketLike,
+  label: string,
+  isOver: () => boolean,
+  end: (reason: string, number?: number) => void,
+): Connection {
+  return {
+    label,
+    info: {},
+    isIncoming: false,
+    send(frame) {
+      if (!isOver()) socket.send(frame)
+    },
+    bufferedBytes: () => socket.bufferedAmount,
+    // Later: who closes may be in the middle of `connected`, and has no handlers yet.
+    close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
+  }
+}
+
+function closeSocket(socket: WebSocketLike, code: number, reason: string): void {
+  try {
+    socket.close(code, closeReason(reason))
+  } catch {
+    // It never opened: some implementations refuse that with an error.
+  }
+}
+
+/** What stands for our codes in a WebSocket, whose numbers from 4000 on are free. Earlier releases send 1000 for both. */
+export const closeNumbers: { readonly [code in CloseCode]: number } = { ended: 4000, refused: 4001 }
+
+/** The code that a number stands for, if it does. */
+export const codeOf = (number: number): CloseCode | undefined =>
+  number === closeNumbers.refused ? 'refused' : number === closeNumbers.ended ? 'ended' : undefined
+
+/** At most 123 bytes fit beside the code. Plain letters are kept, others become `?`, so that units are bytes. */
+export function closeReason(reason: string): string {
+  return reason.slice(0, 123).replace(/[^ -~]/g, '?')
+}
+
+const sizeOf = (data: unknown): string =>
+  data instanceof ArrayBuffer ? `${data.byteLength} bytes` : show(typeof data === 'string' ? data : typeof data)

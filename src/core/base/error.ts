@@ -1,0 +1,115 @@
+/**
+ * The error class for wrong use of the library, and the helpers that throw it and word its messages.
+ *
+ * Expected outcomes (a quorum that was not reached) are values, see `outcome.ts`; malformed bytes are a `DecodeError`,
+ * see `core/codec/decode-error.ts`. Both say the same three things: what was expected, what came, what to do.
+ */
+
+/** What went wrong, as a literal that programs may compare; the message is for people and may change. */
+export type InvariantCode =
+  | 'argument'
+  | 'clock-exhausted'
+  | 'closed'
+  | 'counter-exhausted'
+  | 'duration'
+  | 'edit-outside-change'
+  | 'editor-done'
+  | 'forked-replica'
+  | 'history'
+  | 'law'
+  | 'operation-id'
+  | 'permission'
+  | 'replica-id'
+  | 'schema'
+  | 'session'
+  | 'simulation'
+  | 'value'
+
+/**
+ * Thrown when a caller broke a stated precondition; nothing was changed.
+ *
+ * @example
+ * ```ts
+ * import { InvariantError, replicaId } from 'meldkit'
+ *
+ * let caught: unknown
+ * try {
+ *   replicaId('a@b')
+ * } catch (error) {
+ *   caught = error
+ * }
+ * caught instanceof InvariantError && caught.code // => 'replica-id'
+ * ```
+ */
+export class InvariantError extends Error {
+  override readonly name: string = 'InvariantError'
+
+  constructor(
+    readonly code: InvariantCode,
+    message: string,
+    /** The offending values, for programs; the message already shows them. */
+    readonly detail?: unknown,
+  ) {
+    super(message)
+  }
+}
+
+/**
+ * The text of a value for a message: JSON where it can be, cut at 80 characters, never a throw.
+ */
+export function show(value: unknown): string {
+  try {
+    const shown = typeof value === 'object' || typeof value === 'string' ? JSON.stringify(value) : String(value)
+    return shown.length > 80 ? `${shown.slice(0, 77)}...` : shown
+  } catch {
+    return 'an object that JSON cannot show'
+  }
+}
+
+/** Throws an `InvariantError` unless `fact` holds. State the positive fact; build the message only when it fails. */
+export function invariant(fact: boolean, code: InvariantCode, message: () => string, detail?: unknown): asserts fact {
+  if (!fact) throw new InvariantError(code, message(), detail)
+}
+
+/** The kind of a value: `a Map`, `a bigint`, `an Error`, `undefined`. */
+export function kindOf(value: unknown): string {
+  if (value === undefined || value === null) return String(value)
+  // Not the value's own `constructor`, which may be a field like any other.
+  const prototype = Object.getPrototypeOf(value) as { readonly constructor?: { readonly name?: unknown } } | null
+  const name = typeof value === 'object' ? prototype?.constructor?.name : typeof value
+  return typeof name === 'string' && name !== '' && name !== 'Object'
+    ? `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`
+    : 'an object with a prototype of its own'
+}
+
+/** The text of a value as `show` has it, but for what JSON shows nothing or something else of: a Map, a Date, a bigint. */
+export function showKind(value: unknown): string {
+  const kind = kindOf(value)
+  return kind === 'a bigint' || (/^an? [A-Z]/.test(kind) && !Array.isArray(value)) ? kind : show(value)
+}
+
+/** The text of a path; a long one is cut in the middle. */
+export function pathText(path: readonly (string | number)[]): string {
+  const text = path
+    .map((step, i) => {
+      if (typeof step === 'number' || !/^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(step))
+        return `[${JSON.stringify(step)}]`
+      return i === 0 ? step : `.${step}`
+    })
+    .join('')
+  return text.length > 200 ? `${text.slice(0, 100)}…${text.slice(-100)}` : text
+}
+
+/** Runs `write`. What it says of a refused value begins with the place: `customers: Cannot save …`. */
+export function named<Result>(place: () => string, write: () => Result): Result {
+  try {
+    return write()
+  } catch (error) {
+    const name = error instanceof InvariantError && error.code === 'value' ? place() : ''
+    if (name === '') throw error
+    // The same error, so that its stack still leads to the line that wrote.
+    const { message, stack = '' } = error as InvariantError
+    const whole = `${name}: ${message}`
+    throw Object.assign(error as InvariantError, { message: whole, stack: stack.replace(message, () => whole) })
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * The handle of a datum that is always here and says how old it may be.
+ *
+ * What a read gives is the same object as long as its kind and its value are the same: then there is nothing to tell a listener. How old
+ * it may be is measured whenever somebody looks. Left out: how that is proven (`guarantees/bounded/age.ts`).
+ */
+
+import type { Outcome } from '../../core/base/outcome'
+import { failed, ok } from '../../core/base/outcome'
+import { weakerReads } from '../../development/weaker-reads'
+import type { DataClass } from '../../node/node-message'
+import type { StoreContext } from '../../store/context'
+import type { LocalField } from '../../store/plan'
+import type { Clock } from '../../store/platform'
+import type { ReachedOptions, Receipt } from '../../store/receipt'
+import type { Runtime } from '../../store/runtime'
+import { checkDeadline } from '../../store/waiters'
+import type { Subscribe } from '../../store/watchers'
+import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import { localChange, localReader } from '../eventual/handle'
+import { ageIn, missingWrites, type Now, othersIn, passedMs, provenBy } from './age'
+import type { Bounded } from './declaration'
+import { agePart } from './part'
+import type { WithAges } from './state'
+
+/** What a bounded read gives: a value that is young enough, or the news that it is not. */
+export type BoundedRead<V, Otherwise extends 'fail' | 'serve'> =
+  | Fresh<V>
+  | (Otherwise extends 'serve' ? TooStale & { readonly value: V | undefined } : TooStale)
+
+/** How old what is shown may be, as far as it is proven. */
+export interface Age {
+  /** All that any member had so many milliseconds ago is in it; undefined when that was never proven. */
+  readonly stalenessMs: number | undefined
+  /** How many writes members are known to have that are not here, of all data of the class. */
+  readonly missing: number
+}
+
+/** A value within its bound. */
+export interface Fresh<V> extends Age {
+  readonly kind: 'fresh'
+  readonly value: V
+  readonly stalenessMs: number
+}
+
+/** A value that may be older than its bound. With `otherwise: 'serve'` it is told all the same, up to its second bound. */
+export interface TooStale extends Age {
+  readonly kind: 'tooStale'
+}
+
+/** A datum that is always here and says how old it may be. */
+export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'serve'> {
+  /** What it shows now, if it is young enough now. */
+  readonly value: BoundedRead<Value<T>, Otherwise>
+  /** Waits until what it shows is young enough; `failed` when it is not by the deadline. */
+  readonly fresh: (options?: ReachedOptions) => Promise<Outcome<Value<T>>>
+  /** Changes it here, at once. */
+  readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
+  /** Calls `listener` when the value becomes another, and when it becomes too old or young enough again. */
+  readonly subscribe: Subscribe<BoundedRead<Value<T>, Otherwise>>
+}
+
+/** What a read showed, and how old that was when it was looked at last. */
+interface Shown {
+  readonly kind: 'fresh' | 'tooStale'
+  readonly value: unknown
+  readonly read: unknown
+  measured: Measured
+}
+
+interface Measured extends Now {
+  readonly ageMs: number | undefined
+  readonly missing: number
+}
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Bounded<AnyCrdt>> = {
+  part(fields) {
+    // The smallest bound of each class counts.
+    const bounds: { [Of in DataClass]?: number } = {}
+    for (const { datum } of fields)
+      bounds[datum.over] = Math.min(bounds[datum.over] ?? datum.stalenessMs, datum.stalenessMs)
+    return agePart(bounds)
+  },
+  handle: boundedHandle,
+}
+
+function boundedHandle<T extends AnyCrdt>(
+  context: StoreContext,
+  place: LocalField<Bounded<T>>,
+): BoundedHandle<T, 'serve'> {
+  type Read = BoundedRead<Value<T>, 'serve'>
+  const { of, datum } = place
+  const { stalenessMs, versions, otherwise, serveMs } = datum
+  const change = localChange<T>(context, place)
+  const readPlain = localReader<T>(context, place)
+  const countMissing = missingCounter(context, of)
+  let last: Shown | undefined
+
+  const now = (): Now => ({ wallMs: context.clock.wallMs(), monotonicMs: context.clock.monotonicMs() })
+
+  function look(): Read {
+    const at = now()
+    const ageMs = ageOf(context, of, at)
+    const measured = { ...at, ageMs, missing: countMissing() }
+    const isFresh = ageMs !== undefined && ageMs <= stalenessMs && measured.missing <= versions
+    const isServed = otherwise === 'serve' && (ageMs ?? Number.MAX_SAFE_INTEGER) <= serveMs
+    const [kind, value] = [isFresh ? 'fresh' : 'tooStale', isFresh || isServed ? readPlain() : undefined] as const
+    if (last === undefined || last.kind !== kind || !Object.is(last.value, value))
+      last = shownOf(kind, value, measured, isFresh || otherwise === 'serve', now)
+    else last.measured = measured
+    // Until then nothing but an event can make it another.
+    if (ageMs !== undefined && (isFresh || isServed)) time.wakeIn((isFresh ? stalenessMs : serveMs) - ageMs + 1)
+    return last.read as Read
+  }
+
+  const watched = context.watchers.watch(look)
+  const time = timeKeeper(context.clock, () => context.watchers.tell())
+
+  return {
+    get value() {
+      weakerReads.read?.(place.name, 'bounded')
+      return look()
+    },
+    async fresh({ deadline, signal } = {}) {
+      context.assertOpen()
+      checkDeadline(deadline)
+      return context.waiters.wait<Value<T>>({
+        check() {
+          const read = look()
+          return read.kind === 'fresh' ? ok(read.value) : undefined
+        },
+        over: reason => tooStale(context, of, now(), stalenessMs, reason),
+        deadline,
+        signal,
+      })
+    },
+    change,
+    subscribe(listener, options) {
+      const [stop, rest] = [watched.subscribe(listener, options), time.keep()]
+      look()
+      return () => {
+        stop()
+        rest()
+      }
+    },
+  }
+}
+
+/** How old the data are by what members have said, and by what has come back over the stream of an engine. */
+function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefined {
+  const byMembers = ageIn(context.state<WithAges>(), of, at)
+  if (context.relay === undefined) return byMembers
+  const proven = context.relay.provenAt()
+  const hasMembers = context.state().members.members.length > 0
+  if (proven === undefined || (hasMembers && byMembers === undefined)) return undefined
+  return Math.max(byMembers ?? 0, passedMs(proven, at))
+}
+
+/** What a read gives. Of what is held longer the age goes on. */
+function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasValue: boolean, now: () => Now): Shown {
+  const age: Age = {
+    get stalenessMs() {
+      const { ageMs } = shown.measured
+      return ageMs === undefined ? undefined : ageMs + passedMs(shown.measured, now())
+    },
+    get missing() {
+      return shown.measured.missing
+    },
+  }
+  const read = Object.defineProperties(hasValue ? { kind, value } : { kind }, Object.getOwnPropertyDescriptors(age))
+  const shown: Shown = { kind, value, read: Object.freeze(read), measured }
+  return shown
+}
+
+/** Counts anew only when something was heard or changed. */
+function missingCounter(context: StoreContext, of: DataClass): () => number {
+  let last: readonly unknown[] = []
+  let missing = 0
+  return () => {
+    const { members, ages, [of]: data } = context.state<WithAges>()
+    const now = [members, ages[of], data.sync.replica.seen, data.sync.peers]
+    if (now.some((part, i) => part !== last[i])) missing = missingWrites(context.state<WithAges>(), of)
+    last = now
+    return missing
+  }
+}
+
+function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: number, reason: string) {
+  const others = othersIn(context.state())
+  const by = provenBy(context.state<WithAges>(), of, now, boundMs)
+  const silent = others.filter(name => !by.includes(name))
+  const why =
+    context.state().members.members.length === 0
+      ? context.relay === undefined
+        ? 'No members are known.'
+        : `Nothing came back over ${context.relay.status().label}.`
+      : silent.length > 0
+        ? `Not all is here that ${silent.join(', ')} had, or there is no answer.`
+        : 'Too many writes are missing.'
+  return failed(`${why} ${reason}`, { needed: others.length, got: by.length, by })
+}
+
+/** A timer for as long as it is kept. */
+export interface TimeKeeper {
+  /** Something may be another in so many milliseconds. A timer that runs out earlier will do: who is woken looks again. */
+  readonly wakeIn: (ms: number) => void
+  /** Keeps time until the function given back is called. */
+  readonly keep: () => () => void
+}
+
+interface Timer {
+  readonly dueMs: number
+  readonly stop: () => void
+}
+
+/** Keeps time by a clock, and calls `wake`. */
+export function timeKeeper(clock: Clock, wake: () => void): TimeKeeper {
+  let keeping = 0
+  let timer: Timer | undefined
+
+  function stop(): void {
+    timer?.stop()
+    timer = undefined
+  }
+
+  return {
+    wakeIn(ms) {
+      const dueMs = clock.monotonicMs() + ms
+      if (keeping === 0 || (timer !== undefined && timer.dueMs <= dueMs)) return
+      stop()
+      const wakeUp = (): void => {
+        timer = undefined
+        wake()
+      }
+      timer = { dueMs, stop: clock.after(ms, wakeUp, false) }
+    },
+    keep() {
+      let isKept = true
+      keeping++
+      return () => {
+        if (isKept && --keeping === 0) stop()
+        isKept = false
+      }
+    },
+  }
+}

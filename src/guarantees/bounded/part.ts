@@ -1,0 +1,127 @@
+/**
+ * The steps by which a node learns how old it is: whom it asks when, and what it answers.
+ *
+ * Nothing of it is durable, and an answer counts in the life of the asker in which it was asked for: an earlier one may have had what a
+ * crash took. Left out: what answers prove (`state.ts`).
+ */
+
+import { subtractContexts } from '../../core/clock/causal-context'
+import { note, send, setTimer } from '../../node/effects'
+import type { NodeRequest } from '../../node/node-event'
+import type { DataClass } from '../../node/node-message'
+import { classes } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import type { MessageCodec, Part } from '../../node/part'
+import { syncWith } from '../../node/replicated/partial-state'
+import { hasIn, sessionOf } from '../../node/sync/queries'
+import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
+import { readFlag } from '../../node/wire/blobs'
+import { readContext, writeContext } from '../../node/wire/sync-codec'
+import { askFor } from '../membership/part'
+import { ageIn, isSetBack, othersIn } from './age'
+import type { AgeContext, AgeMessage, Bounds, WithAges } from './state'
+import { emptyAge, emptyAges, withAnswer, withGrowth, withQuestion } from './state'
+
+/** How often those are asked again at least who keep this node from being young enough. */
+const againMs = 1000
+
+/** Makes the part. Without bounds it only answers other nodes. */
+export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest, readonly ['age', DataClass]> {
+  return {
+    name: 'age',
+    initial: { ages: emptyAges() },
+    codec: ageCodec,
+    start(context) {
+      for (const of of classes) askLater(context, of, bounds[of])
+    },
+    beforeEvent: (context, before) => doubtAges(context, bounds, before),
+    message: receiveAge,
+    timer(context, [, of]) {
+      ask(context, of)
+      askLater(context, of, bounds[of])
+    },
+    connected: (context, { peer }) => askAges(context, bounds, peer),
+    membersChanged: context => askAges(context, bounds),
+    afterEvent: followAges,
+  }
+}
+
+/** Asks all other members, or one peer if it is one, about each class that has a bound. */
+function askAges(context: AgeContext, bounds: Bounds, peer?: string): void {
+  for (const of of classes) if (bounds[of] !== undefined) ask(context, of, peer)
+}
+
+function ask(context: AgeContext, of: DataClass, peer?: string): void {
+  const names = othersIn(context).filter(name => peer === undefined || name === peer)
+  if (names.length === 0) return
+  const [number, age] = withQuestion(context.ages[of], context.moment)
+  context.ages = { ...context.ages, [of]: age }
+  const asker = sessionOf(context[of].sync)
+  for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
+}
+
+/** Before a step: what was proven before the wall clock was set back is of an age that nobody knows. So all are asked again. */
+function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
+  if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
+  const { eventual, causal } = context.ages
+  context.ages = { eventual: emptyAge(eventual.count), causal: emptyAge(causal.count) }
+  askAges(context, bounds)
+}
+
+/** A third of the bound leaves time for an answer, and for one that is lost. Nodes that start together soon ask apart. */
+function askLater(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
+  if (boundMs === undefined) return
+  const ageMs = ageIn(context, of, context.moment)
+  const thirdMs = Math.max(1, Math.floor(boundMs / 3))
+  const mostMs = ageMs !== undefined && ageMs <= boundMs ? thirdMs : Math.min(thirdMs, againMs)
+  const afterMs = mostMs - (context.moment.random % (1 + (mostMs >> 2)))
+  setTimer(context, ['age', of], afterMs)
+}
+
+/** Another node asks what is here, or answers. */
+function receiveAge(context: AgeContext, from: string, message: AgeMessage): void {
+  const { of, asker, number } = message
+  const { sync } = context[of]
+  if (message.kind === 'ask') {
+    // What it is known to have need not be named: an idle member answers with a few bytes.
+    const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
+    send<AgeMessage>(context, from, { to: 'age', kind: 'answer', of, asker, number, epoch: context.members.epoch, has })
+  } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier life dropped')
+  // There may be members of whom this node has not heard yet. They have not been asked.
+  else if (message.epoch > context.members.epoch) askFor(context, from)
+  else if (othersIn(context).includes(from))
+    context.ages = { ...context.ages, [of]: withAnswer(context.ages[of], from, message, sync.replica.seen) }
+}
+
+/** After a step: what came in it may be what an answer told of. */
+function followAges(context: AgeContext, before: NodeState): void {
+  for (const of of classes) {
+    const { replica } = context[of].sync
+    if (replica === before[of].sync.replica) continue
+    const age = withGrowth(context.ages[of], replica.seen)
+    if (age !== context.ages[of]) context.ages = { ...context.ages, [of]: age }
+  }
+}
+
+/** The codec of the part. */
+export const ageCodec: MessageCodec<AgeMessage> = {
+  write: writeAge,
+  read: (from, _, kind) => readAge(from, kind === 'ask'),
+}
+
+function writeAge({ head }: BlobWriter, message: AgeMessage): void {
+  head.uint(message.of === 'eventual' ? 0 : 1)
+  head.uint(message.asker)
+  head.uint(message.number)
+  if (message.kind === 'ask') return
+  head.uint(message.epoch)
+  writeContext(head, message.has)
+}
+
+function readAge(from: BlobReader, isAsk: boolean): AgeMessage {
+  const { head } = from
+  const of = readFlag(from) ? 'causal' : 'eventual'
+  const [asker, number] = [head.uint(), head.uint()]
+  if (isAsk) return { to: 'age', kind: 'ask', of, asker, number }
+  return { to: 'age', kind: 'answer', of, asker, number, epoch: head.uint(), has: readContext(head) }
+}

@@ -1,0 +1,39 @@
+/**
+ * Eventual data: always available, and all replicas end up with the same value.
+ */
+
+import type { AnyCrdt } from '../../types/contract'
+import type { GuaranteeFacts } from '../facts'
+
+/** Reads are synchronous; writes are accepted always; what others wrote is joined as it arrives. */
+export interface Eventual<T extends AnyCrdt> {
+  readonly guarantee: 'eventual'
+  readonly type: T
+}
+
+/**
+ * Declares a datum that is always there to be read and written, also without a network.
+ *
+ * Under concurrency: by the rule of the type. Replicas that have seen the same changes show the same.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ *
+ * eventual(pnCounter()).guarantee // => 'eventual'
+ * ```
+ */
+export function eventual<T extends AnyCrdt>(type: T): Eventual<T> {
+  return { guarantee: 'eventual', type }
+}
+
+/** What the documentation and the planner say about this guarantee. */
+export const eventualFacts = {
+  read: 'value',
+  write: 'receipt',
+  accepts: 'every type',
+  promise: 'Accepts every change at once, also offline. All replicas end up with the same value.',
+  mechanism: 'Joined as it arrives; anti-entropy brings what was missed.',
+  partition: 'Works. Both sides merge after they reconnect.',
+  price: 'Reads may be out of date, and an answer may arrive before its question.',
+} as const satisfies GuaranteeFacts

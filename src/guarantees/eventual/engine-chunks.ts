@@ -1,0 +1,126 @@
+/**
+ * Messages of a stream that are larger than the engine takes: cut by who sends them, put together by all who follow.
+ *
+ * Parts of several senders may be mixed. What was begun when a snapshot was made is in the snapshot, since who joins from it has not
+ * read the first parts. A sender that takes too long over a message begins it anew; all who follow forget it after the same message.
+ */
+import { DecodeError } from '../../core/codec/decode-error'
+import { sizeMaxDefault } from '../../core/codec/format'
+import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
+
+/** A message, or a part of one. */
+export interface Part {
+  /** Who sent it: a life of a store. */
+  readonly from: string
+  /** Its number among those of the sender, from 1. */
+  readonly number: number
+  /** Which part it is, from 0, and of how many. */
+  readonly at: number
+  readonly count: number
+  readonly bytes: Uint8Array
+}
+
+/** Tells messages of this kind from anything else that is in the stream. */
+const mark = 0x4d53
+/** What a part costs besides its bytes, at most. */
+export const partOverhead = 512
+/** After how many messages of the stream a message that was begun is given up. */
+const partsAgeMax = 10_000
+
+/** The parts of a message. */
+export function cut(from: string, number: number, bytes: Uint8Array, messageBytesMax: number): readonly Uint8Array[] {
+  const size = messageBytesMax - partOverhead
+  const count = Math.max(1, Math.ceil(bytes.length / size))
+  return Array.from({ length: count }, (_, at) =>
+    withBlobs(to => {
+      to.head.uint(mark)
+      writePart(to, { from, number, at, count, bytes: bytes.subarray(at * size, (at + 1) * size) })
+    }),
+  )
+}
+
+/** Throws `DecodeError`. */
+export function decodePart(bytes: Uint8Array): Part {
+  return readBlobs(bytes, {}, from => {
+    const came = from.head.uint()
+    if (came !== mark) from.head.refuse('a message of a store', came)
+    return readPart(from)
+  })
+}
+
+function writePart(to: BlobWriter, { from, number, at, count, bytes }: Part): void {
+  writeText(to, from)
+  for (const n of [number, at, count]) to.head.uint(n)
+  to.blob(bytes)
+}
+
+function readPart(from: BlobReader): Part {
+  const { head } = from
+  const part = { from: readText(from), number: head.uint(), at: head.uint(), count: head.uint(), bytes: from.blob() }
+  if (part.at >= part.count) head.refuse(`a part before ${part.count}`, part.at)
+  return part
+}
+
+interface Begun {
+  readonly parts: readonly Part[]
+  /** How many messages came since the first part. */
+  age: number
+}
+
+/** What was begun and is not whole yet. */
+export interface Assembly {
+  /** The message that is whole with this part. Throws `DecodeError` when it would be too large. */
+  readonly take: (part: Part) => Uint8Array | undefined
+  /** Forgets what was begun: others will not read its first parts. */
+  readonly clear: () => void
+  readonly write: (to: BlobWriter) => void
+  readonly read: (from: BlobReader) => void
+}
+
+/** Puts messages together. One message of each sender at a time. */
+export function assembly(): Assembly {
+  const begun = new Map<string, Begun>()
+  return {
+    take(part) {
+      for (const [from, each] of begun) if (++each.age > partsAgeMax) begun.delete(from)
+      const { from, number, at, count, bytes } = part
+      if (count === 1) return bytes
+      const known = begun.get(from)
+      const before = known?.parts[0]?.number === number ? known.parts : []
+      // A part that comes twice, or without those before it.
+      if (at !== before.length) return undefined
+      const parts = [...before, part]
+      const size = parts.reduce((sum, each) => sum + each.bytes.length, 0)
+      if (size > sizeMaxDefault) throw new DecodeError('limit', 0, `a message of at most ${sizeMaxDefault} bytes`, size)
+      begun.set(from, { parts, age: before.length === 0 ? 0 : (known?.age ?? 0) })
+      if (parts.length < count) return undefined
+      begun.delete(from)
+      return joined(parts, size)
+    },
+    clear: () => begun.clear(),
+    write(to) {
+      to.head.list([...begun.values()], ({ parts, age }) => {
+        to.head.uint(age)
+        to.head.list(parts, part => writePart(to, part))
+      })
+    },
+    read(from) {
+      begun.clear()
+      from.head.list(() => {
+        const age = from.head.uint()
+        const parts = from.head.list(() => readPart(from))
+        if (parts[0] !== undefined) begun.set(parts[0].from, { parts, age })
+      })
+    },
+  }
+}
+
+function joined(parts: readonly Part[], size: number): Uint8Array {
+  const whole = new Uint8Array(size)
+  let at = 0
+  for (const { bytes } of parts) {
+    whole.set(bytes, at)
+    at += bytes.length
+  }
+  return whole
+}

@@ -1,0 +1,77 @@
+/**
+ * Taking in what a stream says: filtered like changes of peers, then joined.
+ */
+
+import { InvariantError } from '../../core/base/error'
+import { highestOf, subtractContexts } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { type ChangeFilter, incomingOf } from '../../node/change-filter'
+import type { ReplicatedRequest } from '../../node/node-event'
+import type { DataClass } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf } from '../../replica/replica'
+import type { Plan } from '../../store/plan'
+import type { AnyCrdt } from '../../types/contract'
+import type { StreamContent } from './engine-stream'
+
+const andLater = ', and so are all later ones until this store restarts'
+
+/** Who takes it in. */
+export interface Taker {
+  readonly state: () => NodeState
+  readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' }>) => void
+}
+
+/** What taking in needs. */
+export interface TakingParts {
+  readonly context: Taker
+  readonly label: string
+  readonly plan: Pick<Plan, DataClass>
+  readonly changeFilter: ChangeFilter | undefined
+  readonly refused: (reason: string) => void
+}
+
+/**
+ * Gives what joins the content of a message. What is refused is told, and nothing later of its writer is taken in, where it is clear
+ * who that is. Throws only when the store is closed.
+ */
+export function taking({ context, label, plan, changeFilter, refused }: TakingParts): (content: StreamContent) => void {
+  const forbidden = new Set<ReplicaId>()
+
+  function reasonAgainst(of: DataClass, delta: Delta<AnyCrdt>, news: readonly ReplicaId[]): string | undefined {
+    const { id, seen } = context.state()[of].sync.replica
+    if (highestOf(delta.seen, id) > highestOf(seen, id))
+      return `It holds changes of ${id}, who has not made them: it is forged, or two stores use one name.`
+    const known = news.find(writer => forbidden.has(writer))
+    if (known !== undefined) return `Changes of ${known} are rejected${andLater}.`
+    const { replica } = context.state()[of].sync
+    const reason = changeFilter?.(incomingOf(of, label, plan[of], replica, merge(plan[of], deltaOf(replica), delta)))
+    if (reason === undefined) return undefined
+    // The log keeps it, so what builds on it would follow.
+    const guilty = news.length === 1 ? news : []
+    for (const writer of guilty) forbidden.add(writer)
+    return `Changes of ${news.join(', ')} are rejected${guilty.length > 0 ? andLater : ''}. ${reason}`
+  }
+
+  function take(of: DataClass, delta: Delta<AnyCrdt>): void {
+    const news = subtractContexts(delta.seen, context.state()[of].sync.replica.seen).ids
+    if (news.length === 0) return
+    const reason = reasonAgainst(of, delta, news)
+    if (reason !== undefined) {
+      refused(reason)
+      return
+    }
+    try {
+      context.take({ kind: 'join', of, delta })
+    } catch (error) {
+      if (!(error instanceof InvariantError) || error.code === 'closed') throw error
+      refused(error.message)
+    }
+  }
+
+  return ({ eventual, causal }) => {
+    if (eventual !== undefined) take('eventual', eventual)
+    if (causal !== undefined) take('causal', causal)
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * What a stream is known to hold, so that a message has all that is here and not there, and nothing else.
+ *
+ * It is kept as a version of each class of data, which shares its structure with the replica: what is lacking is their difference,
+ * however long ago they were equal. Left out: sending and following (`engine.ts`).
+ */
+import {
+  type CausalContext,
+  contextLeq,
+  countDots,
+  emptyContext,
+  hasSeen,
+  highestOf,
+  joinContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { Limits } from '../../core/codec/format'
+import type { DataClass } from '../../node/node-message'
+import type { SyncView } from '../../node/sync/sync'
+import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../node/wire/blobs'
+import { changesSince, diff } from '../../replica/diff'
+import { decode, encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf, emptyDelta, type Replica } from '../../replica/replica'
+import type { Plan } from '../../store/plan'
+import type { AnyCrdt } from '../../types/contract'
+import type { StreamWriters } from './engine-writers'
+
+/** A delta or a version of each class of data; undefined where there is nothing. */
+export type StreamContent = { readonly [of in DataClass]: Delta<AnyCrdt> | undefined }
+
+/** What a stream is known to hold. */
+export interface EngineStream {
+  /** Whether something is here that the stream lacks, and if so whether to write it now, or later if nobody else does. */
+  readonly isBehind: () => 'no' | 'later' | 'now'
+  /** What the stream lacks, and the versions that it will hold with it. */
+  readonly lacking: () => { readonly content: StreamContent; readonly versions: StreamContent }
+  /** The stream holds this, too; the replicas have taken it in. */
+  readonly holds: (content: StreamContent) => void
+  /** Nobody knows any more what the stream holds. */
+  readonly forget: () => void
+  readonly hasDot: (of: DataClass, id: ReplicaId, counter: number) => boolean
+  readonly versions: () => StreamContent
+}
+
+const classes = ['eventual', 'causal'] as const
+
+/** A stream of which nothing is known. */
+export function engineStream(
+  plan: Plan,
+  view: (of: DataClass) => SyncView<AnyCrdt>,
+  { isDue }: Pick<StreamWriters, 'isDue'>,
+): EngineStream {
+  const replica = (of: DataClass): Replica<AnyCrdt> => view(of).replica
+  const nothing = { eventual: emptyDelta<AnyCrdt>(plan.eventual), causal: emptyDelta<AnyCrdt>(plan.causal) }
+  const held = { ...nothing }
+  /** What was compared last and found to be in the stream: most batches change nothing here. */
+  const equal: { [of in DataClass]?: CausalContext | undefined } = {}
+
+  function isLacking(of: DataClass): boolean {
+    const { seen } = replica(of)
+    if (equal[of] === seen) return false
+    if (!contextLeq(seen, held[of].seen)) return true
+    equal[of] = seen
+    return false
+  }
+
+  function lackingOf(of: DataClass): Delta<AnyCrdt> | undefined {
+    if (!isLacking(of)) return undefined
+    const { kind, delta } = changesSince(plan[of], replica(of), held[of].seen)
+    return kind === 'delta' ? delta : diff(plan[of], replica(of), held[of])
+  }
+
+  function isNow(of: DataClass): boolean {
+    const { id, seen } = replica(of)
+    // Also what was there before, and the engine has lost.
+    return isDue(of, view(of), held[of].seen) || highestOf(seen, id) > highestOf(held[of].seen, id)
+  }
+
+  return {
+    isBehind() {
+      const lacking = classes.filter(isLacking)
+      return lacking.some(isNow) ? 'now' : lacking.length > 0 ? 'later' : 'no'
+    },
+    lacking: () => ({
+      content: { eventual: lackingOf('eventual'), causal: lackingOf('causal') },
+      versions: { eventual: deltaOf(replica('eventual')), causal: deltaOf(replica('causal')) },
+    }),
+    holds(content) {
+      for (const of of classes) {
+        const more = content[of]
+        if (more === undefined) continue
+        // Mostly the replica is what the stream holds now, and nothing needs to be joined a second time.
+        const isAll = contextLeq(replica(of).seen, joinContexts(held[of].seen, more.seen))
+        held[of] = isAll ? deltaOf(replica(of)) : merge<AnyCrdt>(plan[of], held[of], more)
+      }
+    },
+    forget() {
+      for (const of of classes) {
+        held[of] = nothing[of]
+        equal[of] = undefined
+      }
+    },
+    hasDot: (of, id, counter) => hasSeen(held[of].seen, id, counter),
+    versions: () => ({ ...held }),
+  }
+}
+
+/** How many changes there are. */
+export function countOf(content: StreamContent): number {
+  return classes.reduce((sum, of) => sum + countDots(content[of]?.seen ?? emptyContext()), 0)
+}
+
+/** The bytes of a message or a snapshot; `more` writes what else is in it. */
+export function encodeContent(plan: Plan, content: StreamContent, more?: (to: BlobWriter) => void): Uint8Array {
+  return withBlobs(to => {
+    for (const of of classes) {
+      const delta = content[of]
+      to.blob(delta === undefined ? new Uint8Array() : encode(plan[of], delta))
+    }
+    more?.(to)
+  })
+}
+
+/** Throws `DecodeError`. */
+export function decodeContent(
+  plan: Plan,
+  bytes: Uint8Array,
+  limits: Limits,
+  more?: (from: BlobReader) => void,
+): StreamContent {
+  return readBlobs(bytes, limits, from => {
+    const [eventual, causal] = classes.map(of => {
+      const part = from.blob()
+      return part.length === 0 ? undefined : (decode(plan[of], part, limits) as Delta<AnyCrdt>)
+    })
+    more?.(from)
+    return { eventual, causal }
+  })
+}
+
+/** What is wrong with a message for everybody, whatever program and options they have. */
+const damage: readonly string[] = ['checksum', 'malformed', 'non-canonical', 'truncated', 'type']
+
+/** Whether all who follow refuse a message alike, so that nothing rests on it. */
+export function isDamage(error: unknown): error is DecodeError {
+  return error instanceof DecodeError && damage.includes(error.code)
+}
+
+/** Why a stream is not read any further. */
+export function problemOf({ code, message }: DecodeError): string {
+  const isNewer = code === 'upgrade' || code === 'version'
+  const why = isNewer ? 'data of a newer program: update this one' : 'what this store cannot read'
+  return `The stream holds ${why}. Nothing more of it is read. ${message}`
+}

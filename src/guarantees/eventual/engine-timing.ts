@@ -1,0 +1,104 @@
+/**
+ * When a message goes to a stream: a lone change at once, and what comes soon after it together.
+ *
+ * The store whose message makes a snapshot due writes it. All read the same order, so nobody needs to ask. If that store fails, the
+ * snapshot is due again after a quarter as much; of two snapshots the engine keeps the later.
+ *
+ * Left out: what is in it (`engine-stream.ts`), which changes can wait (`engine-writers.ts`), and who sends it (`engine.ts`).
+ */
+import type { Clock } from '../../store/platform'
+
+const nowMs = 5
+/** Each message has its price: those with more than so many changes are followed by a longer wait, up to ten times as long. */
+const manyChanges = 100
+const stretchMax = 10
+/** How long changes wait that others write, too. Each store waits for another time, so that mostly one of them writes if those do not. */
+const laterMs = 1000
+
+/** Waits for the moment of the next message. */
+export interface Gathering {
+  /** There is something to send. */
+  readonly begin: (when: 'now' | 'later') => void
+  /** A message with so many changes goes now. */
+  readonly sent: (changes: number) => void
+  /** There is nothing to send any more. */
+  readonly end: () => void
+}
+
+/** Calls `due` when it is time for a message, perhaps within `begin`. */
+export function gatheringOf(
+  clock: Clock,
+  random: () => number,
+  { gatherMs = nowMs }: RelayOptions,
+  due: () => void,
+): Gathering {
+  let timer: { readonly dueMs: number; readonly cancel: () => void } | undefined
+  let nextMs = 0
+
+  function end(): void {
+    timer?.cancel()
+    timer = undefined
+  }
+
+  return {
+    begin(when) {
+      const now = clock.monotonicMs()
+      const dueMs = when === 'now' ? Math.max(nextMs, now) : now + laterMs + (random() % laterMs)
+      if (timer !== undefined && timer.dueMs <= dueMs) return
+      end()
+      if (dueMs <= now) {
+        due()
+        return
+      }
+      const ring = () => {
+        timer = undefined
+        due()
+      }
+      timer = { dueMs, cancel: clock.after(dueMs - now, ring, false) }
+    },
+    sent(changes) {
+      nextMs = clock.monotonicMs() + gatherMs * Math.min(Math.max(changes / manyChanges, 1), stretchMax)
+    },
+    end,
+  }
+}
+
+/** Times and sizes of a stream. */
+export interface RelayOptions {
+  /** The time between two messages, in which changes gather; 5 ms if left out. Up to ten times as long while more than 20 changes a millisecond come. */
+  readonly gatherMs?: number
+  /** After how many bytes of messages; at least twice the size of the last one. 1 MiB if left out. */
+  readonly snapshotBytes?: number
+  /** After how many messages; 2,000 if left out. */
+  readonly snapshotMessages?: number
+}
+
+/** Counts what came since the last snapshot. */
+export interface SnapshotDuty {
+  /** A message was read; whether its sender is to make a snapshot now. */
+  readonly read: (bytes: number) => boolean
+  /** There is a new snapshot, of this size where that is known. */
+  readonly saved: (size: number | undefined) => void
+}
+
+/** Begins to count. */
+export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2000 }: RelayOptions): SnapshotDuty {
+  let [bytes, messages, lastSize] = [0, 0, 0]
+  /** How many quarters of what makes it due have come. */
+  const quarters = () =>
+    Math.floor(4 * Math.max(bytes / Math.max(snapshotBytes, 2 * lastSize), messages / snapshotMessages))
+  return {
+    read(size) {
+      const before = quarters()
+      bytes += size
+      messages++
+      const now = quarters()
+      return now >= 4 && now > before
+    },
+    saved(size) {
+      lastSize = size ?? lastSize
+      bytes = 0
+      messages = 0
+    },
+  }
+}

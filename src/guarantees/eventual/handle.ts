@@ -1,0 +1,81 @@
+/**
+ * The handle of a datum that is always here.
+ */
+
+import { named } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import type { Scalar } from '../../core/collections/key'
+import { weakerReads } from '../../development/weaker-reads'
+import { why } from '../../replica/why'
+import type { StoreContext } from '../../store/context'
+import { checkFunction } from '../../store/context'
+import { madeWhenRead } from '../../store/made-when-read'
+import type { LocalField } from '../../store/plan'
+import type { Receipt } from '../../store/receipt'
+import { receiptFor } from '../../store/receipts'
+import type { Runtime } from '../../store/runtime'
+import type { Subscribe } from '../../store/watchers'
+import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
+import type { StructState } from '../../types/struct'
+import type { Guarantee } from '../catalog'
+
+/** A datum that is always here: eventual or causal. `_G` only names its guarantee, where an editor shows the type. */
+export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual' | 'causal'> {
+  /** What it shows now; the same reference until it changes. */
+  readonly value: Value<T>
+  /** Changes it here, at once; others get the change as soon as they can be reached. A recipe that throws changes nothing. */
+  readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
+  /** Calls `listener` after each batch of changes, by whomever, that made the value another. Gives back what ends that. */
+  readonly subscribe: Subscribe<Value<T>>
+  /** Why it shows what it shows, as a whole or at a path. */
+  readonly why: (path?: readonly Scalar[]) => Explanation
+}
+
+/** Eventual and causal fields need only a handle: every node has their part. */
+export const localRuntime: Runtime = { handle: (context, field: LocalField) => handlesOf(field)(context) }
+
+const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
+
+/** Returns what makes the handle of an eventual or causal datum in each store that has it. */
+function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreContext) => LocalHandle<T> {
+  const { name, of, datum } = place
+  return madeWhenRead<StoreContext, LocalHandle<T>>(
+    context => {
+      weakerReads.read?.(name, datum.guarantee)
+      return shownIn(context, place)
+    },
+    {
+      change: context => localChange(context, place),
+      subscribe: context => context.watchers.watch(localReader<T>(context, place)).subscribe,
+      why:
+        context =>
+        (path: readonly Scalar[] = []): Explanation =>
+          why(context.plan[of], context.state()[of].sync.replica, [name, ...path]),
+    },
+  )
+}
+
+/** Changes a datum. */
+export function localChange<T extends AnyCrdt>(
+  context: StoreContext,
+  { name, of }: LocalField,
+): LocalHandle<T>['change'] {
+  return recipe => {
+    checkFunction(`${name}.change`, recipe)
+    const field = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
+    const changed = named(
+      () => name,
+      () => context.change(of, field as (edit: never) => unknown),
+    )
+    return receiptFor(context, changed)
+  }
+}
+
+/** Reads what a datum shows now. */
+export function localReader<T extends AnyCrdt>(context: StoreContext, place: LocalField): () => Value<T> {
+  return () => shownIn(context, place)
+}
+
+function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at, type }: LocalField): Value<T> {
+  return type.view((context.state()[of].sync.replica.state as StructState)[at]) as Value<T>
+}

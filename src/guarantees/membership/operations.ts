@@ -1,0 +1,173 @@
+/**
+ * Runs operations on the members, for every part that asks them: admission, attempts, asks, timers, late answers and new epochs.
+ *
+ * Left out: counting, retries and hedging, which the operation itself does (`quorum/operation.ts`).
+ */
+
+import { show } from '../../core/base/error'
+import type { OperationId } from '../../core/base/operation-id'
+import { operationId } from '../../core/base/operation-id'
+import type { Outcome } from '../../core/base/outcome'
+import { failed, unknown } from '../../core/base/outcome'
+import { cancelTimer, note, reply, send, setTimer, votingWith } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { RequestEvent } from '../../node/node-event'
+import type { AskName, DeniedMessage } from '../../node/node-message'
+import type { StepContext } from '../../node/part'
+import type { Groups } from '../../node/replicated/partial-state'
+import { hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
+import type { OperationEffect, OperationEvent } from '../../quorum/operation'
+import { runEffects } from '../../quorum/operation'
+
+/** An operation under way. */
+export interface Run {
+  readonly id: OperationId
+  /** Tells the runs of one operation apart, also across restarts. */
+  readonly attempt: number
+  /** The epoch in which it asks. */
+  readonly epoch: number
+}
+
+/** What a part does with the effects of one step of its operation. */
+export interface RunHost<Ask, Value> {
+  readonly part: string
+  /** Stretches its timers. 1 if left out. */
+  readonly slowdown?: number
+  ask(to: string, name: AskName, ask: Ask): void
+  done(outcome: Outcome<Value>): void
+}
+
+export type RunTimer = readonly [part: string, kind: 'run', attempt: number, name: string]
+
+/** How many operations of a part may run or wait, unless its options say otherwise. */
+export const operationsMaxDefault = 1000
+
+/** Returns why the node cannot start another operation besides `count` others; undefined if it can. */
+export function admissionProblem(context: StepContext, count: number, operationsMax: number): string | undefined {
+  if (context.isRemoved) return removed
+  if (votersOf(context.members).length === 0) return noMembers(context.self)
+  if (count < operationsMax) return undefined
+  note(context, 'operation refused')
+  return `${operationsMax} operations are under way. Try again later.`
+}
+
+/** The number of a new run. It has 52 bits, so answers from before a restart match none. */
+export function newAttempt({ moment }: StepContext, count: number): number {
+  return moment.random * 1_048_576 + (count % 1_048_576)
+}
+
+/** Carries out the effects of a run. */
+export function carryOutRun<Ask, Value>(
+  context: StepContext,
+  { id: operation, attempt }: Run,
+  effects: readonly OperationEffect<Ask, Value>[],
+  { part, slowdown = 1, ask, done }: RunHost<Ask, Value>,
+): void {
+  runEffects(effects, {
+    ask: (to, call, what) => ask(to, { operation, attempt, call }, what),
+    setTimer: (name, afterMs) => setTimer(context, [part, 'run', attempt, name], afterMs * slowdown),
+    cancelTimer: name => cancelTimer(context, [part, 'run', attempt, name]),
+    note: text => note(context, text),
+    done,
+  })
+}
+
+/** The runs with one of them replaced by its next version. */
+export function withRun<R extends Run>(running: readonly R[], next: R): readonly R[] {
+  return running.map(each => (each.attempt === next.attempt ? next : each))
+}
+
+/** The run that an answer is for; undefined if it is over. */
+export function answeredRun<R extends Run>(
+  context: StepContext,
+  running: readonly R[],
+  { operation, attempt }: AskName,
+): R | undefined {
+  const run = running.find(each => each.attempt === attempt && each.id === operation)
+  if (run === undefined) note(context, 'late answer dropped')
+  return run
+}
+
+/** Aborts the runs of earlier epochs. Their parts resume them among the new members. */
+export function abortOutdated<R extends Run>(
+  context: StepContext,
+  running: readonly R[],
+  step: (run: R, event: OperationEvent<never>) => void,
+): void {
+  for (const run of running) if (run.epoch < context.members.epoch) step(run, { kind: 'abort', ...context.moment })
+}
+
+/** Turns `failed` into `unknown`, for a change that an earlier attempt may have made. */
+export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcome<Value> {
+  if (outcome.kind !== 'failed') return outcome
+  const { kind: _, reason, ...answers } = outcome
+  return unknown(id, reason, answers)
+}
+
+/** An id for an operation of the node itself, which has a writer of its own. */
+export function ownId(context: StepContext): OperationId {
+  const runs = context.voting.runs + 1
+  context.voting = votingWith(context.voting, { runs })
+  return operationId(`${context.self} ${context.life}`, runs)
+}
+
+/** Refuses a request for a field that this node may not read, as the members would. Returns false for any other. */
+export function isHiddenRequest(
+  context: StepContext,
+  groups: Groups,
+  key: string,
+  { operation, isRetry }: RequestEvent<unknown>,
+): boolean {
+  if (!holdsHidden(groups, key, context.partial.rights?.denied ?? [])) return false
+  const reason = `The server does not let this store read ${namesIn(groups, key)}.`
+  reply(context, operation, isRetry ? unknown(operation, reason) : failed(reason))
+  return true
+}
+
+/** Refuses an ask for a register that a peer does not get. */
+export function isHiddenAsk(
+  context: StepContext,
+  groups: Groups,
+  from: string,
+  message: Pick<DeniedMessage, 'to' | 'name'> & { readonly key?: string },
+): boolean {
+  if (message.key === undefined || !holdsHidden(groups, message.key, hiddenFor(context, from))) return false
+  note(context, 'ask for a hidden field')
+  deny(context, from, message.to, message.name, `This store may not read ${namesIn(groups, message.key)}.`)
+  return true
+}
+
+const namesIn = (groups: Groups, key: string): string => (groups[key] ?? [key]).join(', ')
+
+/** Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another epoch never counts. */
+export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
+  const { members } = context
+  if (epoch === members.epoch) return false
+  note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
+  send(context, from, epoch < members.epoch ? { to: 'members', members } : { to: 'members', epoch: members.epoch })
+  return true
+}
+
+/** Why nothing more comes of what is asked of a node that was removed. */
+export const removed = 'This node is no member any more. Open the store under a new name.'
+
+/** Why nothing can be agreed on, and what to open the store with. */
+const noMembers = (self: string): string =>
+  `No members are known. Open the store with members: [${JSON.stringify(self)}] if it decides alone, or with the names of all stores that decide.`
+
+/** Why a change was not made: which data, which member, and its reason. Not longer than a message may carry. */
+export function rejectedBy(self: string, data: readonly string[], why: string): string {
+  const what = data.length === 0 ? 'the members' : data.map(name => show(name)).join(', ')
+  return `${show(self)} rejected a change of ${what}. ${why}`.slice(0, 1000)
+}
+
+/** Tells a peer that what it asked for is not done, and why. Programs that do not know that message hear a refusal. */
+export function deny(context: StepContext, peer: string, to: 'strong' | 'quorum', name: AskName, reason: string): void {
+  send<DeniedMessage>(context, peer, { to, kind: 'denied', name, reason })
+  send<Pick<DeniedMessage, 'to' | 'name'> & { kind: 'refusal' }>(context, peer, { to, kind: 'refusal', name })
+}
+
+/** What was ended since this node was removed says so. */
+export function ofRemoved<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
+  return isRemoved && outcome.kind !== 'ok' ? { ...outcome, reason: removed } : outcome
+}

@@ -1,0 +1,321 @@
+/**
+ * Quorum data in the steps of a node: reads and writes of a key at some of the members, in their epoch.
+ *
+ * A read is one round; a change reads, applies its recipe, and stores what it has made. Left out: what operations hear
+ * (`part.ts`), the copies that others ask for (`replica.ts`), and agreement: two changes at a time see each other
+ * or not.
+ */
+
+import { invariant, show } from '../../core/base/error'
+import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { replicaId } from '../../core/clock/replica-id'
+import { lifeIn, note, reply, send, setTimer, votingWith } from '../../node/effects'
+import type { Members } from '../../node/members'
+import type { NodeReply, RequestEvent } from '../../node/node-event'
+import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
+import { configuration } from '../../quorum/configuration'
+import { joint } from '../../quorum/joint'
+import type { QuorumPlan } from '../../quorum/quorum-plan'
+import { quorumPlan } from '../../quorum/quorum-plan'
+import { quorumRead } from '../../quorum/quorum-read'
+import type { QuorumEvent } from '../../quorum/quorum-state'
+import { quorumWrite } from '../../quorum/quorum-write'
+import { pairOf } from '../../quorum/quorums'
+import type { AnyCrdt } from '../../types/contract'
+import {
+  admissionProblem,
+  carryOutRun,
+  doubted,
+  newAttempt,
+  ofRemoved,
+  removed,
+  withRun,
+} from '../membership/operations'
+import type { QuorumMessage } from './codec'
+import type { Copy, Made, QuorumRecipe } from './copy'
+import type { Quorum } from './declaration'
+import { quorumProblem, quorumsAmong } from './level'
+import { answerFound } from './proxy'
+import type { QuorumDatum, QuorumSettings } from './replica'
+import type { QuorumAsked, QuorumContext, QuorumRequest, QuorumRun, QuorumWork } from './state'
+
+/** The longest pause between two rounds of an operation that is asked until it is answered. */
+const pauseMsMax = 2000
+/** Of how many changes it is remembered what they wrote. */
+const madeMax = 1000
+
+/** An operation between two rounds. */
+type Between = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
+
+/** A client asks. One operation a key runs at a time, in the order in which they came. */
+export function requestQuorum(
+  context: QuorumContext,
+  { data, operationsMax }: QuorumSettings,
+  { operation: id, request, isRetry = false }: RequestEvent<QuorumRequest>,
+): void {
+  const { running, waiting } = context.quorum
+  if ([...running, ...waiting].some(each => each.id === id)) return
+  const { key } = request
+  const problem = data.has(key)
+    ? admissionProblem(context, running.length + waiting.length, operationsMax)
+    : `There is no quorum datum ${key}.`
+  if (problem !== undefined) reply(context, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
+  else {
+    context.quorum = { ...context.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
+    pump(context, data, key)
+  }
+}
+
+type Data = QuorumSettings['data']
+
+/** Begins the next operation of a key, if none runs. */
+function pump(context: QuorumContext, data: Data, key: string): void {
+  const { running, waiting } = context.quorum
+  if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
+  const next = waiting.find(each => each.key === key)
+  if (next === undefined) return
+  context.quorum = { ...context.quorum, waiting: waiting.filter(each => each !== next) }
+  begin(context, data, {
+    ...next,
+    made: undefined,
+    mayHold: next.isRetry || context.quorum.made.has(next.id),
+    misses: 0,
+  })
+}
+
+/** Begins something that does not wait for what clients have asked for. */
+export function beginBeside(context: QuorumContext, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
+  begin(context, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
+}
+
+/** The next round: what there is, or what was made of it to the members. */
+export function begin(context: QuorumContext, data: Data, between: Between): void {
+  const { members, moment, quorum } = context
+  const { id, key, work, made } = between
+  const { declared, copies } = data.get(key) as QuorumDatum
+  const problem = context.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
+  if (problem !== undefined) {
+    finish(context, data, between, failed(problem))
+    return
+  }
+  const about = { id, key, plan: planAmong(declared, members, work), join: copies.join }
+  const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
+  const attempt = newAttempt(context, quorum.rounds)
+  const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
+  context.quorum = { ...quorum, rounds: quorum.rounds + 1, running: [...quorum.running, run] }
+  step(context, data, run, { kind: 'begin', ...moment })
+}
+
+/** Lets a round hear something, and does what it asks for. */
+export function step(context: QuorumContext, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
+  const { copies } = data.get(run.key) as QuorumDatum
+  const { state, effects } = run.round.step(run.state, event)
+  const { epoch, key } = run
+  const next = { ...run, state }
+  context.quorum = { ...context.quorum, running: withRun(context.quorum.running, next) }
+  carryOutRun(context, run, effects, {
+    part: 'quorum',
+    ask(to, name, ask) {
+      if (ask.kind === 'read') send<QuorumMessage>(context, to, { to: 'quorum', kind: 'read', name, epoch, key })
+      else
+        send<QuorumMessage>(context, to, {
+          to: 'quorum',
+          kind: 'write',
+          name,
+          epoch,
+          key,
+          copy: copies.encode(ask.versioned),
+        })
+    },
+    done: outcome => ended(context, data, next, outcome),
+  })
+}
+
+/** A round is over: the operation is done, goes on, or is given up. */
+function ended(context: QuorumContext, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
+  const { members, isRemoved } = context
+  if (outcome.kind === 'ok') {
+    take(context, run)
+    found(context, data, run, outcome)
+    return
+  }
+  const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
+  if (run.epoch < members.epoch && !isRemoved) {
+    take(context, run)
+    // It was ended because the members are others now. What it has made it stores among them, and nothing else.
+    if (run.work.kind !== 'quorum') return
+    note(context, 'operation goes on in a new epoch')
+    begin(context, data, next)
+  } else if (!isRemoved && isPatient(data, run)) {
+    // It keeps its place, so that what was asked later comes later.
+    context.quorum = {
+      ...context.quorum,
+      running: withRun(context.quorum.running, { ...next, misses: run.misses + 1 }),
+    }
+    setTimer(context, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
+    note(context, 'no quorum, asked again')
+  } else {
+    take(context, run)
+    finish(context, data, next, ofRemoved(context, outcome))
+  }
+}
+
+function isPatient(data: Data, { key, work }: QuorumRun): boolean {
+  return work.kind === 'transfer' || (work.kind === 'quorum' && data.get(key)?.declared.otherwise === 'queue')
+}
+
+/** Takes an operation out of those that run. */
+export function take(context: QuorumContext, { attempt }: QuorumRun): void {
+  context.quorum = { ...context.quorum, running: context.quorum.running.filter(each => each.attempt !== attempt) }
+}
+
+/** What a quorum holds was read, or what was made is held by one. */
+function found(
+  context: QuorumContext,
+  data: Data,
+  run: QuorumRun,
+  outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
+): void {
+  const { key, work, made } = run
+  const { copies } = data.get(key) as QuorumDatum
+  const { kind: _, value: copy, ...answers } = outcome
+  if (work.kind === 'transfer') {
+    context.voting = votingWith(context.voting, { transferred: [...context.voting.transferred, key] })
+    return
+  }
+  if (work.kind === 'proxy') {
+    answerFound(context, copies, work, copy)
+    return
+  }
+  if (made !== undefined || work.recipe === undefined) {
+    const value = made === undefined ? copies.shown(copy) : made.shown
+    finish(context, data, run, ok({ kind: 'shown', value }, answers))
+    return
+  }
+  let next: Made | 'nothing' | 'forgotten'
+  try {
+    next = makeOf(context, data, run, copy, work.recipe)
+  } catch (error) {
+    finish(context, data, run, failed(`The change threw: ${String(error)}`))
+    return
+  }
+  if (next === 'nothing') finish(context, data, run, ok({ kind: 'shown', value: copies.shown(copy) }, answers))
+  else if (next !== 'forgotten') begin(context, data, { ...run, made: next })
+  else {
+    note(context, 'change of another life')
+    finish(
+      context,
+      data,
+      run,
+      unknown(run.id, 'It was begun by another store, or before this one was opened. Read what came of it.'),
+    )
+  }
+}
+
+/** What a change writes: the same as before when it is asked for again, since another change would be one more. */
+function makeOf(
+  context: QuorumContext,
+  data: Data,
+  { id, key, isRetry }: QuorumRun,
+  copy: Copy | undefined,
+  recipe: QuorumRecipe,
+): Made | 'nothing' | 'forgotten' {
+  const { quorum, moment, self } = context
+  const { copies } = data.get(key) as QuorumDatum
+  const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
+  if (before !== undefined) return { copy: before, shown: copies.shownAfter(copy, before), last: undefined }
+  if (isRetry) return 'forgotten'
+  const author = {
+    operation: id,
+    last: quorum.last.get(key),
+    fresh: replicaId(self, lifeIn(moment)),
+    nowMs: moment.wallMs,
+  }
+  const made = copies.change(copy, recipe, author)
+  if (made === undefined) return 'nothing'
+  const { length: bytes } = copies.encode(made.copy)
+  invariant(bytes <= messageBytesDefault, 'value', () => tooLarge(show(key), bytes))
+  const latest = new Map(quorum.made).set(id, made.copy)
+  if (latest.size > madeMax) latest.delete(latest.keys().next().value as typeof id)
+  const last = made.last === undefined ? quorum.last : new Map(quorum.last).set(key, made.last)
+  context.quorum = { ...context.quorum, made: latest, last }
+  return made
+}
+
+/** Tells the client, and begins what waits. */
+export function finish(context: QuorumContext, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
+  // Without an answer the peer asks again.
+  if (between.work.kind === 'proxy') return
+  const told = outcomeOf(between, outcome)
+  if (told.kind === 'failed' && context.quorum.made.has(between.id)) {
+    // Whoever asks again, since it has not heard that, must not bring it to life.
+    const made = new Map(context.quorum.made)
+    made.delete(between.id)
+    context.quorum = { ...context.quorum, made }
+  }
+  reply(context, between.id, told)
+  pump(context, data, between.key)
+}
+
+/** A change that may be somewhere has not failed. */
+function outcomeOf(
+  { id, work, mayHold }: Pick<Between, 'id' | 'work' | 'mayHold'>,
+  outcome: Outcome<NodeReply>,
+): Outcome<NodeReply> {
+  const isChange = work.kind === 'quorum' && work.recipe !== undefined
+  return mayHold && isChange ? doubted(id, outcome) : outcome
+}
+
+/** Ends an operation that nobody waits for any more; undefined when it is not under way. */
+export function endQuorum(
+  context: QuorumContext,
+  { data }: QuorumSettings,
+  id: QuorumAsked['id'],
+): Outcome<NodeReply> | undefined {
+  const { running, waiting } = context.quorum
+  const asked = waiting.find(each => each.id === id)
+  const run = running.find(each => each.id === id)
+  const given = asked ?? run
+  if (given === undefined) return undefined
+  context.quorum = {
+    ...context.quorum,
+    running: running.filter(each => each !== run),
+    waiting: waiting.filter(each => each !== asked),
+  }
+  // A round of writes that is under way may have reached somebody.
+  const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
+  const outcome = outcomeOf({ ...given, mayHold }, failed('It found no quorum in time.'))
+  reply(context, id, outcome)
+  pump(context, data, given.key)
+  return outcome
+}
+
+/** After what time those that are silent are asked again. */
+const againMs = 200
+/** How long a round looks for a quorum. */
+const roundMs = 2400
+
+/** Why nothing can be read and written among these members; undefined when it can. */
+function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): string | undefined {
+  return quorumProblem(declared, members) ?? (next === undefined ? undefined : quorumProblem(declared, next))
+}
+
+/**
+ * Whom a round asks.
+ *
+ * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old one that is gone
+ * cannot store anything, and is perhaps why the members change.
+ */
+function planAmong(declared: Quorum<AnyCrdt>, { epoch, members, next }: Members, work: QuorumWork): QuorumPlan {
+  const now = quorumsAmong(declared, members)
+  const later = next === undefined ? now : quorumsAmong(declared, next)
+  const isTransfer = work.kind === 'transfer'
+  const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
+  const isRead = work.kind === 'proxy' || (work.kind === 'quorum' && work.recipe === undefined)
+  return quorumPlan({
+    configuration: configuration(system, epoch),
+    deadlineMs: roundMs,
+    againMs,
+    repair: isTransfer ? 'awaited' : isRead ? declared.repair : 'none',
+  })
+}

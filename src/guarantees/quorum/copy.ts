@@ -1,0 +1,151 @@
+/**
+ * What a member keeps of a quorum datum: for a register the latest write under its version, for every other type all changes, joined.
+ *
+ * Left out: who is asked for it (`coordinator.ts`).
+ */
+import { memoByIdentity } from '../../core/base/memo'
+import type { OperationId } from '../../core/base/operation-id'
+import { highestOf } from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { checkValue } from '../../core/codec/check-value'
+import type { Limits } from '../../core/codec/format'
+import { holdsBytes } from '../../core/codec/json-bytes'
+import type { Json } from '../../core/codec/value'
+import { readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
+import {
+  firstTag,
+  isLargerTag,
+  isSameTag,
+  largerTag,
+  type Tag,
+  type Versioned,
+  type Versioning,
+} from '../../quorum/versioning'
+import { change } from '../../replica/change'
+import { decode, encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import type { AnyCrdt, Edit } from '../../types/contract'
+import { isPlainDatum } from '../strong/register-value'
+
+/** A copy, of whichever kind. */
+export type Copy = object
+
+/** Who makes a change. */
+export interface Author {
+  readonly operation: OperationId
+  /** The last dot that this node has made for the datum. */
+  readonly last: Dot | undefined
+  /** A writer that nobody ever was. */
+  readonly fresh: ReplicaId
+  readonly nowMs: number
+}
+
+/** What a change has made. */
+export interface Made {
+  /** What is to be stored: the write, or the change alone. */
+  readonly copy: Copy
+  /** What the datum shows with it. */
+  readonly shown: unknown
+  readonly last: Dot | undefined
+}
+
+/** How copies of one datum are dealt with. */
+export interface Copies<C extends Copy = Copy> {
+  readonly join: Versioning<C>
+  /** Whether a version is so far beyond the one held that it was made up: whoever wrote the largest one there is would be the last to write. */
+  readonly isMadeUp: (held: C | undefined, offered: C) => boolean
+  readonly shown: (copy: C | undefined) => unknown
+  /** What a change that was made before is answered with, after what was found now. */
+  readonly shownAfter: (found: C | undefined, made: C) => unknown
+  /** Undefined when the recipe changes nothing. Throws what it throws. */
+  readonly change: (found: C | undefined, recipe: QuorumRecipe, author: Author) => Made | undefined
+  /** What an operation had written that another life has begun, if that can be told from what was found. */
+  readonly writtenBy: (found: C | undefined, operation: OperationId) => C | undefined
+  /** Equal copies have equal bytes. */
+  readonly encode: (copy: C) => Uint8Array
+  /** Throws `DecodeError`. */
+  readonly decode: (bytes: Uint8Array, limits?: Limits) => C
+}
+
+/** How copies of a datum of this type are dealt with. */
+export function copiesOf(type: AnyCrdt): Copies {
+  return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type)) as unknown as Copies
+}
+
+type Tagged = Versioned<Tag, Json>
+/** How many writes a member may have missed. */
+const aheadMax = 1_048_576
+
+/** A version is one more than the newest that was found; so a write that has seen another always wins over it. */
+function taggedCopies(type: AnyCrdt): Copies<Tagged> {
+  const initial = type.view(type.bottom)
+  return {
+    join: (held, offered) => (isSameTag(held.version, offered.version) ? held : largerTag(held, offered)),
+    isMadeUp: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
+    shown: copy => (copy === undefined ? initial : copy.value),
+    shownAfter: (_, { value }) => value,
+    change(found, recipe, { operation }) {
+      const empty = replicaOf(replicaId('quorum'), emptyDelta(type), emptyDeltaLog())
+      const [after] = change(type, empty, edit => recipe(edit as never, (found?.value ?? initial) as never))
+      if (after === empty) return undefined
+      const value = checkValue(type.view(after.state)) as Json
+      const version = { seq: (found?.version ?? firstTag).seq + 1, writer: operation }
+      return { copy: { version, value }, shown: value, last: undefined }
+    },
+    writtenBy: (found, operation) => (found?.version.writer === operation ? found : undefined),
+    encode: memoByIdentity(({ version, value }) => {
+      const bytes = withBlobs(to => {
+        to.head.uint(version.seq)
+        writeText(to, version.writer)
+        to.head.value(value)
+      })
+      if (!holdsBytes(value)) return bytes
+      // A 0 in front says so: see `MessageCodec.forEarlier`.
+      const marked = new Uint8Array(1 + bytes.length)
+      marked.set(bytes, 1)
+      return marked
+    }),
+    decode: (bytes, limits = {}) =>
+      readBlobs(bytes[0] === 0 ? bytes.subarray(1) : bytes, limits, from => {
+        const version = { seq: from.head.uint(), writer: readText(from) }
+        if (!isLargerTag(version, firstTag)) from.head.refuse('the version of a write', version.seq)
+        const value = from.head.value() as Json
+        if (holdsBytes(value) !== (bytes[0] === 0)) from.head.refuse('a 0 in front of bytes only', bytes[0])
+        return { version, value }
+      }),
+  }
+}
+
+/**
+ * A change is stored alone, so its dots must be of a writer whose earlier changes were all found: where one is missing, which may
+ * still come to light, another writer goes on.
+ */
+function joinedCopies<T extends AnyCrdt>(type: T): Copies<Delta<T>> {
+  // What is joined into it says by absence what was removed, and keeps no marks of what everybody has seen.
+  const empty: Delta<T> = { ...emptyDelta(type), names: false }
+  const shown = (copy: Delta<T> = empty) => type.view(copy.state)
+  return {
+    join: (held, offered) => merge(type, held, offered),
+    isMadeUp: () => false,
+    shown,
+    shownAfter: (found = empty, made) => shown(merge(type, found, made)),
+    change(found = empty, recipe, { last, fresh, nowMs }) {
+      const writer = last !== undefined && highestOf(found.seen, last.id) === last.counter ? last.id : fresh
+      const before = replicaOf(writer, found, emptyDeltaLog())
+      const [after, delta] = change(type, before, edit => recipe(edit as Edit<T> as never, shown(found) as never), {
+        now: nowMs,
+      })
+      if (after === before) return undefined
+      const made = { id: writer, counter: highestOf(after.seen, writer) }
+      return { copy: merge(type, empty, delta), shown: type.view(after.state), last: made }
+    },
+    writtenBy: () => undefined,
+    encode: memoByIdentity(copy => encode(type, copy)),
+    decode: (bytes, limits = {}) => decode(type, bytes, limits),
+  }
+}
+
+/** Changes a quorum datum by its mutators; it also gets what the datum shows before. */
+export type QuorumRecipe = (edit: never, value: never) => unknown

@@ -1,0 +1,69 @@
+/**
+ * What the sizes of a quorum datum are worth among the members that there are: half of five is not half of three.
+ *
+ * Left out: asking anybody (`guarantees/quorum/coordinator.ts`).
+ */
+import { memoByIdentity } from '../../core/base/memo'
+import { counts, majorities, majorityOf } from '../../quorum/counts'
+import { type Level, levelOf } from '../../quorum/level'
+import type { QuorumSystem } from '../../quorum/quorums'
+import type { AnyCrdt } from '../../types/contract'
+import type { Quorum, QuorumSize } from './declaration'
+
+/**
+ * The guarantee that reads and writes of a quorum datum have among these members: what holds always.
+ *
+ * `stale` means that a read may miss an acknowledged write: a store refuses such data. O(n), n = members.
+ *
+ * @throws InvariantError `argument` when there are no members, more than 64, or one stands twice.
+ *
+ * @example
+ * ```ts
+ * import { quorum, quorumLevel, register } from 'meldkit'
+ *
+ * const motd = quorum(register(''), { read: 1, write: 2 })
+ * quorumLevel(motd, ['ann', 'bob']).level // => 'regular'
+ * quorumLevel(motd, ['ann', 'bob', 'cy']).level // => 'stale'
+ * quorumLevel(motd, ['ann', 'bob', 'cy']).missing // => 'Use read: 2 or write: 3.'
+ * ```
+ */
+export function quorumLevel(datum: Quorum<AnyCrdt>, members: readonly string[]): Level {
+  const { type, repair } = datum
+  const [read, write, count] = [sizeAmong(datum.read, members), sizeAmong(datum.write, members), members.length]
+  if (read > count || write > count) {
+    const [name, size] = read > count ? ['read', read] : ['write', write]
+    return { level: 'stale', because: `There are no ${size} members, but ${count}.`, missing: `Use ${name}: 'all'.` }
+  }
+  const versioning = type.tag === 'register' ? 'query phase' : 'join'
+  const level = levelOf({ system: counts(members, { read, write }), versioning, repair })
+  if (level.level !== 'stale') return level
+  return { ...level, missing: `Use read: ${count - write + 1} or write: ${count - read + 1}.` }
+}
+
+/** Each read and write asks, and members seldom change. */
+const problemsOf = /* @__PURE__ */ memoByIdentity((datum: Quorum<AnyCrdt>) =>
+  memoByIdentity((members: readonly string[]) => {
+    const { level, because, missing } = quorumLevel(datum, members)
+    return level === 'stale' ? `${because} ${missing}` : undefined
+  }),
+)
+
+/** Why a store cannot keep a quorum datum among these members, and what to do about it; undefined when it can. */
+export function quorumProblem(datum: Quorum<AnyCrdt>, members: readonly string[]): string | undefined {
+  return problemsOf(datum)(members)
+}
+
+/**
+ * The quorums among these members. Where the sizes do not meet there, nothing is read or written but while members change; then
+ * majorities keep what is there.
+ */
+export function quorumsAmong(datum: Quorum<AnyCrdt>, members: readonly string[]): QuorumSystem {
+  if (quorumProblem(datum, members) !== undefined) return majorities(members)
+  return counts(members, { read: sizeAmong(datum.read, members), write: sizeAmong(datum.write, members) })
+}
+
+/** How many of these members a size means. */
+export function sizeAmong(size: QuorumSize, { length }: Pick<readonly string[], 'length'>): number {
+  if (size === 'all') return length
+  return size === 'majority' ? majorityOf(length) : size
+}

@@ -1,0 +1,145 @@
+/**
+ * The part of quorum data: it passes requests, answers and timers to its operations and copies.
+ */
+
+import { invariant, show } from '../../core/base/error'
+import { failed } from '../../core/base/outcome'
+import { champGet } from '../../core/collections/champ'
+import { membersKey, votersOf } from '../../node/members'
+import type { NodeOptions } from '../../node/node-state'
+import { heldLimits } from '../../node/node-state'
+import type { Part } from '../../node/part'
+import { sizeOfPart } from '../../node/replicated/memory-limits'
+import { isSameAsk } from '../../node/wire/ask-name'
+import type { QuorumAnswer } from '../../quorum/quorum-ask'
+import type { AnyCrdt } from '../../types/contract'
+import type { RunTimer } from '../membership/operations'
+import { abortOutdated, answeredRun, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
+import type { QuorumMessage } from './codec'
+import { quorumCodec } from './codec'
+import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
+import type { Copy } from './copy'
+import { copiesOf } from './copy'
+import type { Quorum } from './declaration'
+import { proxyWorkFor } from './proxy'
+import { askedForCopy, loadCopies, type QuorumDatum, type QuorumSettings, understood } from './replica'
+import type { QuorumContext, QuorumProxyWork, QuorumRequest, QuorumRun, WithQuorum } from './state'
+import { emptyQuorumData } from './state'
+
+/**
+ * Makes the part for these fields.
+ *
+ * @throws InvariantError `argument` when a field has the key of the members, or of a strong register.
+ */
+export function quorumPart(
+  fields: { readonly [key: string]: Quorum<AnyCrdt> },
+  { sync, limits, changeFilter, groups = {} }: NodeOptions,
+  operationsMax: number,
+): Part<WithQuorum, QuorumMessage, QuorumRequest, RunTimer> {
+  const keys = Object.keys(fields)
+  const twice = keys.find(key => key === membersKey || Object.hasOwn(groups, key))
+  invariant(twice === undefined, 'argument', () => {
+    return `Node: a quorum datum has a key of its own, got ${show(twice)}, which is the members' or that of a strong datum.`
+  })
+  const data = new Map(
+    Object.entries(fields).map(([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }]),
+  )
+  const { fieldBytesMax } = heldLimits(limits)
+  const settings: QuorumSettings = { data, operationsMax, limits: sync?.limits ?? {}, fieldBytesMax, changeFilter }
+  return {
+    name: 'quorum',
+    requests: ['quorum'],
+    initial: { quorum: emptyQuorumData() },
+    codec: quorumCodec,
+    start: (context, event) => loadCopies(context, settings, event),
+    request(context, event) {
+      if (!isHiddenRequest(context, groups, event.request.key, event)) requestQuorum(context, settings, event)
+    },
+    cancel: (context, id) => endQuorum(context, settings, id),
+    message(context, from, message) {
+      if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
+    },
+    timer: (context, timer) => quorumTimer(context, settings, timer),
+    epochChanged: context =>
+      abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
+    transfers: {
+      keys,
+      held: ({ quorum }) => [...keys.filter(key => champGet(quorum.replica.copies, key) !== undefined), ...quorum.lost],
+      start(context, key) {
+        if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
+        // It does not queue: operations under way may be waiting for the next members.
+        beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
+      },
+    },
+    bytes: ({ quorum }) => sizeOfPart(quorum.replica.copies),
+  }
+}
+
+/** A message of quorum data came, perhaps from this node itself. */
+function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
+  if (message.kind === 'read' || message.kind === 'write') {
+    const work = proxyWorkFor(context, settings, from, message)
+    if (work === undefined) askedForCopy(context, settings, from, message)
+    else if (work !== 'answered') look(context, settings, message.key, work)
+    return
+  }
+  const run = answeredRun(context, context.quorum.running, message.name)
+  if (run === undefined) return
+  const came = { from, call: message.name.call, ...context.moment }
+  // What a read brings back to members it need not: they look for themselves.
+  const isRepair = run.made === undefined && run.state.phase === 'store'
+  const isDecided = run.work.kind === 'quorum' && !isRepair && votersOf(context.members).includes(from)
+  if (message.kind === 'denied' && isDecided) {
+    denied(context, settings, run, message.reason)
+    return
+  }
+  const answer = understood(context, from, () => answerOf(settings, run, message))
+  if (answer === undefined) step(context, settings.data, run, { kind: 'failure', isCertain: true, ...came })
+  else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
+}
+
+/** Reads for a peer. It does one thing at a time to a datum, so whatever else it has asked for it has given up. */
+function look(
+  context: QuorumContext,
+  { data, operationsMax }: QuorumSettings,
+  key: string,
+  work: QuorumProxyWork,
+): void {
+  const { running } = context.quorum
+  const itsOwn = running.find(each => each.key === key && each.work.kind === 'proxy' && each.work.from === work.from)
+  if (itsOwn !== undefined && isSameAsk((itsOwn.work as QuorumProxyWork).name, work.name)) return
+  if (itsOwn !== undefined) take(context, itsOwn)
+  if (running.length < operationsMax) beginBeside(context, data, { id: ownId(context), key, work })
+}
+
+/** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has stored it already. */
+function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun, reason: string): void {
+  const mayHold = run.mayHold || run.state.slots.some(({ state }) => state === 'yes')
+  take(context, run)
+  finish(context, data, { ...run, mayHold }, failed(reason))
+}
+
+/** Undefined for a refusal. Throws what a copy throws that does not decode. */
+function answerOf(
+  { data, limits }: QuorumSettings,
+  { key, epoch }: QuorumRun,
+  message: Extract<QuorumMessage, { kind: 'found' | 'nothing' | 'stored' | 'refusal' | 'denied' }>,
+): QuorumAnswer<Copy> | undefined {
+  if (message.kind === 'refusal' || message.kind === 'denied') return undefined
+  if (message.kind === 'stored') return { kind: 'stored', epoch, durability: 'durable' }
+  const { copies } = data.get(key) as QuorumDatum
+  return { kind: 'found', epoch, found: message.kind === 'found' ? copies.decode(message.copy, limits) : undefined }
+}
+
+/** A timer of a round, perhaps one that is over. */
+function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , attempt, timer]: RunTimer): void {
+  const run = context.quorum.running.find(each => each.attempt === attempt)
+  if (run === undefined) return
+  if (timer !== 'pause') {
+    step(context, data, run, { kind: 'timer', timer, ...context.moment })
+    return
+  }
+  take(context, run)
+  // Others have carried it over.
+  if (run.work.kind !== 'transfer' || run.epoch === context.members.epoch) begin(context, data, run)
+}

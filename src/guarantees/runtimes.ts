@@ -1,0 +1,36 @@
+/**
+ * The table from which `open` loads the code of each guarantee in a schema.
+ */
+
+import type { Lazy } from '../store/lazy'
+import { lazy, present } from '../store/lazy'
+import type { Runtime } from '../store/runtime'
+import type { Guarantee } from './catalog'
+import { localRuntime } from './eventual/handle'
+
+/** What a store knows of a guarantee before it loads its code. */
+export interface RuntimeEntry {
+  readonly code: Lazy<{ readonly runtime: Runtime }>
+  /** The name of its part of the node, if it has one. */
+  readonly part?: string
+  /** True if the members keep its data. Changes then need the permission `strong`, and not `write`. */
+  readonly isAgreed?: true
+}
+
+/** Also needed by `store.update` and `store.members`. */
+export const strongCode = /* @__PURE__ */ lazy('strong data', () => import('./strong/handle'))
+
+/** One line for each guarantee. */
+export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {
+  eventual: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },
+  causal: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },
+  session: { code: /* @__PURE__ */ lazy('session data', () => import('./session/handle')) },
+  weak: { code: /* @__PURE__ */ lazy('weak data', () => import('./weak/handle')), part: 'weak' },
+  strong: { code: strongCode, part: 'strong', isAgreed: true },
+  quorum: {
+    code: /* @__PURE__ */ lazy('quorum data', () => import('./quorum/handle')),
+    part: 'quorum',
+    isAgreed: true,
+  },
+  bounded: { code: /* @__PURE__ */ lazy('bounded data', () => import('./bounded/handle')), part: 'age' },
+}

@@ -1,0 +1,412 @@
+/**
+ * The queue of peers without a vote that use a register through this member.
+ *
+ * Those who want to change it have their turn one after another. Each gets the newest state, with the changes before it that are not
+ * agreed on yet, and what it makes of it is what the next one gets. What was made while a round was under way goes into the next round as
+ * one state, and is answered when that is agreed on. If something else came between, all that was built on it is made again: a change is
+ * done when its row is in what is agreed on. Left out: what a peer may ask for (`clients.ts`).
+ */
+
+import { operationIdParts } from '../../core/base/operation-id'
+import { note, send, setTimer } from '../../node/effects'
+import { type Members, membersKey } from '../../node/members'
+import type { AskName } from '../../node/node-message'
+import { isSameAsk } from '../../node/wire/ask-name'
+import { ballotOf } from '../../quorum/ballot'
+import type { CasRow, CasState } from '../../quorum/cas-state'
+import { ownId } from '../membership/operations'
+import { dropRelays } from './forward'
+import { membersFromJson } from './members-register'
+import type { StrongAnswer, StrongMessage } from './messages'
+import { enqueue, isOwnChange, pump, receiveStrong } from './proposer'
+import type { RegisterValue } from './register-value'
+import { isSameState } from './round'
+import type { StrongContext } from './state'
+import {
+  type ClientQueue,
+  type Ended,
+  type QueuedClient,
+  type RoundWork,
+  type StrongSettings,
+  strongWith,
+  type WaitingOperation,
+} from './state'
+
+/** How often a busy queue is checked. */
+const lookMs = 50
+/** How long a turn lasts at most: so many times as long as turns have taken lately, within these bounds. */
+const turnTimes = 8
+const turnMs = { least: 50, most: 500 }
+/** How long others go before a peer that was silent in its turn. */
+const silentMs = 1000
+/**
+ * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon it has stopped when
+ * nothing more comes. Members that all went on at once would void each other's rounds.
+ */
+const leadMs = 600
+const restMs = 150
+/** How long a peer that asks all members may take to accept the offer of one of them. Else all would look at once. */
+const offerMs = 5
+/** How often those who wait are told so. */
+const toldMs = 1000
+/** So many changes in a round: a register remembers 128 of them. */
+const madeMax = 64
+/** Of so many it is remembered that they must make a change again. */
+const clientsMax = 1000
+
+const emptyQueue: ClientQueue = {
+  waiting: [],
+  holder: undefined,
+  seen: undefined,
+  base: undefined,
+  newest: undefined,
+  made: [],
+  early: [],
+  readers: [],
+  again: [],
+  tookMs: turnMs.most / turnTimes,
+  slow: new Map(),
+  other: undefined,
+  isTimed: false,
+}
+
+export function queueOf({ strong }: StrongContext, key: string): ClientQueue {
+  return strong.queues.get(key) ?? emptyQueue
+}
+
+export function setQueue(context: StrongContext, key: string, parts: Partial<ClientQueue>): void {
+  const queues = new Map(context.strong.queues).set(key, { ...queueOf(context, key), ...parts })
+  context.strong = strongWith(context.strong, { queues })
+}
+
+/** Whether a round of this register is under way, or another operation of this member. */
+function under(
+  context: StrongContext,
+  key: string,
+): { readonly round: RoundWork | undefined; readonly isOwn: boolean } {
+  const { running, waiting } = context.strong
+  let round: RoundWork | undefined
+  let isOwn = false
+  for (const each of [...running, ...waiting]) {
+    if (each.key !== key) continue
+    if (each.work.kind === 'round') round = each.work
+    else isOwn ||= isOwnChange(each.work)
+  }
+  return { round, isOwn }
+}
+
+/** Takes in what a peer asks for. False when it was asked for already. */
+export function enter(context: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
+  const { from, name } = client
+  const before = queueOf(context, key)
+  const { round } = under(context, key)
+  const isEarlier = (each: QueuedClient) =>
+    each.from === from && each.name.attempt === name.attempt && each.name.call >= name.call
+  const { waiting, holder, made, early, readers } = before
+  if ([...waiting, ...made, ...early, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])].some(isEarlier))
+    return false
+  if (holder !== undefined && isEarlier(holder)) return false
+  // What this member knows is old if it has accepted something else since. Nobody builds on it yet.
+  const isIdle = round === undefined && holder === undefined && made.length === 0
+  const held = context.strong.acceptors.get(key)?.value
+  if (isIdle && before.newest !== undefined && !(held && isSameState(held, before.newest)))
+    setQueue(context, key, { base: undefined, newest: undefined })
+  // A peer does one thing at a time to a register, so whatever else it has asked for it has given up.
+  const isOther = (each: QueuedClient) => each.from !== from
+  const others = readers.filter(isOther)
+  if (!early.every(isOther)) setQueue(context, key, { early: early.filter(isOther) })
+  if (kind === 'accept') {
+    setQueue(context, key, { readers: others, waiting: waiting.filter(isOther) })
+    return true
+  }
+  if (client.isRead) {
+    setQueue(context, key, { readers: [...others, client], waiting: waiting.filter(isOther) })
+    return true
+  }
+  const place = waiting.findIndex(each => each.from === from)
+  // Who asks anew keeps its place.
+  const next =
+    place >= 0 ? waiting.with(place, client) : before.again.includes(from) ? [client, ...waiting] : [...waiting, client]
+  setQueue(context, key, {
+    waiting: next,
+    readers: others,
+    holder: holder?.from === from ? undefined : holder,
+    again: before.again.filter(each => each !== from),
+  })
+  return true
+}
+
+/** A message of strong data that no client sent. Whoever has a state accepted here leads the register. */
+export function receiveFromMember(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): void {
+  const key = message.kind === 'ask' && from !== context.self ? message.key : undefined
+  const before = key === undefined ? undefined : context.strong.acceptors.get(key)
+  receiveStrong(context, settings, from, message)
+  if (message.kind !== 'ask' || key === undefined || context.strong.acceptors.get(key) === before) return
+  const { ask, name } = message
+  // A round for clients has an id of its member's own.
+  const isRound = name.operation.startsWith(`${from} `)
+  followLeader(context, key, from, ask.kind === 'accept' ? ask.value : undefined, isRound)
+}
+
+/** Another member has been promised a ballot here, or has had a state accepted. */
+function followLeader(
+  context: StrongContext,
+  key: string,
+  from: string,
+  state: CasState<RegisterValue> | undefined,
+  isRound: boolean,
+): void {
+  if (!context.strong.queues.has(key)) return
+  const { monotonicMs: lastMs } = context.moment
+  const { other, newest, base } = queueOf(context, key)
+  const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
+  // A round that is under way finds it out by itself.
+  if (!isKnown && under(context, key).round === undefined) beginWith(context, key, undefined)
+  if (!isRound) return
+  const isSame = other?.name === from && lastMs - other.lastMs < restMs
+  setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
+}
+
+/** How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask comes first. */
+function waitMs(
+  { moment: { monotonicMs: now } }: StrongContext,
+  { other, waiting, readers, early, made }: ClientQueue,
+): number {
+  const [reader] = readers
+  if (reader?.asksAll && waiting.length + early.length + made.length === 0 && readers.every(({ asksAll }) => asksAll))
+    return Math.max(0, reader.sinceMs + offerMs - now)
+  if (other === undefined || [...early, ...made, ...readers].some(({ asksAll }) => asksAll)) return 0
+  const oldestMs = now - Math.min(now, ...[waiting, readers, early].flatMap(([first]) => first?.sinceMs ?? []))
+  return Math.max(0, Math.min(other.sinceMs + leadMs - Math.min(leadMs / 2, oldestMs / 8), other.lastMs + restMs) - now)
+}
+
+/** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
+function giveWay(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
+  const now = context.moment.monotonicMs
+  note(context, 'another member leads')
+  beginWith(context, key, undefined)
+  setQueue(context, key, {
+    // The other one may have found their changes, and built on them: the next round tells.
+    made,
+    readers: [...readers, ...queueOf(context, key).readers],
+    other: { name: leader, sinceMs: now, lastMs: now },
+  })
+}
+
+/** Whose turn is next. A peer that was silent in its last one waits until nobody else does. */
+function nextOf({ moment }: StrongContext, { waiting, slow }: ClientQueue): QueuedClient | undefined {
+  const isSilent = ({ from }: QueuedClient) => {
+    const known = slow.get(from)
+    return known !== undefined && known.tookMs === undefined && moment.monotonicMs - known.sinceMs < silentMs
+  }
+  return waiting.find(each => !isSilent(each)) ?? waiting[0]
+}
+
+/** How long a turn may last. A peer on a slow line gets twice the time that it has taken before. */
+function limitMs({ tookMs, slow }: ClientQueue, { from }: QueuedClient): number {
+  const wantedMs = Math.max(turnMs.least, turnTimes * tookMs, 2 * (slow.get(from)?.tookMs ?? 0))
+  return Math.min(turnMs.most, wantedMs)
+}
+
+/** A peer has answered, in its turn or after it. */
+export function turnTaken(context: StrongContext, key: string, from: string, isTurn: boolean): void {
+  const { holder, tookMs: usualMs, slow } = queueOf(context, key)
+  const late = slow.get(from)
+  const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
+  if (sinceMs === undefined) return
+  const tookMs = context.moment.monotonicMs - sinceMs
+  if (isTurn) setQueue(context, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
+  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
+}
+
+/** Ends a turn that has lasted too long. */
+function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedClient): void {
+  note(context, 'turn of a client over')
+  const slow = new Map(queueOf(context, key).slow)
+  slow.delete(from)
+  const [oldest] = slow.keys()
+  if (slow.size >= clientsMax && oldest !== undefined) slow.delete(oldest)
+  setQueue(context, key, { holder: undefined, slow: slow.set(from, { sinceMs, tookMs: undefined }) })
+}
+
+/** Gives the next one its turn, and begins the next round, as far as that is possible now. */
+export function advance(context: StrongContext, key: string): void {
+  const { round, isOwn } = under(context, key)
+  let queue = queueOf(context, key)
+  const first = nextOf(context, queue)
+  // Changes of this member itself come between rounds, so nobody builds on what is before them.
+  if (first !== undefined && queue.newest && !queue.holder && !isOwn && queue.made.length < madeMax) {
+    setQueue(context, key, {
+      waiting: queue.waiting.filter(each => each !== first),
+      holder: { ...first, sinceMs: context.moment.monotonicMs },
+    })
+    answer(context, first, promised(queue.newest, first))
+    queue = queueOf(context, key)
+  }
+  const { base, newest, made, early, readers, waiting } = queue
+  const mustLook = newest === undefined && waiting.length + early.length > 0
+  const isWanted = round === undefined && (mustLook || made.length > 0 || readers.length > 0)
+  const laterMs = isWanted ? waitMs(context, queue) : 0
+  if (laterMs > 0) setTimer(context, ['strong', 'queue', key], Math.ceil(laterMs))
+  else if (isWanted) {
+    setQueue(context, key, { base: newest, made: [], readers: [] })
+    const work: RoundWork = { kind: 'round', base, next: newest, made, readers }
+    enqueue(context, { id: ownId(context), key, work, isRetry: false })
+  } else if (isOwn) pump(context, key)
+  const isBusy = queue.holder !== undefined || waiting.length + made.length + readers.length > 0 || mustLook
+  if (laterMs > 0) setQueue(context, key, { isTimed: true })
+  else if (isBusy && !queue.isTimed) {
+    setQueue(context, key, { isTimed: true })
+    setTimer(context, ['strong', 'queue', key], lookMs)
+  }
+}
+
+/** A round has ended: all whose change is in what is agreed on are answered. Returns the members if it changed them. */
+export function roundEnded(context: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
+  const { key } = run
+  if (leader !== undefined) {
+    giveWay(context, key, run.work as RoundWork, leader)
+    return undefined
+  }
+  const { next, made, readers } = run.work as RoundWork
+  const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
+  const isKept = agreed !== undefined && next !== undefined && isSameState(agreed, next)
+  for (const each of made) {
+    const isDone = each.isRead ? isKept : agreed !== undefined && rowOf(agreed, each) !== undefined
+    if (isDone) answer(context, each, { kind: 'accepted' })
+    else refuse(context, key, each)
+  }
+  // Without an answer a peer asks another member.
+  if (agreed !== undefined) for (const each of readers) answer(context, each, promised(agreed, each))
+  if (!isKept) {
+    if (made.length > 0) note(context, 'changes of clients made again')
+    beginWith(context, key, agreed)
+    if (agreed === undefined) setQueue(context, key, { waiting: [], early: [] })
+  }
+  return key === membersKey && made.length > 0 ? membersFromJson(agreed?.value?.members) : undefined
+}
+
+/** Begins with another state than the newest: what was built on that one is made again. */
+function beginWith(context: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
+  const { made, holder } = queueOf(context, key)
+  setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
+  for (const each of holder === undefined ? made : [...made, holder]) refuse(context, key, each)
+}
+
+/** This member has changed or read a register itself. */
+export function followOwn(context: StrongContext, { run, outcome }: Ended): void {
+  const { key } = run
+  if (!context.strong.queues.has(key)) return
+  const { holder, made } = queueOf(context, key)
+  const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
+  if (holder === undefined && made.length === 0 && under(context, key).round === undefined)
+    setQueue(context, key, { base: agreed, newest: agreed })
+  advance(context, key)
+}
+
+/** Looks whose turn has lasted too long, and tells those who wait that they are not forgotten. */
+export function lookAtQueue(context: StrongContext, key: string): void {
+  const now = context.moment.monotonicMs
+  const queue = queueOf(context, key)
+  const { holder, seen } = queue
+  setQueue(context, key, { isTimed: false, seen: holder })
+  // Where this process was held up itself, what the peer has answered may still wait.
+  if (holder !== undefined && holder === seen && now - holder.sinceMs >= limitMs(queue, holder))
+    endTurn(context, key, holder)
+  advance(context, key)
+  const { round } = under(context, key)
+  const { waiting, made, readers, isTimed } = queueOf(context, key)
+  const all = [...waiting, ...made, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
+  for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
+    // Soon for the first time, then once in a while.
+    if ((now - sinceMs) % toldMs < lookMs * 1.5)
+      send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'queued', name })
+  }
+  if (all.length > 0 && !isTimed) {
+    setQueue(context, key, { isTimed: true })
+    setTimer(context, ['strong', 'queue', key], lookMs)
+  }
+}
+
+/** Whether the other members seem to answer. Else clients are not kept from asking another member. */
+function hasMajority({ strong }: StrongContext, key: string): boolean {
+  return !strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
+}
+
+/** A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False for anything else. */
+export function dropAsk(context: StrongContext, from: string, name: AskName): boolean {
+  const isIt = (each: QueuedClient | undefined) =>
+    each !== undefined && (each.via ?? each.from) === from && isSameAsk(each.name, name)
+  for (const [key, { readers, waiting, holder }] of context.strong.queues) {
+    if (!isIt(holder) && ![...readers, ...waiting].some(isIt)) continue
+    const left = (all: readonly QueuedClient[]) => all.filter(each => !isIt(each))
+    setQueue(context, key, {
+      readers: left(readers),
+      waiting: left(waiting),
+      holder: isIt(holder) ? undefined : holder,
+    })
+    advance(context, key)
+    return true
+  }
+  return false
+}
+
+/** A peer has gone, or may not read any more what it has asked for: nobody waits for it. */
+export function leaveQueues(context: StrongContext, peer: string): void {
+  dropRelays(context, peer)
+  const isOther = ({ from }: QueuedClient) => from !== peer
+  const without = <O extends WaitingOperation>(each: O): O => {
+    const { work } = each
+    return work.kind === 'round' && !work.readers.every(isOther)
+      ? { ...each, work: { ...work, readers: work.readers.filter(isOther) } }
+      : each
+  }
+  const { running, waiting: later } = context.strong
+  context.strong = strongWith(context.strong, { running: running.map(without), waiting: later.map(without) })
+  for (const [key, { waiting, holder, readers, again, slow }] of context.strong.queues) {
+    if (slow.has(peer)) setQueue(context, key, { slow: new Map([...slow].filter(([name]) => name !== peer)) })
+    const hasIt = holder?.from === peer || [...waiting, ...readers].some(each => !isOther(each))
+    if (!hasIt && !again.includes(peer)) continue
+    setQueue(context, key, {
+      waiting: waiting.filter(isOther),
+      readers: readers.filter(isOther),
+      holder: holder?.from === peer ? undefined : holder,
+      again: again.filter(name => name !== peer),
+    })
+    advance(context, key)
+  }
+}
+
+/** Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again. */
+export function refuse(context: StrongContext, key: string, client: QueuedClient): void {
+  const { again } = queueOf(context, key)
+  if (!again.includes(client.from)) setQueue(context, key, { again: [...again.slice(-clientsMax), client.from] })
+  answer(context, client, { kind: 'refused', ballot: ballotOf(0, '') })
+}
+
+function answer(context: StrongContext, { from, via, name }: QueuedClient, told: StrongAnswer): void {
+  send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
+}
+
+/** A state as a peer needs it: of the rows its own, and the newest, by which it is known what it has built on. */
+function promised(state: CasState<RegisterValue>, { name }: QueuedClient): StrongAnswer {
+  const { replica } = operationIdParts(name.operation)
+  const { value, version, places, dropped, rows } = state
+  const last = rows.at(-1)
+  const shown = rows.filter(row => row === last || row.writer === replica)
+  return {
+    kind: 'promised',
+    accepted: ballotOf(places + 1, ''),
+    value: { value, version, places, dropped, rows: shown },
+  }
+}
+
+function rowOf({ rows }: CasState<RegisterValue>, { name }: QueuedClient): CasRow | undefined {
+  const { replica, number } = operationIdParts(name.operation)
+  return rows.find(row => row.writer === replica && row.number === number)
+}

@@ -1,0 +1,73 @@
+/**
+ * What an operation on strong data makes of the registers that an engine holds: pure, so that it can be done again.
+ *
+ * The same registers as those of CASPaxos (`quorum/cas-state.ts`), each with the last operation of every writer. Several registers
+ * are changed as one where the engine has transactions: then the operation stands in each of them.
+ */
+import type { OperationId } from '../../core/base/operation-id'
+import { type Applied, applyOnce, type CasState, emptyCasState } from '../../quorum/cas-state'
+import type { EngineEntry } from '../../store/engine-adapter'
+import { decodeRegister, encodeRegister } from './codec'
+import type { RegisterChange } from './messages'
+import type { RegisterValue } from './register-value'
+import { checkData } from './register-value'
+
+/** A register with what the engine says of it. */
+export interface Register {
+  readonly entry: EngineEntry
+  readonly state: CasState<RegisterValue>
+}
+
+/** What is done. */
+export interface Change {
+  readonly id: OperationId
+  readonly make: RegisterChange
+  /** The places of the registers before it was tried for the first time. */
+  readonly since: readonly number[]
+  /** Which of the registers a datum belongs to; -1 for a name that this program does not know. */
+  readonly placeOf: (name: string) => number
+}
+
+/** How many writers' last operations a register remembers. */
+const rowsMax = 128
+
+/** What the engine holds. Throws `DecodeError` when it is something else. */
+export function registerOf(entry: EngineEntry): Register {
+  return { entry, state: entry.value === undefined ? emptyCasState() : decodeRegister(entry.value) }
+}
+
+/** The bytes of a register for the engine. */
+export const bytesOfRegister = encodeRegister
+
+/** The data of all registers, by name. */
+export function dataOf(registers: readonly Register[]): RegisterValue {
+  if (registers.length === 1) return registers[0]?.state.value ?? {}
+  return Object.assign({}, ...registers.map(({ state }) => state.value))
+}
+
+/** The registers after a change; all have it, or none. The function is called once, and throws what it throws. */
+export function changed(registers: readonly Register[], change: Change): readonly Applied<RegisterValue, unknown>[] {
+  const { id, make, since, placeOf } = change
+  const before = dataOf(registers)
+  let made: ReturnType<RegisterChange> | undefined
+  return registers.map(({ state }, at) =>
+    applyOnce<RegisterValue, unknown>(
+      state,
+      (value = {}, version) => {
+        made ??= make(before, version)
+        const result = checkData({ result: made.result ?? null }).result
+        if (made.data === before) return { value: state.value, result }
+        const next = registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(name) === at)
+        return { value: next === value ? state.value : checkData(next), result }
+      },
+      { id, since: since[at] as number, rowsMax },
+    ),
+  )
+}
+
+/** The data that belong to one of several registers; the same reference when none of them is another. */
+function partOf(data: RegisterValue, before: RegisterValue, isOurs: (name: string) => boolean): RegisterValue {
+  const names = Object.keys(data).filter(name => Object.hasOwn(before, name) || isOurs(name))
+  const isSame = names.every(name => data[name] === before[name])
+  return isSame ? before : Object.fromEntries(names.map(name => [name, data[name] as RegisterValue[string]]))
+}

@@ -1,0 +1,207 @@
+/**
+ * Strong data in an engine instead of among the members: who is asked, in which turn, under which name.
+ *
+ * Left out: how one operation goes (`engine-operation.ts`).
+ */
+
+import { duration } from '../../core/base/duration'
+import { type OperationId, operationId } from '../../core/base/operation-id'
+import type { Outcome } from '../../core/base/outcome'
+import type { NodeReply } from '../../node/node-event'
+import type { EngineDeadline, EngineEntry, EngineOutcome, StrongEngine } from '../../store/engine-adapter'
+import { engineName } from '../../store/engine-adapter'
+import type { Plan } from '../../store/plan'
+import { fieldsWith, keysOf } from '../../store/plan'
+import type { Clock } from '../../store/platform'
+import type { AskOptions } from '../../store/receipt'
+import type { Waiters } from '../../store/waiters'
+import { type CopyReader, copyReader } from './engine-copies'
+import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
+import { type Register, registerOf } from './engine-registers'
+import type { RegisterChange } from './messages'
+
+/** How long an operation without a deadline is tried, and how long one answer of the engine is awaited. */
+const triedMs = 10_000
+const answerMs = 3_000
+/** Of how many operations with an unknown outcome it is remembered when they were begun. */
+const unresolvedMax = 1000
+
+/** What is asked of the registers of these keys. Without a change it is a read. */
+export interface EngineAsk {
+  readonly keys: readonly string[]
+  readonly change?: RegisterChange
+  /** Whether it is tried without an end, unless a deadline is given. */
+  readonly isQueued: boolean
+}
+
+/** The strong data of a store, in an engine. */
+export interface EngineStrong {
+  readonly engine: StrongEngine
+  readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
+  /** Reads a register from a copy that lags behind, where the engine has some. */
+  readonly copies: CopyReader | undefined
+  /** Why the engine did not answer last; undefined when it did. */
+  readonly problem: () => string | undefined
+}
+
+/** What strong data in an engine need. */
+export interface EngineStrongParts {
+  readonly engine: StrongEngine
+  readonly store: string
+  readonly plan: Plan
+  readonly clock: Clock
+  readonly random: () => number
+  readonly waiters: Waiters
+  /** A name that no other life of any store has. */
+  readonly writer: () => string
+}
+
+/** Keeps strong data in an engine. Throws `InvariantError` when a name is too long for it. */
+export function engineStrong(parts: EngineStrongParts): EngineStrong {
+  const { engine, store, plan, clock, random, waiters, writer } = parts
+  const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
+  const nameOf = (key: string) => names.get(key) as string
+  const queue = engineQueue()
+  /** The registers as this store has left them: an update that nobody else came before needs no read. */
+  const known = new Map<string, Register>()
+  /** Their revisions then, also where somebody is likely to have come since. */
+  const left = new Map<string, string>()
+  const unresolved = new Map<OperationId, Running['since']>()
+  let [asked, unknowns] = [0, 0]
+  let problem: string | undefined
+
+  function registersOf(run: Running, keys: readonly string[], endMs: number): Registers {
+    const deadline = () => ({ deadlineMs: Math.max(1, Math.min(answerMs, endMs - clock.monotonicMs())) })
+    return {
+      random,
+      placeOf: name => keys.indexOf(plan.agreed.find(place => place.name === name)?.key ?? ''),
+      pause: ms => new Promise<void>(resolve => void clock.after(ms, resolve, false)),
+      remembered() {
+        const all = keys.flatMap(key => known.get(key) ?? [])
+        return all.length === keys.length ? all : undefined
+      },
+      async read() {
+        const outcome = await engine.read(keys.map(nameOf), deadline())
+        heard(run, outcome)
+        return outcome.kind === 'ok' ? outcome.value.map(registerOf) : undefined
+      },
+      async write(writes) {
+        for (const key of keys) known.delete(key)
+        const swap = await engine.compareAndSet(writes, deadline())
+        heard(run, swap)
+        if (swap.kind === 'ok' && swap.value.kind === 'swapped')
+          for (const [at, entry] of swap.value.entries.entries()) known.set(keys[at] as string, registerOf(entry))
+        return swap
+      },
+      update: engine.update && (make => update(run, keys, make, deadline())),
+    }
+  }
+
+  /** Remembers what it leaves only if nobody came since the last time: where many change a register, that would be out of date. */
+  async function update(
+    run: Running,
+    keys: readonly string[],
+    make: Parameters<NonNullable<Registers['update']>>[0],
+    deadline: EngineDeadline,
+  ): Promise<EngineOutcome<unknown>> {
+    let found: readonly EngineEntry[] = []
+    const look = (entries: readonly EngineEntry[]) => {
+      found = entries
+      return make(entries.map(registerOf))
+    }
+    const outcome = await (engine.update as NonNullable<StrongEngine['update']>)(keys.map(nameOf), look, deadline)
+    heard(run, outcome)
+    if (outcome.kind !== 'ok') return outcome
+    const isAlone = found.every(({ revision }, at) => left.get(keys[at] as string) === revision)
+    for (const [at, entry] of outcome.value.entries()) {
+      const key = keys[at] as string
+      left.set(key, entry.revision)
+      if (isAlone) known.set(key, registerOf(entry))
+    }
+    return outcome
+  }
+
+  function heard<T>(run: Running, outcome: EngineOutcome<T>): void {
+    problem = outcome.kind === 'ok' ? undefined : outcome.reason
+    run.problem = problem ?? 'Others changed it each time.'
+  }
+
+  /** After an unknown outcome operations go under another name, so that its row stays for who resumes it. */
+  function named(run: Running): Running & { readonly id: OperationId } {
+    run.id ??= operationId(unknowns === 0 ? writer() : `${writer()}~${unknowns}`, ++asked)
+    return run as Running & { readonly id: OperationId }
+  }
+
+  function remember(outcome: Outcome<NodeReply>, run: Running): void {
+    if (outcome.kind !== 'unknown') return
+    unknowns++
+    unresolved.set(outcome.operation, run.since)
+    if (unresolved.size > unresolvedMax) unresolved.delete(unresolved.keys().next().value as OperationId)
+  }
+
+  async function ask({ keys, change, isQueued }: EngineAsk, options: AskOptions): Promise<Outcome<NodeReply>> {
+    const { deadline = isQueued ? undefined : triedMs, signal, operation } = options
+    const isRetry = change !== undefined && operation !== undefined
+    const since = isRetry ? (unresolved.get(operation) ?? keys.map(() => 0)) : undefined
+    const problem = `The engine ${engine.label} has not answered yet.`
+    const run: Running = { id: operation, isRetry, since, isOpen: isRetry, isOver: false, problem }
+    const endMs = deadline === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + duration(deadline)
+    const registers = registersOf(run, keys, endMs)
+    let outcome: Outcome<NodeReply> | undefined
+    async function go(): Promise<void> {
+      try {
+        outcome = await (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers))
+      } catch (error) {
+        // A function that gives no plain data, or a register that is none.
+        outcome = ended(run, `${engine.label}: ${error instanceof Error ? error.message : String(error)}`)
+      }
+      waiters.settle()
+    }
+    const leave = queue.enter(change === undefined ? [] : keys, () => void go())
+    const over = (reason: string) => ended(run, `${reason} ${run.problem}`)
+    const reply = await waiters.wait({ check: () => outcome, over, deadline, signal })
+    run.isOver = true
+    leave()
+    remember(reply, run)
+    copies?.moved()
+    return reply
+  }
+
+  const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
+  return { engine, ask, copies: copies?.read, problem: () => problem }
+}
+
+/** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */
+interface EngineQueue {
+  /** Calls `start` when all who came before on any of these keys have left. Gives back how to leave, which also gives a place up. */
+  readonly enter: (keys: readonly string[], start: () => void) => () => void
+}
+
+/** An empty queue. */
+function engineQueue(): EngineQueue {
+  /** For each key who came last, until it has left. */
+  const last = new Map<string, Promise<void>>()
+  return {
+    enter(keys, start) {
+      let hasLeft = false
+      let leave = () => {}
+      const left = new Promise<void>(resolve => {
+        leave = resolve
+      })
+      const before = Promise.all(keys.map(key => last.get(key)))
+      // Who gives up its place does not let those behind it overtake those before it.
+      const done = before.then(() => left)
+      for (const key of keys) last.set(key, done)
+      void before.then(() => {
+        if (!hasLeft) start()
+      })
+      void done.then(() => {
+        for (const key of keys) if (last.get(key) === done) last.delete(key)
+      })
+      return () => {
+        hasLeft = true
+        leave()
+      }
+    },
+  }
+}

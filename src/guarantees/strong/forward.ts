@@ -1,0 +1,171 @@
+/**
+ * Passes on what peers without a vote ask, so that those of all members are in one queue: that of the first member that can be reached.
+ * Members that all ran rounds for their own clients would void each other's.
+ *
+ * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where changes are filtered,
+ * this member does that before it passes them on: only it knows the rights of its peers, and the others believe it.
+ */
+
+import type { ChangeFilter } from '../../node/change-filter'
+import { note, send, setTimer } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import { isReachable } from '../../node/sync/queries'
+import { ballotOf, noBallot } from '../../quorum/ballot'
+import { emptyCasState } from '../../quorum/cas-state'
+import { deny } from '../membership/operations'
+import { filteredChange, isReadOnly, standingOf } from './change-filter'
+import type { StrongMessage } from './messages'
+import type { StrongContext } from './state'
+import { type Relay, type StrongSettings, strongWith } from './state'
+
+/** After so long without an answer a member counts as silent, and for how long. */
+const silentMs = 400
+const avoidMs = 2000
+const relaysMax = 10_000
+/** How often silent members are looked for. */
+const lookMs = 200
+const looksMax = 1
+
+type Asked = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
+
+const relayOf = ({ operation, attempt }: Asked['name']) => `${operation} ${attempt}`
+
+/** Whether what a peer asks was passed on to another member, or rejected before. */
+export function passesOn(
+  context: StrongContext,
+  { changeFilter, keys }: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): boolean {
+  const { members, self, strong, moment } = context
+  const voters = votersOf(members)
+  if (message.kind !== 'proxy ask' || voters.includes(from) || !voters.includes(self)) return false
+  if (message.epoch !== members.epoch || !keys.includes(message.key)) return false
+  const { name } = message
+  const id = relayOf(name)
+  const before = strong.relays.get(id)
+  // It has asked another member before, which was silent.
+  if (before === undefined && name.call > 1) return false
+  const now = moment.monotonicMs
+  const isSilent = before !== undefined && !before.isAnswered && now - before.sinceMs >= silentMs
+  const avoided = new Map(isSilent ? [...strong.avoided, [before.to, now + avoidMs]] : strong.avoided)
+  const { sync } = context.eventual
+  const to = voters.find(name => name === self || (isReachable(sync, name) && (avoided.get(name) ?? 0) <= now))
+  const relays = new Map(strong.relays)
+  relays.delete(id)
+  if (isSilent) note(context, 'client served here, since another member is silent')
+  if (to === undefined || to === self) {
+    context.strong = strongWith(strong, { relays, avoided })
+    return false
+  }
+  const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
+  if (passed !== undefined) {
+    const isRead = message.ask.ballot.counter === 0
+    relays.set(id, { from, to, name, isRead, isAnswered: false, sinceMs: now, looks: 0, given: before?.given })
+    const [oldest] = relays.keys()
+    if (relays.size > relaysMax && oldest !== undefined) relays.delete(oldest)
+    send<StrongMessage>(context, to, passed)
+  } else if (before !== undefined) giveUp(context, before)
+  context.strong = strongWith(context.strong, { relays, avoided })
+  if (passed !== undefined) lookLater(context)
+  return true
+}
+
+function lookLater(context: StrongContext): void {
+  if (context.strong.isRelayTimed) return
+  context.strong = strongWith(context.strong, { isRelayTimed: true })
+  setTimer(context, ['strong', 'relays'], lookMs)
+}
+
+/** Tells peers to ask again when the member that their request was passed on to is silent. */
+export function lookAtRelays(context: StrongContext): void {
+  const { strong, moment } = context
+  const relays = new Map(strong.relays)
+  const avoided = new Map(strong.avoided)
+  for (const [id, relay] of strong.relays) {
+    const { from, to, name, isAnswered, looks } = relay
+    if (isAnswered) continue
+    // Time alone says nothing where this process was held up itself: then answers still wait.
+    if (looks < looksMax) {
+      relays.set(id, { ...relay, looks: looks + 1 })
+      continue
+    }
+    relays.delete(id)
+    avoided.set(to, moment.monotonicMs + avoidMs)
+    mustLook(context, from, name)
+  }
+  context.strong = strongWith(strong, { relays, avoided, isRelayTimed: false })
+  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(context)
+}
+
+/** Tells a peer that what it builds on may be old. */
+function mustLook(context: StrongContext, from: string, name: Asked['name']): void {
+  send<StrongMessage>(context, from, {
+    to: 'strong',
+    kind: 'answer',
+    name,
+    answer: { kind: 'refused', ballot: ballotOf(0, '') },
+  })
+}
+
+/** What is passed on of what a peer asks; undefined if it was answered here, since it may not write that, or must look again. */
+function permitted(
+  context: StrongContext,
+  changeFilter: ChangeFilter,
+  from: string,
+  message: Asked,
+  before: Relay | undefined,
+): Asked | undefined {
+  const { key, name, ask } = message
+  const held = context.strong.acceptors.get(key)?.value
+  if (ask.kind === 'prepare') {
+    const isRead = name.call === 1 && isReadOnly(changeFilter, key, from, held?.value)
+    return isRead ? { ...message, ask: { ...ask, ballot: noBallot } } : message
+  }
+  // Without a turn it builds on its last change, which this member mostly has, too.
+  const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
+  const standing = found && standingOf(ask.value, name.operation, found)
+  if (found === undefined || standing === 'outdated') {
+    mustLook(context, from, name)
+    return undefined
+  }
+  if (standing !== 'next') return message
+  const { data, reason } = filteredChange(context, changeFilter, { key, from, found, asked: ask.value })
+  if (reason === undefined) return message
+  // There is nothing that it would change: that is a read.
+  if (data.length === 0) return { ...message, ask: { ...ask, value: found } }
+  note(context, 'strong change rejected')
+  deny(context, from, 'strong', name, reason)
+  return undefined
+}
+
+/** Tells a member that nothing more comes of what was passed on to it. */
+function giveUp(context: StrongContext, { to, name }: Relay): void {
+  send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name })
+}
+
+/** Whether a message was the answer to what was passed on; the peer has it now. */
+export function passesBack(context: StrongContext, from: string, message: StrongMessage): boolean {
+  if (message.kind === 'ask' || message.kind === 'proxy ask') return false
+  const id = relayOf(message.name)
+  const relay = context.strong.relays.get(id)
+  if (relay === undefined || relay.to !== from) return false
+  const relays = new Map(context.strong.relays)
+  const answer = message.kind === 'answer' ? message.answer : undefined
+  const isGiven = answer?.kind === 'promised'
+  const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : relay.given
+  if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
+  else relays.set(id, { ...relay, given, isAnswered: true })
+  context.strong = strongWith(context.strong, { relays })
+  send<StrongMessage>(context, relay.from, message)
+  return true
+}
+
+/** Forgets what was passed on for a peer, or to it. */
+export function dropRelays(context: StrongContext, peer: string): void {
+  const { relays } = context.strong
+  const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
+  if (left.length === relays.size) return
+  for (const relay of relays.values()) if (relay.from === peer) giveUp(context, relay)
+  context.strong = strongWith(context.strong, { relays: new Map(left) })
+}

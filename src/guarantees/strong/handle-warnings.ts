@@ -1,0 +1,74 @@
+/**
+ * Runs the functions that strong data is changed by. During development, warns when one reads a value of a weaker guarantee: the value may
+ * be out of date, and another one when the function runs again.
+ *
+ * One warning per call site: the places in the code from the function to the read. So a retry does not warn again, nor do later calls.
+ */
+import { show } from '../../core/base/error'
+import { type ReadReport, reporting } from '../../development/weaker-reads'
+import { logWarning } from '../../store/platform'
+
+/** So many call sites are remembered; after that, nothing is logged. */
+const sitesMax = 1000
+const warned = new Set<string>()
+
+/** The function `f` of `caller`, such as `stock.update`, with warnings. */
+export function watched<Args extends readonly unknown[], R>(caller: string, f: (...args: Args) => R): typeof f {
+  return (...args) => {
+    if (isProduction()) return f(...args)
+    const report: ReadReport = (field, guarantee) => warnOnce(caller, field, guarantee)
+    return reporting(() => marked.meldkitStrongFunction(f, args), report)
+  }
+}
+
+/** Bundlers replace the whole expression. Where there is neither `process` nor a bundler, nobody says that this is development. */
+function isProduction(): boolean {
+  try {
+    return process.env.NODE_ENV === 'production'
+  } catch {
+    return true
+  }
+}
+declare const process: { readonly env: { readonly NODE_ENV?: string } }
+
+/** A property, since minifiers rename functions: the stack is searched for its name. */
+const marked = {
+  meldkitStrongFunction<Args extends readonly unknown[], R>(f: (...args: Args) => R, args: Args): R {
+    const result = f(...args)
+    // Not returned at once: a tail call would leave no trace in the stack.
+    return result
+  },
+}
+
+function warnOnce(caller: string, field: string, guarantee: string): void {
+  const lines = callSite()
+  // A function that calls itself is one call site, however deep it is.
+  const site = lines.length > 0 ? [...new Set(lines)].join() : `${caller} ${field}`
+  if (warned.has(site) || warned.size >= sitesMax) return
+  warned.add(site)
+  const read = /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(field) ? `store.${field}.value` : `store[${show(field)}].value`
+  logWarning(
+    [
+      `Meldkit: ${caller} reads "${field}" (${guarantee}), which may be out of date, and may differ when the function runs again. ` +
+        `Read it before and pass it in, or wrap it: assume(() => ${read}). If it must be up to date, make "${field}" strong, too.`,
+      ...lines.slice(-1),
+    ].join('\n'),
+  )
+}
+
+/** The lines of the stack from a read to the function of the strong change, which is the last; none if it cannot be found. */
+function callSite(): readonly string[] {
+  const limit = Error as { stackTraceLimit?: number | undefined }
+  const before = limit.stackTraceLimit
+  // V8 keeps ten lines if nothing is said, too few when the function reads through functions of its own.
+  limit.stackTraceLimit = 100
+  const lines = new Error().stack?.split('\n') ?? []
+  limit.stackTraceLimit = before
+  return lines.slice(
+    0,
+    Math.max(
+      0,
+      lines.findIndex(line => line.includes('meldkitStrongFunction')),
+    ),
+  )
+}

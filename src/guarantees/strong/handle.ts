@@ -1,0 +1,272 @@
+/**
+ * The handles of strong data: what they ask of the members, and what they make of the answer.
+ */
+
+import { invariant, named, show } from '../../core/base/error'
+import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
+import { checkValue } from '../../core/codec/check-value'
+import type { Json } from '../../core/codec/value'
+import type { NodeReply } from '../../node/node-event'
+import { askMembers } from '../../store/ask-members'
+import type { StoreContext } from '../../store/context'
+import { checkFunction, refusePromise, unheard } from '../../store/context'
+import type { Field } from '../../store/plan'
+import { containsType, fieldsWith, keysOf } from '../../store/plan'
+import type { AskOptions } from '../../store/receipt'
+import type { Runtime } from '../../store/runtime'
+import { checkDeadline } from '../../store/waiters'
+import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import type { Unreachable } from '../facts'
+import { operationsMaxDefault } from '../membership/operations'
+import type { Strong } from './declaration'
+import type { CopyOptions, CopyRead } from './engine-copies'
+import { watched } from './handle-warnings'
+import type { RegisterChange, StrongRequest } from './messages'
+import { agreedPart } from './part'
+import type { RegisterValue } from './register-value'
+import { checkData, checkSize, isPlainDatum, valueOfDatum, withChange } from './register-value'
+
+/** What a recipe for strong data may return: it is kept with the register, so that a resumed change is answered as the first was. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
+export type RecipeResult = Json | undefined | void
+
+/** A strong datum: it has no value here, since only a majority can say what it is. */
+export interface StrongHandle<T extends AnyCrdt> {
+  /** What it is: all changes that were answered before the call are in it. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
+  /** What a copy has that lags behind, with the guarantees of a session; for engines with copies. */
+  readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<Value<T>>>>
+  /**
+   * Changes it. The recipe also gets what the datum shows; what it returns is the outcome's value. It must depend on its arguments
+   * alone, since it may run several times; one run counts.
+   */
+  readonly change: <R extends RecipeResult>(
+    recipe: (edit: Edit<T>, value: Value<T>) => R,
+    options?: AskOptions,
+  ) => Promise<Outcome<R>>
+}
+
+/** A strong register: a plain value that all agree on. */
+export interface StrongRegisterHandle<V> {
+  /** What it is: all updates that were answered before the call are in it. */
+  readonly read: (options?: AskOptions) => Promise<Outcome<V>>
+  /**
+   * What a copy has that lags behind: cheaper than `read`, and perhaps old, but never older than what the session has seen.
+   *
+   * @throws InvariantError `argument` when strong data are in no engine with copies.
+   */
+  readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<V>>>
+  /** Replaces the value by `f` of it, which is the outcome's value. `f` must be pure: it may run several times; one run counts. */
+  readonly update: (f: (value: V) => V, options?: AskOptions) => Promise<Outcome<V>>
+}
+
+type StrongField = Field<Strong<AnyCrdt>>
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Strong<AnyCrdt>> = {
+  check(fields, plan) {
+    for (const { name, key, type, datum } of fields) {
+      invariant(!containsType(type, 'presence'), 'argument', () => {
+        return `Schema: strong data have one writer, so all stores would share one slot of the presence() in ${show(name)}. Use weak(presence()), or strong(lwwMap()) with a key for each.`
+      })
+      if (key === name) continue
+      invariant(!plan.fields.some(other => other.name === key), 'argument', () => {
+        return `Schema: the group ${show(key)} of ${show(name)} has the name of a datum. Give it another name.`
+      })
+      invariant(
+        fields.every(other => other.key !== key || other.datum.otherwise === datum.otherwise),
+        'argument',
+        () => {
+          return `Schema: data of one group wait for each other, so all of ${show(key)} must say the same "otherwise", got ${show(datum.otherwise)} for ${show(name)} and another.`
+        },
+      )
+    }
+  },
+  part: (fields, { changeFilter, groups = {} }) =>
+    agreedPart({ keys: keysOf(fields), operationsMax: operationsMaxDefault, changeFilter }, groups),
+  handle: (context, field) =>
+    isPlainDatum(field.type) ? registerHandle(context, field) : strongHandle(context, field),
+}
+
+/** The handle of a strong register. */
+export function registerHandle<V>(context: StoreContext, place: StrongField): StrongRegisterHandle<V> {
+  return {
+    read: options => read(context, place, options) as Promise<Outcome<V>>,
+    readCopy: options => readCopy(context, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
+    async update(f, options) {
+      checkFunction(`${place.name}.update`, f)
+      const run = watched(`${place.name}.update`, f)
+      return update(context, [place], options, data => {
+        const next = checkedFor(place.name, atOnce(run(valueOfDatum(place.type, data[place.name]) as V)))
+        return { data: withValue(data, place.name, next as Json), result: next }
+      }) as Promise<Outcome<V>>
+    },
+  }
+}
+
+/** The handle of any other strong datum. */
+function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): StrongHandle<T> {
+  const name = place.name
+  const type = place.type as T
+  return {
+    read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
+    readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
+    async change<R extends RecipeResult>(
+      recipe: (edit: Edit<T>, value: Value<T>) => R,
+      options?: AskOptions,
+    ): Promise<Outcome<R>> {
+      checkFunction(`${name}.change`, recipe)
+      const watching = watched(`${name}.change`, recipe)
+      return update(context, [place], options, data => {
+        let result: R | undefined
+        const run = (edit: Edit<T>) => {
+          result = unheard(watching(edit, valueOfDatum(type, data[name]) as Value<T>))
+          return result
+        }
+        const next = named(
+          () => name,
+          () => withChange(type, data, name, run),
+        )
+        return {
+          data: next,
+          result: result === undefined ? result : checkedFor(`The result of ${name}.change`, result),
+        }
+      }) as Promise<Outcome<R>>
+    },
+  }
+}
+
+/** Updates several registers of one group, or of several where the engine has transactions. */
+export async function updateGroup(
+  context: StoreContext,
+  names: readonly string[],
+  f: (values: { readonly [name: string]: unknown }) => { readonly [name: string]: unknown },
+  options?: AskOptions,
+): Promise<Outcome<unknown>> {
+  const places = groupOf(context, names)
+  const run = watched(`store.update([${places.map(({ name }) => show(name)).join(', ')}], …)`, f)
+  return update(context, places, options, data => {
+    const values = Object.fromEntries(places.map(({ name, type }) => [name, valueOfDatum(type, data[name])]))
+    const changed = atOnce(run(values))
+    let next = data
+    for (const { name } of places)
+      if (Object.hasOwn(changed, name)) next = withValue(next, name, checkedFor(name, changed[name]) as Json)
+    return { data: next, result: Object.fromEntries(places.map(({ name }) => [name, next[name] ?? values[name]])) }
+  })
+}
+
+function checkedFor<V>(name: string, value: V): V {
+  return named(
+    () => name,
+    () => checkValue(value),
+  )
+}
+
+/** What an update gives, which is no promise: nobody would wait for it, and nothing would be changed. */
+function atOnce<T>(given: T): T {
+  refusePromise(
+    given,
+    'The function of an update must be synchronous, got one that returns a promise. Await first, then update.',
+  )
+  return given
+}
+
+function withValue(data: RegisterValue, name: string, value: Json): RegisterValue {
+  return data[name] === value ? data : { ...data, [name]: value }
+}
+
+async function read(
+  context: StoreContext,
+  { key, name, type, datum: { otherwise } }: StrongField,
+  options: AskOptions = {},
+): Promise<Outcome<unknown>> {
+  const outcome = await ask(context, [key], undefined, otherwise, options)
+  return mapOutcome(outcome, reply => valueOfDatum(type, reply.kind === 'data' ? reply.data[name] : undefined))
+}
+
+async function readCopy(
+  context: StoreContext,
+  { key, name, type }: StrongField,
+  options: CopyOptions = {},
+): Promise<Outcome<CopyRead<unknown>>> {
+  context.assertOpen()
+  checkDeadline(options.deadline)
+  const copies = context.strong?.copies
+  invariant(copies !== undefined, 'argument', () => {
+    return 'Reading a copy: strong data must be in an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Use read.'
+  })
+  const outcome = await copies(key, options)
+  return mapOutcome(outcome, ({ value: data, token }) => ({ value: valueOfDatum(type, data[name]), token }))
+}
+
+/**
+ * Changes registers. What `change` throws is thrown, and has changed nothing; but where an earlier run may have changed something, the
+ * outcome says so.
+ */
+async function update(
+  context: StoreContext,
+  places: readonly StrongField[],
+  options: AskOptions = {},
+  change: (data: RegisterValue) => { readonly data: RegisterValue; readonly result: unknown },
+): Promise<Outcome<unknown>> {
+  let thrown: { readonly error: unknown } | undefined
+  let mayHold = options.operation !== undefined
+  const guarded: RegisterChange = data => {
+    thrown = undefined
+    try {
+      const { data: next, result } = change(data)
+      const checked = next === data ? data : checkData(next)
+      // An engine has limits of its own, and says so.
+      if (context.strong === undefined) checkSize(data, checked)
+      mayHold = true
+      // A register keeps null, and no undefined.
+      return { data: checked, result: result === undefined ? [] : [result] }
+    } catch (error) {
+      // A step does not throw: the register is agreed on as it is, and the caller is told.
+      thrown = { error }
+      return { data, result: null }
+    }
+  }
+  const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
+  const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
+  const outcome = await ask(context, keys, guarded, otherwise, options)
+  const result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
+  if (result !== undefined) return mapOutcome(outcome, () => result[0])
+  if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
+    throw (thrown as { readonly error: unknown }).error
+  if (outcome.kind !== 'ok') return outcome
+  return failed('Its function threw when it was tried before, so nothing was changed. Begin another operation.')
+}
+
+/** What the run gave that counted; undefined when it threw. */
+function resultOf(reply: NodeReply): readonly unknown[] | undefined {
+  return reply.kind === 'updated' ? ((reply.result as readonly unknown[] | null) ?? undefined) : undefined
+}
+
+function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
+  const fields = fieldsWith(plan, 'strong')
+  const places = names.map(name => fields.find(place => place.name === name && isPlainDatum(place.type)))
+  const keys = new Set(places.map(place => place?.key))
+  const canBeMany = strong?.engine.isTransactional === true
+  invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
+    return `Update: expected the names of strong registers of one group, got ${show(names)}. Several groups at once take an engine with transactions, such as etcd or PostgreSQL.`
+  })
+  return places as readonly StrongField[]
+}
+
+/** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
+function ask(
+  context: StoreContext,
+  keys: readonly [string, ...string[]],
+  change: RegisterChange | undefined,
+  otherwise: Unreachable,
+  options: AskOptions,
+): Promise<Outcome<NodeReply>> {
+  const { strong } = context
+  const [key] = keys
+  const request: StrongRequest =
+    change === undefined ? { kind: 'read', key, otherwise } : { kind: 'update', key, change, otherwise }
+  const instead =
+    strong && (() => strong.ask({ keys, ...(change && { change }), isQueued: otherwise === 'queue' }, options))
+  return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)
+}

@@ -1,0 +1,74 @@
+/**
+ * A change of members as a change of the register that keeps them: to a joint epoch, and from there to a settled one.
+ *
+ * Left out: who carries it out (`guarantees/membership/part.ts`).
+ */
+import { type Json, valuesEqual } from '../../core/codec/value'
+import { jointMembers, type Members, made, membersOf, settledMembers } from '../../node/members'
+import type { CasChange } from '../../quorum/cas-state'
+import type { RegisterValue } from './register-value'
+import type { StrongWork } from './state'
+
+/** The change of the register of members that a part of a change stands for. */
+export function changeOfMembers(
+  known: Members,
+  work: Extract<StrongWork, { kind: 'members' | 'settle' }>,
+): CasChange<RegisterValue, unknown> {
+  return value => {
+    const current = membersFromJson(value?.members) ?? known
+    const next = current.epoch === known.epoch ? nextOf(current, work) : current
+    const carried = work.kind === 'settle' ? { carried: work.carried } : {}
+    return { value: next === current ? value : { members: jsonOf(next), ...carried }, result: jsonOf(next) }
+  }
+}
+
+function nextOf(current: Members, work: Extract<StrongWork, { kind: 'members' | 'settle' }>): Members {
+  if (work.kind === 'settle')
+    return current.next === undefined || current.epoch !== work.epoch ? current : settledMembers(current)
+  // Another change is under way, which is ended first.
+  if (current.next !== undefined) return current
+  const kept = current.members.filter(name => !work.remove.includes(name))
+  const next = [...kept, ...work.add.filter(name => !kept.includes(name))]
+  const isSame = next.length === current.members.length && next.every(name => current.members.includes(name))
+  return isSame ? current : jointMembers(current, next)
+}
+
+/** Whether one value of the register of members follows on another by the rules: through a joint epoch, to members that can decide. */
+export function isNextEpoch(
+  known: Members,
+  before: RegisterValue | undefined,
+  after: RegisterValue | undefined,
+): boolean {
+  const current = membersFromJson(before?.members) ?? known
+  const decided = membersFromJson(after?.members)
+  if (decided === undefined || (current.next === undefined) === (decided.next === undefined)) return false
+  const next = made(() => (decided.next ? jointMembers(current, decided.next) : settledMembers(current)))
+  return next !== undefined && valuesEqual(jsonOf(next), jsonOf(decided))
+}
+
+/** What is said to be with the next members by a value of the register that ends a joint epoch; undefined for one that does not. */
+export function carriedBefore(
+  { epoch, next }: Members,
+  value: RegisterValue | undefined,
+): readonly string[] | undefined {
+  const decided = membersFromJson(value?.members)
+  if (next === undefined || decided === undefined || decided.epoch <= epoch) return undefined
+  return isNames(value?.carried) ? value.carried : []
+}
+
+function jsonOf({ epoch, members, next, removed }: Members): Json {
+  return [epoch, members, next ?? null, removed]
+}
+
+/** The members in a register, as `changeOfMembers` puts them there; undefined for anything else, since it comes from others. */
+export function membersFromJson(json: unknown): Members | undefined {
+  if (!Array.isArray(json)) return undefined
+  const [epoch, members, next, removed] = json as readonly unknown[]
+  if (!Number.isSafeInteger(epoch) || !isNames(members) || !isNames(removed)) return undefined
+  if (next === null) return membersOf(epoch as number, members, undefined, removed)
+  return isNames(next) ? membersOf(epoch as number, members, next, removed) : undefined
+}
+
+function isNames(json: unknown): json is readonly string[] {
+  return Array.isArray(json) && json.every(name => typeof name === 'string') && new Set(json).size === json.length
+}

@@ -1,0 +1,42 @@
+/**
+ * What a round for peers without a vote proposes, and how states of a register are compared for it.
+ */
+import { sameBytes } from '../../core/codec/byte-values'
+import { valuesEqual } from '../../core/codec/value'
+import type { CasRow, CasState } from '../../quorum/cas-state'
+import type { RegisterValue, StrongDatum } from './register-value'
+import type { RoundWork } from './state'
+
+/** The register that a round proposes: what was prepared if that was made of what it finds, else just what it finds. */
+export function roundOn({ base, next }: RoundWork, found: CasState<RegisterValue>): CasState<RegisterValue> {
+  return base !== undefined && next !== undefined && isSameState(found, base) ? next : found
+}
+
+/** Whether a round may wait until others have led. */
+export function mayGiveWay({ made, readers }: RoundWork): boolean {
+  return ![...made, ...readers].some(({ asksAll }) => asksAll)
+}
+
+/** Whether two states are one, down to what they remember: then a change of the one is a change of the other. */
+export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValue>): boolean {
+  if (a === b) return true
+  const isSameRow = (row: CasRow, at: number) => valuesEqual({ ...row } as never, { ...b.rows[at] } as never)
+  return (
+    a.places === b.places &&
+    a.version === b.version &&
+    a.rows.length === b.rows.length &&
+    a.rows.every(isSameRow) &&
+    changedData(a.value, b.value).length === 0
+  )
+}
+
+/** The data of a register that differ between two of its values. */
+export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
+  const names = new Set([...Object.keys(before), ...Object.keys(after)])
+  return [...names].filter(name => !isSameDatum(before[name], after[name])).sort()
+}
+
+function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {
+  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return !(a instanceof Uint8Array) && valuesEqual(a, b)
+  return sameBytes(a, b)
+}

@@ -1,0 +1,194 @@
+/**
+ * What a node remembers of strong data: its acceptors, and the operations that it runs for others and itself.
+ */
+
+import type { OperationId } from '../../core/base/operation-id'
+import type { Outcome } from '../../core/base/outcome'
+import type { ChangeFilter } from '../../node/change-filter'
+import type { AskName } from '../../node/node-message'
+import type { StepContext } from '../../node/part'
+import type { AcceptorState } from '../../quorum/acceptor'
+import type { CasAnswer, CasHint, CasOperation } from '../../quorum/cas-operation'
+import type { CasState } from '../../quorum/cas-state'
+import type { StrongRequest } from './messages'
+import type { RegisterValue } from './register-value'
+
+/** What strong data are made of. */
+export interface StrongSettings {
+  readonly keys: readonly string[]
+  readonly operationsMax: number
+  /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
+  readonly changeFilter: ChangeFilter | undefined
+}
+
+/** What an acceptor of strong data must never forget. */
+export type StrongAcceptor = AcceptorState<CasState<RegisterValue>>
+
+/** The strong data of a node. */
+export interface StrongState {
+  /** The acceptors by key, those that were asked at least once. */
+  readonly acceptors: ReadonlyMap<string, StrongAcceptor>
+  /** Keys whose record is damaged: what was promised there is forgotten, so this node has no vote on them. */
+  readonly lost: readonly string[]
+  /** Operations that have ended in this step. */
+  readonly ended: readonly Ended[]
+  /** At most one operation a key, so that a writer's operations are begun one after another. */
+  readonly running: readonly RunningOperation[]
+  readonly waiting: readonly WaitingOperation[]
+  /** What the last operation of a key left for the next. */
+  readonly hints: ReadonlyMap<string, CasHint<RegisterValue>>
+  /** A member that carries out what this node does to strong data, which has no vote; undefined until one has offered it. */
+  readonly proxy: string | undefined
+  /** A change of members that this node carries out. */
+  readonly move: Move | undefined
+  /** The peers without a vote that use a register through this member, by key. */
+  readonly queues: ReadonlyMap<string, ClientQueue>
+  /** What was passed on to other members for peers, by operation and attempt. */
+  readonly relays: ReadonlyMap<string, Relay>
+  readonly isRelayTimed: boolean
+  /** Members that were silent, and until when nothing is passed on to them. */
+  readonly avoided: ReadonlyMap<string, number>
+}
+
+/** An ask of a peer that another member answers. */
+export interface Relay {
+  readonly from: string
+  readonly to: string
+  /** As it was asked last. */
+  readonly name: AskName
+  readonly isRead: boolean
+  readonly isAnswered: boolean
+  readonly sinceMs: number
+  /** How often the timer has found it without an answer. */
+  readonly looks: number
+  /** The state that the peer was given to build on, and for which call. Kept where changes are filtered. */
+  readonly given: { readonly call: number; readonly state: CasState<RegisterValue> } | undefined
+}
+
+/** Strong data with some parts changed. Written out, since a spread takes ten times as long. */
+export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
+  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided } = strong // biome-ignore format: one line
+  return Object.assign({ acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided }, parts) // biome-ignore format: one line
+}
+
+/** What is done to a register: for a client, or as a part of a change of members. */
+export type StrongWork =
+  | StrongRequest
+  | RoundWork
+  /** Carries a register over to the next members, by a read in the joint epoch. */
+  | { readonly kind: 'transfer' }
+  /** Ends this joint epoch, for which this was carried over, and no later one. */
+  | { readonly kind: 'settle'; readonly epoch: number; readonly carried: readonly string[] }
+
+/** One round for many: the state that they have made of the one before, and those who want to know what is agreed on. */
+export interface RoundWork {
+  readonly kind: 'round'
+  /** The state that `next` was made of. Without them the round only looks. */
+  readonly base: CasState<RegisterValue> | undefined
+  readonly next: CasState<RegisterValue> | undefined
+  readonly made: readonly QueuedClient[]
+  readonly readers: readonly QueuedClient[]
+}
+
+/** A peer without a vote that waits for an answer. */
+export interface QueuedClient {
+  readonly from: string
+  /** The member that has passed it on. */
+  readonly via: string | undefined
+  readonly name: AskName
+  /** Whether there is no change of it that would be in the register. */
+  readonly isRead: boolean
+  /** Whether its program asks all members at once, and needs a majority of them: then these cannot lead one after another. */
+  readonly asksAll: boolean
+  /** When it came, or has got its turn. */
+  readonly sinceMs: number
+}
+
+/** What a peer has made of the last state that it knows. */
+export interface EarlyChange extends QueuedClient {
+  readonly asked: CasState<RegisterValue>
+}
+
+/** A peer that has not answered within its turn. */
+export interface SlowClient {
+  /** When that turn began. */
+  readonly sinceMs: number
+  /** How long it took to answer; undefined while it has not. */
+  readonly tookMs: number | undefined
+}
+
+/** Peers that use a register through this member. */
+export interface ClientQueue {
+  /** Those who want to change it, in the order in which they get their turn. */
+  readonly waiting: readonly QueuedClient[]
+  /** Whose turn it is. */
+  readonly holder: QueuedClient | undefined
+  /** Whose turn it was when the timer ran out last. */
+  readonly seen: QueuedClient | undefined
+  /** What the next round begins with, and what `made` has made of it: the state that the next change builds on. Undefined until a round has looked. */
+  readonly base: CasState<RegisterValue> | undefined
+  readonly newest: CasState<RegisterValue> | undefined
+  /** Those whose changes are for the next round. */
+  readonly made: readonly QueuedClient[]
+  /** Changes that were made without a turn, to be compared with the newest state once a round has looked. */
+  readonly early: readonly EarlyChange[]
+  /** Those who are told what the next round finds. */
+  readonly readers: readonly QueuedClient[]
+  /** Whose change must be made again: they go before others. */
+  readonly again: readonly string[]
+  /** How long turns have taken lately, on average. */
+  readonly tookMs: number
+  /** Those whose turn was over before they had answered. */
+  readonly slow: ReadonlyMap<string, SlowClient>
+  /** Another member that changes the register for its own clients: since when, and when it did so last. */
+  readonly other: { readonly name: string; readonly sinceMs: number; readonly lastMs: number } | undefined
+  /** Whether the timer runs that looks after them. */
+  readonly isTimed: boolean
+}
+
+/** An operation that waits for its turn. */
+export interface WaitingOperation {
+  readonly id: OperationId
+  readonly key: string
+  readonly work: StrongWork
+  /** Whether it may have been tried before. */
+  readonly isRetry: boolean
+}
+
+/** An operation under way. */
+export interface RunningOperation extends WaitingOperation {
+  readonly attempt: number
+  readonly operation: CasOperation<RegisterValue, unknown>
+  readonly state: CasOperation<RegisterValue, unknown>['initial']
+  /** The epoch in which it asks. */
+  readonly epoch: number
+  /** The members that are asked one after another to carry it out; undefined when all are asked for their votes. */
+  readonly proxies: readonly string[] | undefined
+}
+
+/** How far a change of members is. */
+export interface Move {
+  /** The joint epoch that is to be left. */
+  readonly epoch: number
+  /** The keys that are still to be carried over. */
+  readonly left: readonly string[]
+  /** Those that were. */
+  readonly carried: readonly string[]
+  /** Whoever asked for it; nobody when it is taken up from another node. */
+  readonly clients: readonly WaitingOperation[]
+}
+
+/** An operation that is over. */
+export interface Ended {
+  readonly run: RunningOperation
+  readonly outcome: Outcome<CasAnswer<RegisterValue, unknown>>
+  /** The member that has taken the lead, if a round ends for that. */
+  readonly leader?: string
+}
+
+/** What the part adds to the state of a node. */
+export interface WithStrong {
+  strong: StrongState
+}
+
+export type StrongContext = StepContext & WithStrong

@@ -1,0 +1,139 @@
+/**
+ * The messages of weak data, and their bytes. Slots are also encoded alone, for caches.
+ *
+ * A message belongs to one start of its sender and one of its receiver; any other is dropped. Of reordered ones the latest counts.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { stampMax } from '../../core/clock/hlc'
+import { type ByteReader, byteReader } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import type { Limits } from '../../core/codec/format'
+import { holdsBytes } from '../../core/codec/json-bytes'
+import type { Json } from '../../core/codec/value'
+import type { MessageCodec } from '../../node/part'
+import type { SyncSession } from '../../node/sync/sync-message'
+import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
+import { readText, writeText } from '../../node/wire/blobs'
+
+/** How many bytes what one writer says under a datum may take: it is sent again and again, to everybody. */
+export const contentBytesMax = 4096
+
+/** How many bytes a content takes. */
+export function contentBytes(content: Json): number {
+  const writer = byteWriter()
+  writer.value(content)
+  return writer.done().length
+}
+
+/** The bytes of what is told. Of one list they are made once, however many get it. */
+export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE__ */ memoByIdentity(
+  (news: readonly WeakNews[]) => {
+    const head = byteWriter()
+    head.list(news, ({ datum, slots }) => {
+      head.value(datum)
+      head.list(slots, ({ writer, stamp, beat, ageMs, content }) => {
+        head.value(writer)
+        for (const number of [stamp, beat, ageMs]) head.uint(number)
+        head.optional(content)
+      })
+    })
+    return head.done()
+  },
+)
+
+/** Throws `DecodeError` for what `encodeNews` does not write, or what is beyond the limits. */
+export function decodeNews(bytes: Uint8Array, limits: Limits = {}): readonly WeakNews[] {
+  const head = byteReader(bytes, 0, bytes.length, limits)
+  const news = head.list((): WeakNews => ({ datum: readText({ head }), slots: head.list(() => readSlot(head)) }))
+  if (head.offset() < bytes.length) head.refuse('the end', 'more bytes')
+  return news
+}
+
+function readSlot(head: ByteReader): SaidSlot {
+  const [writer, stamp, beat, ageMs] = [readText({ head }), head.uint(), head.uint(), head.uint()]
+  if (stamp > stampMax) head.refuse('a stamp of at most 2^52 - 2^50 - 1', stamp)
+  const start = head.offset()
+  const content = head.optional() as Json | undefined
+  const size = head.offset() - start
+  if (size > contentBytesMax) head.refuse(`a content of at most ${contentBytesMax} bytes`, size, 'limit')
+  return { writer, stamp, beat, ageMs, content }
+}
+
+function writeWeak(to: BlobWriter, { session, by, number, spare, need, news }: WeakMessage): void {
+  for (const part of [session, by, number]) to.head.uint(part)
+  for (const names of [spare, need]) to.head.list(names, name => writeText(to, name))
+  to.blob(encodeNews(news))
+}
+
+function readWeak(from: BlobReader, limits: Limits): WeakMessage {
+  const { head } = from
+  const names = () => head.list(() => readText(from))
+  return {
+    to: 'weak',
+    session: head.uint(),
+    by: head.uint(),
+    number: head.uint(),
+    spare: names(),
+    need: names(),
+    news: decodeNews(from.blob(), limits),
+  }
+}
+
+/** The codec of the part. */
+export const weakCodec: MessageCodec<WeakMessage> = {
+  write: writeWeak,
+  read: readWeak,
+  forEarlier(message) {
+    if (!holdsBytes(message.news)) return message
+    const news = message.news.map(({ datum, slots }) => ({
+      datum,
+      slots: slots.filter(({ content }) => !holdsBytes(content)),
+    }))
+    return { ...message, news }
+  },
+}
+
+/** What one writer said last under one datum. */
+export interface SaidSlot {
+  /** The name of a store. */
+  readonly writer: string
+  /** When it was said, by a hybrid clock: of one writer the latest counts, and in a register of all. */
+  readonly stamp: number
+  /** Begins anywhere, and is one larger each time the writer repeats it. */
+  readonly beat: number
+  /** How long ago the writer said or repeated it, time on the way not counted. */
+  readonly ageMs: number
+  /** Undefined when the writer has left, or when it has expired. */
+  readonly content: Json | undefined
+}
+
+/** What is told of one datum. */
+export interface WeakNews {
+  readonly datum: string
+  readonly slots: readonly SaidSlot[]
+}
+
+/** All that a node tells a peer of weak data at one time. */
+export interface WeakMessage {
+  readonly to: 'weak'
+  /** The lives of the sender and of the receiver. */
+  readonly session: SyncSession
+  readonly by: SyncSession
+  /** Larger than that of any message before in this life. */
+  readonly number: number
+  /** Writers that the sender hears itself: it need not be told what they say. */
+  readonly spare: readonly string[]
+  /** Writers that it hears itself no longer. */
+  readonly need: readonly string[]
+  readonly news: readonly WeakNews[]
+}
+
+/** What is asked for of weak data. Answered in the same step. */
+export type WeakRequest =
+  /** Says something in the node's name; undefined takes it back. */
+  | { readonly kind: 'say'; readonly datum: string; readonly content: Json | undefined }
+  /** Takes in what was kept elsewhere, as if a peer had told it. */
+  | { readonly kind: 'hear'; readonly news: readonly WeakNews[] }
+  /** Takes back all that lasts as long as the node, and says so at once. */
+  | { readonly kind: 'quit' }

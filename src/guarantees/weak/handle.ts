@@ -1,0 +1,150 @@
+/**
+ * The handle of a weak datum: what it shows now, and what this store says under it.
+ */
+
+import { InvariantError, invariant, named } from '../../core/base/error'
+import { checkValue } from '../../core/codec/check-value'
+import { frozenMap } from '../../core/codec/frozen-map'
+import type { Json } from '../../core/codec/value'
+import { weakerReads } from '../../development/weaker-reads'
+import type { StoreContext } from '../../store/context'
+import { checkFunction, refusePromise } from '../../store/context'
+import type { Field } from '../../store/plan'
+import type { Runtime } from '../../store/runtime'
+import type { Subscribe } from '../../store/watchers'
+import type { Value } from '../../types/contract'
+import type { Presence } from '../../types/presence'
+import type { WeakRequest } from './codec'
+import { contentBytes, contentBytesMax } from './codec'
+import type { Weak, WeakType } from './declaration'
+import { weakPart } from './part'
+import type { WeakDatum, WithWeak } from './state'
+import { latestOf, type Shown, type ShownSlot, shownOf } from './state'
+
+/** What weak data show: presence by the names of stores, a register its value. */
+export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
+
+/** What a store says under weak data: one thing, until it says another or leaves. */
+export interface WeakEdit<V> {
+  /** Says it anew, also when it is the same. */
+  set(value: V): void
+  /** Takes back what this store has said. */
+  leave(): void
+}
+
+/** What came of a weak change: it is shown here. Nobody says who else has got it. */
+export interface Applied {
+  readonly level: 'applied'
+}
+
+/** A weak datum: here at once, elsewhere perhaps. */
+export interface WeakHandle<T extends WeakType> {
+  /** What it shows now; the same reference until it changes. */
+  readonly value: WeakValue<T>
+  /** Says something, to whom it reaches. A recipe that throws changes nothing. */
+  readonly change: (recipe: (edit: WeakEdit<Said<T>>) => unknown) => Applied
+  /** Calls `listener` after each batch that made the value another, also when something expired. Gives back what ends that. */
+  readonly subscribe: Subscribe<WeakValue<T>>
+}
+
+/** What one store says under a weak type. */
+export type Said<T extends WeakType> = T extends Presence<infer V> ? V : Value<T>
+
+const applied: Applied = /* @__PURE__ */ Object.freeze({ level: 'applied' })
+
+type WeakField = Field<Weak<WeakType>>
+
+/** What `open` loads for such fields. */
+export const runtime: Runtime<Weak<WeakType>> = {
+  part: (fields, { changeFilter }) =>
+    weakPart(
+      fields.map(({ name, datum }) => ({ ...datum, name })),
+      changeFilter,
+    ),
+  handle: weakHandle,
+}
+
+function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField): WeakHandle<T> {
+  const read = reader(context, place) as () => WeakHandle<T>['value']
+  const watched = context.watchers.watch(read)
+  return {
+    get value() {
+      weakerReads.read?.(place.name, 'weak')
+      return read()
+    },
+    change(recipe) {
+      context.assertOpen()
+      context.rights.check([place.name])
+      checkFunction(`${place.name}.change`, recipe)
+      const last = named(
+        () => place.name,
+        () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown),
+      )
+      if (last !== undefined) context.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
+      context.watchers.tellSync()
+      return applied
+    },
+    subscribe: watched.subscribe,
+  }
+}
+
+/** What a recipe says last; undefined when it says nothing. */
+function saidBy(
+  recipe: (edit: WeakEdit<Said<WeakType>>) => unknown,
+): { readonly content: Json | undefined } | undefined {
+  let last: { readonly content: Json | undefined } | undefined
+  let isOver = false
+  const say = (content: Json | undefined): void => {
+    if (isOver)
+      throw new InvariantError('edit-outside-change', 'This change is over: its recipe has returned. Make another one.')
+    last = { content }
+  }
+  const edit: WeakEdit<Json> = { set: value => say(checked(value)), leave: () => say(undefined) }
+  try {
+    refusePromise(
+      recipe(edit as WeakEdit<never>),
+      'The recipe of a change must be synchronous, got one that returns a promise. Await first, then change.',
+    )
+  } finally {
+    isOver = true
+  }
+  return last
+}
+
+function checked(value: Json): Json {
+  const content = checkValue(value)
+  const size = contentBytes(content)
+  invariant(size <= contentBytesMax, 'value', () => {
+    return `Weak data are sent again and again: expected at most ${contentBytesMax} bytes, got ${size}. Keep what is large in eventual data.`
+  })
+  return content
+}
+
+/** Reads the value; the same reference until another is shown. */
+function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
+  const initial = type.tag === 'presence' ? undefined : type.view(type.bottom as never)
+  let known: WeakDatum['slots'] | undefined
+  let shown: Shown = { slots: [], untilMs: 0 }
+  let map = mapOf(shown.slots)
+  return () => {
+    const datum = context.state<WithWeak>().weak.data[at] as WeakDatum
+    const nowMs = context.clock.monotonicMs()
+    if (datum.slots !== known || nowMs >= shown.untilMs) {
+      const next = shownOf(datum, nowMs)
+      if (type.tag === 'presence' && !isSame(next.slots, shown.slots)) map = mapOf(next.slots)
+      known = datum.slots
+      shown = next
+    }
+    return type.tag === 'presence' ? map : latestOf(shown.slots, initial)
+  }
+}
+
+function isSame(a: readonly ShownSlot[], b: readonly ShownSlot[]): boolean {
+  return (
+    a.length === b.length && a.every(({ writer, content }, i) => writer === b[i]?.writer && content === b[i]?.content)
+  )
+}
+
+function mapOf(slots: readonly ShownSlot[]): ReadonlyMap<string, Json> {
+  return frozenMap(slots.map(({ writer, content }) => [writer, content]))
+}

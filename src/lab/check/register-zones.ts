@@ -1,0 +1,141 @@
+/**
+ * From a conflict of two clusters to a verdict: the fewest operations that show it, a name for it, and the reasons in words.
+ */
+
+import { show } from '../../core/base/error'
+import { type Cluster, clustersByKey } from './clusters'
+import { type History, type Operation, operationText } from './history'
+import { type RegisterOptions, valueIn } from './register-history'
+import type { Verdict } from './verdict'
+import { byCall } from './well-formed'
+import { atomicZone, type Conflict, conflictOf, type Zone } from './zones'
+
+/** The verdict on registers with unique values, where `zoneOf` says what the guarantee takes for order. O(n log n). */
+export function clusterVerdict(
+  history: History,
+  options: RegisterOptions,
+  guarantee: string,
+  zoneOf: (cluster: Cluster) => Zone,
+): Verdict {
+  for (const { clusters, impossible } of clustersByKey(history, options)) {
+    if (impossible !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...impossible }
+    const conflict = conflictOf(clusters.map(zoneOf))
+    if (conflict === undefined) continue
+    const smallest = smallestConflict(conflict, options, zoneOf)
+    return {
+      kind: 'violation',
+      guarantee,
+      steps: history.length,
+      anomaly: anomalyOf(smallest),
+      operations: operationsOf(smallest),
+      explanation: explanationOf(smallest),
+    }
+  }
+  return { kind: 'ok', guarantee, steps: history.length }
+}
+
+/** The conflict again, among as few of its reads as still show it; its writes are needed. */
+export function smallestConflict(
+  conflict: Conflict,
+  options: RegisterOptions,
+  zoneOf: (cluster: Cluster) => Zone,
+): Conflict {
+  const operations = operationsOf(conflict)
+  for (const read of operations) {
+    if (read.name !== 'read') continue
+    const rest = operations.filter(operation => operation !== read)
+    const [key] = clustersByKey(rest, options)
+    const smaller = key && conflictOf(key.clusters.map(zoneOf))
+    if (smaller !== undefined) return smallestConflict(smaller, options, zoneOf)
+  }
+  return conflict
+}
+
+/** The operations that show a conflict, by time of call. */
+export function operationsOf(conflict: Conflict): readonly Operation[] {
+  const shown = new Set<Operation>()
+  for (const { cluster, ended, called } of conflict) {
+    for (const operation of [cluster.write, ended, called]) if (operation !== undefined) shown.add(operation)
+  }
+  return byCall([...shown])
+}
+
+/** Why each of two values must come before the other. */
+export function explanationOf([a, b]: Conflict): string {
+  const text = `${reason(a, b)}; ${reason(b, a)}. No order of the two fits.`
+  return text.slice(0, 1).toUpperCase() + text.slice(1)
+}
+
+function anomalyOf([a, b]: Conflict): string {
+  if (isStale(a.cluster, b.cluster) || isStale(b.cluster, a.cluster)) return 'stale read'
+  if (isInversion(a.cluster, b.cluster) || isInversion(b.cluster, a.cluster)) return 'new-old inversion'
+  return isSettled(a.cluster, b.cluster) && isSettled(b.cluster, a.cluster)
+    ? 'reads disagree on the order of writes'
+    : 'two values alternate'
+}
+
+/** Whether a value was read after another, written later, had been written. */
+function isStale(old: Cluster, later: Cluster): boolean {
+  return old.writeEnd < later.writeCall && later.writeEnd < old.lastReadCall
+}
+
+/** Whether a value was read after another, written later, had been read. */
+function isInversion(old: Cluster, later: Cluster): boolean {
+  return old.writeEnd < later.writeCall && later.firstEnd < old.lastReadCall
+}
+
+/** Whether a value had been written when the other was read. */
+function isSettled(written: Cluster, other: Cluster): boolean {
+  return written.writeEnd < other.lastReadCall
+}
+
+function reason(before: Zone, after: Zone): string {
+  const called = after.called === undefined ? '' : operationText(after.called)
+  const values = `${valueText(before)} comes before ${valueText(after)}`
+  return before.ended === undefined
+    ? `${values}, since it was there before all`
+    : `${values}, since "${operationText(before.ended)}" had ended before "${called}" was called`
+}
+
+function valueText({ cluster }: Zone): string {
+  return cluster.write === undefined ? 'the initial value' : show(valueIn(cluster.write))
+}
+
+// Linearizability of registers whose written values are unique, without search: as fast as sorting.
+
+/**
+ * Whether registers are linearizable: whether each `read` and `write` can take effect at one moment between call and return,
+ * so that each read gives what was written last.
+ *
+ * Each key is a register of its own. Operations whose spans touch are concurrent. A write of unknown outcome is open for
+ * ever and may never have happened; reads that failed or are unknown, or have no output, tell nothing. The written values of a key must be unique
+ * and other than the initial one; use `checkLinearizable` where they are not.
+ *
+ * A violation names a read that has no source (`value out of thin air`, `read of a failed write`, `read from the future`), or
+ * two values that must each come before the other (`stale read`, `new-old inversion`, `reads disagree on the order of
+ * writes`, `two values alternate`), with the two writes and at most four reads.
+ *
+ * Cost: O(n log n), n = operations.
+ *
+ * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
+ * @throws InvariantError `argument` when two writes of a key that may have happened have the same value, or one has the
+ *   initial value.
+ * @throws InvariantError `value` when a value is no JSON.
+ *
+ * @example
+ * ```ts
+ * import { checkRegister, type Operation } from 'meldkit/check'
+ *
+ * const write: Operation = { process: 'a', key: 'x', name: 'write', input: 1, outcome: 'ok', call: 1, return: 2 }
+ * const read: Operation = { process: 'b', key: 'x', name: 'read', output: 0, outcome: 'ok', call: 3, return: 4 }
+ * checkRegister([write, { ...read, output: 1 }], { initial: 0 }).kind // => 'ok'
+ * const verdict = checkRegister([write, read], { initial: 0 })
+ * verdict.kind === 'violation' && verdict.anomaly // => 'stale read'
+ * ```
+ *
+ * @see Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: there are open
+ *   writes and an initial value, and two values in conflict are reduced to the fewest operations that show it.
+ */
+export function checkRegister(history: History, options: RegisterOptions = {}): Verdict {
+  return clusterVerdict(history, options, 'linearizability', atomicZone)
+}

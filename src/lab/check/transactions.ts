@@ -1,0 +1,330 @@
+/**
+ * Isolation of transactions, from what they appended to lists and read of them.
+ *
+ * Left out: registers, whose order of versions cannot be read from an answer, and predicates.
+ */
+
+import { InvariantError, show } from '../../core/base/error'
+import type { History, Operation } from './history'
+import {
+  type Cycle,
+  type CycleStep,
+  type Forbidden,
+  forbiddenWalks,
+  hasCycle,
+  type Walks,
+  weakestCycle,
+} from './transactions-cycles'
+import { type Dependencies, dependencies, edgeKind, type KeptOrder } from './transactions-graph'
+import {
+  type Anomaly,
+  type Append,
+  anomaly,
+  type ListRead,
+  named,
+  placeText,
+  type Transaction,
+  type Transactions,
+  textOf,
+  transactionsOf,
+} from './transactions-history'
+import { type ListOrder, type ListOrders, listOrders } from './transactions-lists'
+import type { Verdict } from './verdict'
+
+/**
+ * What transactions promise of each other, weakest first; each includes those before it.
+ *
+ * `read committed`: nobody reads what was not committed, or before its transaction was complete. `snapshot isolation`: each reads
+ * from one moment, and of two at once that append to one list one fails. `serializable`: all is as if one ran after the other.
+ * `strict serializable`: in an order that also keeps real time.
+ */
+export type IsolationLevel = 'read committed' | 'snapshot isolation' | 'serializable' | 'strict serializable'
+
+/** All four, weakest first. */
+export const isolationLevels: readonly IsolationLevel[] = [
+  'read committed',
+  'snapshot isolation',
+  'serializable',
+  'strict serializable',
+]
+
+/** What {@link checkTransactions} is told. */
+export interface TransactionOptions {
+  /**
+   * An order that must be kept besides: `process`, what a process did before (the *strong session* form of a level); or `realtime`,
+   * what had ended before a call (the *strong* form). Strict serializability always keeps real time.
+   */
+  readonly order?: KeptOrder
+}
+
+/** What {@link isolationReport} finds. */
+export interface IsolationReport {
+  /** The levels that the history has, weakest first. */
+  readonly holds: readonly IsolationLevel[]
+  /** By which anomalies the others fail, by their names in {@link checkTransactions}; each level tells its weakest. */
+  readonly anomalies: readonly string[]
+}
+
+const forbidden: Readonly<Record<IsolationLevel, Forbidden>> = {
+  'read committed': 'values',
+  'snapshot isolation': 'apart',
+  serializable: 'all',
+  'strict serializable': 'all',
+}
+
+/**
+ * Checks transactions that append values to lists and read whole lists.
+ *
+ * Operations are called `txn`. Their `input` is a list of steps, `["append", key, value]` and `["r", key, null]`; their `output` is
+ * the same with the lists that were read ({@link TransactionStep}), as Jepsen writes them. Each value is appended once to a list.
+ * Failed transactions had no effect. One of unknown outcome has happened if somebody read something of it.
+ *
+ * `anomaly` is the weakest one found, by its name in the literature:
+ *
+ * - at every level: `G0`, a cycle of appends; `G1a`, a read of what failed; `dirty update`, an append after it; `G1b`, a read of part
+ *   of a transaction; `G1c`, a cycle of appends and reads of them; `internal inconsistency`, a transaction that does not see its own
+ *   appends; `incompatible order`, `duplicate`, `value out of thin air`.
+ * - from snapshot isolation on: `lost update`, `G-single` (read skew), `G-nonadjacent`, and `internal inconsistency` also for a list
+ *   that changes between two reads.
+ * - from serializable on: `G2`, as write skew.
+ *
+ * A cycle that needs the order of processes or time has `-process` or `-realtime` behind its name. Its operations are illegal by
+ * themselves, when values of others are taken out of their lists.
+ *
+ * For read committed and the serializable levels the verdict is exact, and `ok` for the latter brings an `order` that explains all.
+ * For snapshot isolation a violation is certain, while one among appends that nobody read may be missed: read all lists in the end.
+ * O(v + n log n), n = operations, v = values in all reads together.
+ *
+ * @throws InvariantError `argument` when it is no history, or an operation is no such transaction.
+ * @throws InvariantError `argument` when a value was appended twice to one list by transactions that may have happened.
+ * @throws InvariantError `argument` when the level is none of the four, or the order none of the two.
+ *
+ * @example
+ * ```ts
+ * import { checkTransactions, type Operation } from 'meldkit/check'
+ *
+ * const done = { key: '', name: 'txn', outcome: 'ok', call: 0, return: 1 } as const
+ * const history: Operation[] = [
+ *   { ...done, process: 'alice', output: [['r', 'x', []], ['append', 'y', 1]] },
+ *   { ...done, process: 'bob', output: [['r', 'y', []], ['append', 'x', 1]] },
+ * ]
+ * checkTransactions(history, 'snapshot isolation').kind // => 'ok'
+ * const verdict = checkTransactions(history, 'serializable')
+ * verdict.kind === 'violation' && verdict.anomaly // => 'G2'
+ * ```
+ *
+ * @see Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020). We differ: appends that
+ *   nobody read count as later than all that were; snapshot isolation is decided by one search for cycles that may not have two
+ *   `rw` edges in a row (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016).
+ */
+export function checkTransactions(history: History, level: IsolationLevel, options: TransactionOptions = {}): Verdict {
+  const { order } = options
+  checkOptions(level, order)
+  const isStrict = level === 'strict serializable'
+  const guarantee = isStrict || order === undefined ? level : `${level} in ${order} order`
+  const transactions = transactionsOf(history)
+  const lists = listOrders(transactions)
+  const { found, steps, walks } = judge(transactions, lists, level, isStrict ? 'realtime' : order)
+  if (found !== undefined) return { kind: 'violation', guarantee, steps, ...found }
+  if (forbidden[level] !== 'all' || walks === undefined) return { kind: 'ok', guarantee, steps }
+  return { kind: 'ok', guarantee, steps, order: sortedBy(walks, transactions.all, lists.happened) }
+}
+
+/**
+ * Which levels a history has, and by which anomalies it fails the others: what a database really gives. As four calls of
+ * `checkTransactions`, in cost and errors.
+ *
+ * @throws InvariantError `argument` as `checkTransactions` does.
+ *
+ * @example
+ * ```ts
+ * import { isolationReport, type Operation } from 'meldkit/check'
+ *
+ * const done = { key: '', name: 'txn', outcome: 'ok' } as const
+ * const history: Operation[] = [
+ *   { ...done, process: 'alice', input: [['append', 'x', 1]], call: 0, return: 1 },
+ *   { ...done, process: 'bob', output: [['r', 'x', null]], call: 2, return: 3 },
+ * ]
+ * isolationReport(history).holds // => ['read committed', 'snapshot isolation', 'serializable']
+ * isolationReport(history).anomalies // => ['G-single-realtime']
+ * ```
+ *
+ * @see `checkTransactions`
+ */
+export function isolationReport(history: History): IsolationReport {
+  const transactions = transactionsOf(history)
+  const orders = listOrders(transactions)
+  const holds: IsolationLevel[] = []
+  const anomalies = new Set<string>()
+  for (const level of isolationLevels) {
+    const { found } = judge(transactions, orders, level, level === 'strict serializable' ? 'realtime' : undefined)
+    if (found === undefined) holds.push(level)
+    else anomalies.add(found.anomaly)
+  }
+  return { holds, anomalies: [...anomalies] }
+}
+
+function checkOptions(level: IsolationLevel, order: KeptOrder | undefined): void {
+  if (!isolationLevels.includes(level)) refuse('level', isolationLevels, level)
+  if (order !== undefined && order !== 'process' && order !== 'realtime')
+    refuse('order', ['process', 'realtime'], order)
+}
+
+function refuse(what: string, allowed: readonly string[], got: unknown): never {
+  throw new InvariantError(
+    'argument',
+    `Transactions: the ${what} must be one of ${show(allowed)}, got ${show(got)}.`,
+    got,
+  )
+}
+
+interface Judgement {
+  readonly found?: Anomaly
+  readonly steps: number
+  /** Without a cycle, where there is no anomaly. */
+  readonly walks?: Walks
+}
+
+/** The weakest anomaly that the level forbids. */
+function judge({ all }: Transactions, lists: ListOrders, level: IsolationLevel, kept?: KeptOrder): Judgement {
+  const { orders, happened, anomalies } = lists
+  if (anomalies[0] !== undefined) return { found: anomalies[0], steps: all.length }
+  const graph = dependencies(all, happened, orders, kept)
+  const steps = graph.nodes + graph.from.length
+  const walks = forbiddenWalks(graph, forbidden[level])
+  const [torn] = level === 'read committed' ? [] : snapshotAnomalies(orders)
+  if (torn === undefined && !hasCycle(walks)) return { steps, walks }
+  const found = weakestOf(graph, level, torn, kept)
+  return { found: 'steps' in found ? cycleEvidence(found, all, orders) : found, steps }
+}
+
+/** What transactions show by themselves is weaker than a cycle that only snapshots forbid, and clearer. */
+function weakestOf(graph: Dependencies, level: IsolationLevel, torn: Anomaly | undefined, kept?: KeptOrder) {
+  const ofValues = torn && weakestCycle(graph, 'values')
+  return (
+    ofValues ?? torn ?? (weakestCycle(graph, forbidden[level], kept) as NonNullable<ReturnType<typeof weakestCycle>>)
+  )
+}
+
+/** Those that happened, in an order that keeps all edges: components are numbered against them. */
+function sortedBy(
+  { component }: Walks,
+  all: readonly Transaction[],
+  happened: readonly boolean[],
+): readonly Operation[] {
+  const placeOf = ({ at }: Transaction) => component[2 * at] as number
+  const those = all.filter(({ at }) => happened[at])
+  return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
+}
+
+// A cycle as evidence: its transactions, whoever read in which order they had appended, and why each comes before the next.
+//
+// So the evidence is illegal by itself, when values of others are taken out of its lists.
+
+/** The cycle with its operations and its reasons. */
+function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orders: readonly ListOrder[]): Anomaly {
+  const inCycle = new Set(steps.map(({ from }) => all[from] as Transaction))
+  const operations: Operation[] = [...inCycle].map(({ operation }) => operation)
+  const reasons = steps.map(step => {
+    const [a, b] = [all[step.from], all[step.to]] as [Transaction, Transaction]
+    const { why, witness } = reasonOf(step, a, b, orders, inCycle)
+    if (witness !== undefined) operations.push(witness.by.operation)
+    return `${named(a.operation)} comes before ${named(b.operation)}, ${why}`
+  })
+  return anomaly(name, operations, `No order fits: ${reasons.join('; ')}.`)
+}
+
+interface Reason {
+  readonly why: string
+  /** Who saw the order of two appended values. */
+  readonly witness?: ListRead
+}
+
+function reasonOf(
+  { kind, list }: CycleStep,
+  a: Transaction,
+  b: Transaction,
+  orders: readonly ListOrder[],
+  inCycle: ReadonlySet<Transaction>,
+): Reason {
+  if (kind === edgeKind.process) return { why: 'which the same process called later' }
+  if (kind === edgeKind.realtime) return { why: 'which was called after it had ended' }
+  const order = orders[list] as ListOrder
+  const { key, reads } = order.part
+  if (kind === edgeKind.ww) return appendReason(order, a, b, inCycle)
+  if (kind === edgeKind.wr) {
+    const read = reads.find(({ by, list: read }) => by === b && lastOf(order, read.length)?.by === a) as ListRead
+    return { why: `which read its ${placeText(key, lastOf(order, read.list.length)?.value)}` }
+  }
+  const next = (read: ListRead) => order.versions[read.list.length] ?? order.unseen.find(({ by }) => by === b)
+  const read = reads.find(one => one.by === a && next(one)?.by === b) as ListRead
+  return { why: `whose ${placeText(key, next(read)?.value)} it did not see` }
+}
+
+/** Two values stand next to each other, or nobody read the second one, which so comes after all that were read. */
+function appendReason(
+  { part, versions, unseen, longest }: ListOrder,
+  a: Transaction,
+  b: Transaction,
+  inCycle: ReadonlySet<Transaction>,
+): Reason {
+  const place = versions.findIndex(({ by }, i) => by === a && versions[i + 1]?.by === b)
+  const isRead = place >= 0
+  const first = versions[isRead ? place : versions.length - 1] as Append
+  const second = (isRead ? versions[place + 1] : unseen.find(({ by }) => by === b)) as Append
+  const length = isRead ? place + 2 : versions.length
+  const witness = part.reads.find(({ by, list }) => inCycle.has(by) && list.length >= length) ?? (longest as ListRead)
+  const saw = isRead ? 'read them' : `read only the first`
+  const why = `which appended ${textOf(second.value)} to ${textOf(part.key)} after its ${textOf(first.value)}, as ${named(witness.by.operation)} ${saw}`
+  return { why, witness }
+}
+
+function lastOf({ versions }: ListOrder, length: number): Append | undefined {
+  return versions[length - 1]
+}
+
+// What transactions that each read from one snapshot never answer, and that shows without the order of others: a list that
+// changes between two reads of one transaction, and two appends that each were made without knowing of the other.
+
+/** The first of them in each list. O(r), r = reads. */
+function snapshotAnomalies(orders: readonly ListOrder[]): readonly Anomaly[] {
+  return orders.flatMap(order => changingList(order) ?? lostUpdate(order) ?? [])
+}
+
+/** How many values of others a read shows: the version of the list that it rests on. */
+function versionOf({ list, ownBefore }: ListRead): number {
+  return list.length - ownBefore
+}
+
+function changingList({ part, versions }: ListOrder): Anomaly | undefined {
+  // The reads of one transaction stand together.
+  for (let i = 1; i < part.reads.length; i++) {
+    const [before, read] = [part.reads[i - 1], part.reads[i]] as [ListRead, ListRead]
+    if (before.by !== read.by || versionOf(before) === versionOf(read)) continue
+    const longer = versionOf(before) < versionOf(read) ? read : before
+    const others = versions.slice(0, longer.list.length).filter(({ by }) => by !== read.by)
+    const change = others[Math.min(versionOf(before), versionOf(read))] as Append
+    const writer = change.by.operation
+    const reader = read.by.operation
+    const why = `${named(reader)} read ${textOf(part.key)} twice, once with and once without ${textOf(change.value)}, which ${named(writer)} appended.`
+    return anomaly('internal inconsistency', [writer, reader], why)
+  }
+  return
+}
+
+function lostUpdate({ part }: ListOrder): Anomaly | undefined {
+  const updates = new Map<number, Transaction>()
+  for (const read of part.reads) {
+    if (read.own.length === 0) continue
+    const version = versionOf(read)
+    const other = updates.get(version)
+    if (other !== undefined && other !== read.by) {
+      const [a, b] = [other.operation, read.by.operation]
+      const known = version === 0 ? 'still empty' : `up to ${textOf(read.list[version - 1])}`
+      const why = `${named(a)} and ${named(b)} both read ${textOf(part.key)} ${known} and appended to it, neither knowing of the other.`
+      return anomaly('lost update', [a, b], why)
+    }
+    updates.set(version, read.by)
+  }
+  return
+}

@@ -1,0 +1,237 @@
+/** `meldkit check`: says of each recorded history whether it keeps a guarantee. */
+
+import { join } from 'node:path'
+import { escapeControls } from '../../core/base/escape'
+import { type History, operationText } from '../check/history'
+import { historyHtml } from '../check/history-html'
+import { type Verdict, verdictText } from '../check/verdict'
+import { oneOf, parseCommand, wholeNumber } from './arguments'
+import { type ExitCode, exitCode, worst } from './exit-code'
+import { ask, type GuaranteeName, guaranteeNames, type Question, searches, usualGuarantee } from './guarantees'
+import { fittingModel, type ModelName, modelNames, modelOf } from './models'
+import { type ProgressBar, progressBar } from './progress'
+import { type HistoryFormat, historyFormats, readHistory } from './read-history'
+import type { Shell } from './shell'
+import { counted, fileName, grouped } from './text'
+import { isUsersFault, messageOf, UsageError } from './usage-error'
+
+/** Runs the command and gives its exit code. Ctrl-C ends it at once: what was decided is told already. */
+export async function checkCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
+  const options = checkOptions(args)
+  const codes: ExitCode[] = []
+  const data: unknown[] = []
+  const guarantees = new Set<GuaranteeName>()
+  for (const file of options.files) {
+    try {
+      const checked = await checkFile(file, options, shell)
+      if (!options.json) shell.out(options.files.length === 1 ? checkedText(checked) : checkedLine(checked))
+      data.push(checkedData(checked))
+      guarantees.add(checked.asked)
+      codes.push(codeOf(checked.verdict))
+    } catch (error) {
+      const message = refusal(file, error)
+      // One file alone: the whole command is refused. Of several the others are checked all the same.
+      if (options.files.length === 1) throw new UsageError(message, { cause: error })
+      if (!options.json) shell.err(`meldkit: ${escapeControls(message)}\n`)
+      data.push({ file, error: message })
+      codes.push(exitCode.usage)
+    }
+  }
+  if (options.json) shell.out(`${JSON.stringify({ guarantee: commonOf([...guarantees]), files: data }, null, 2)}\n`)
+  return worst(codes)
+}
+
+/** What was asked of all files; undefined where they are of different kinds, as each verdict tells its own. */
+function commonOf([first, ...others]: readonly GuaranteeName[]): GuaranteeName | undefined {
+  return others.length === 0 ? first : undefined
+}
+
+interface Asked extends CheckedFile {
+  readonly asked: GuaranteeName
+}
+
+async function checkFile(file: string, options: CheckOptions, shell: Shell): Promise<Asked> {
+  const history = readHistory(file, await shell.read(file), options.format)
+  const { guarantee = usualGuarantee(history) } = options
+  const modelName = searches(guarantee) ? (options.model ?? fittingModel(history)) : undefined
+  const bar = progressBar(shell)
+  const verdict = await decide(file, { guarantee }, questionOf(history, modelName, options), shell, bar)
+  bar.clear()
+  if (history.length === 0) {
+    const { guarantee: name } = verdict
+    return {
+      file,
+      history,
+      verdict: { kind: 'unknown', guarantee: name, steps: 0, reason: emptyText },
+      asked: guarantee,
+    }
+  }
+  const checked = { file, history, verdict, asked: guarantee, ...(modelName !== undefined && { model: modelName }) }
+  if (verdict.kind !== 'violation') return checked
+  const html = join(options.out, `${fileName(file === '-' ? 'stdin' : file)}.html`)
+  await shell.write(html, historyHtml(history, verdict))
+  return { ...checked, html }
+}
+
+function questionOf(history: History, model: ModelName | undefined, { initial, steps }: CheckOptions) {
+  return {
+    history,
+    initial: initial?.value ?? null,
+    model: () => modelOf(model ?? 'register', history, initial),
+    stepsMax: steps,
+  }
+}
+
+function codeOf({ kind }: Verdict): ExitCode {
+  return kind === 'ok' ? exitCode.ok : kind === 'violation' ? exitCode.problem : exitCode.undecided
+}
+
+/** Why a file could not be checked. What is a fault of this program goes on as it is. */
+function refusal(file: string, error: unknown): string {
+  if (!isUsersFault(error)) throw error
+  const message = messageOf(error)
+  return message.startsWith(file) ? message : `${file}: ${message}`
+}
+
+// The options of `meldkit check`, from its arguments.
+
+/** Which files, and what is asked of them. */
+export interface CheckOptions {
+  readonly files: readonly string[]
+  /** That which is usual for the operations if left out. */
+  readonly guarantee?: GuaranteeName
+  /** What the objects are; found out from the names of the operations if left out. */
+  readonly model?: ModelName
+  /** The value at the start, in place of the model's, in a field of its own since it may be any JSON. */
+  readonly initial?: { readonly value: unknown }
+  readonly steps: number
+  readonly format: HistoryFormat | 'auto'
+  readonly out: string
+  readonly json: boolean
+}
+
+const types = {
+  guarantee: 'string',
+  model: 'string',
+  initial: 'string',
+  steps: 'string',
+  format: 'string',
+  out: 'string',
+  json: 'boolean',
+  debug: 'boolean',
+} as const
+
+const stepsDefault = 20_000_000
+
+/** Reads them. */
+function checkOptions(args: readonly string[]): CheckOptions {
+  const { values, files } = parseCommand('check', args, types)
+  if (files.length === 0) {
+    throw new UsageError(
+      'meldkit check needs at least one file, or - for standard input. Run `npx meldkit help check`.',
+    )
+  }
+  const { guarantee, model, initial, steps, format = 'auto' } = values
+  return {
+    files,
+    ...(guarantee !== undefined && { guarantee: oneOf('guarantee', guarantee, guaranteeNames) }),
+    ...(model !== undefined && { model: oneOf('model', model, modelNames) }),
+    ...(initial !== undefined && { initial: { value: jsonValue(initial) } }),
+    steps: steps === undefined ? stepsDefault : wholeNumber('steps', steps, 1),
+    format: oneOf('format', format, ['auto', ...historyFormats] as const),
+    out: values.out ?? 'meldkit-report',
+    json: values.json === true,
+  }
+}
+
+function jsonValue(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw new UsageError(`--initial needs JSON, such as 0 or '"a"', got ${JSON.stringify(text)}: ${messageOf(error)}.`)
+  }
+}
+
+// What `meldkit check` tells about a history, as text and as data.
+
+/** A history with its verdict. */
+export interface CheckedFile {
+  readonly file: string
+  readonly history: History
+  readonly verdict: Verdict
+  /** The model, where the checker has one. */
+  readonly model?: ModelName
+  /** The page that was written. */
+  readonly html?: string
+}
+
+/** The most operations that are listed; the page has all. */
+const listedMax = 20
+
+/** Why an empty history is neither right nor wrong: mostly the recorder wrote nothing, or to another file. */
+const emptyText = 'There is nothing to check: the history holds no operation.'
+
+/** One line. */
+function checkedLine({ file, verdict, history, html }: CheckedFile): string {
+  if (history.length === 0) return `${escapeControls(file)}: ${emptyText}\n`
+  const { kind, guarantee, steps } = verdict
+  const size = `${counted(history.length, 'operation')}, ${counted(steps, 'step')}`
+  const what = kind === 'ok' ? 'ok' : kind === 'unknown' ? 'unknown' : `violated (${verdict.anomaly})`
+  return `${escapeControls(`${file}: ${guarantee}: ${what} (${size})${html === undefined ? '' : `; see ${html}`}`)}\n`
+}
+
+/** All there is to say. */
+function checkedText(checked: CheckedFile): string {
+  const { file, history, verdict, model, html } = checked
+  if (history.length === 0) return checkedLine(checked)
+  const keys = counted(new Set(history.map(({ key }) => key)).size, 'key')
+  const processes = counted(new Set(history.map(operation => operation.process)).size, 'process', 'processes')
+  const as = model === undefined ? '' : `, as ${model}`
+  const lines = [
+    `${file}: ${counted(history.length, 'operation')} of ${processes} on ${keys}${as}.`,
+    `${verdictText(verdict)} (${counted(verdict.steps, 'step')})`,
+  ]
+  if (verdict.kind === 'violation') {
+    const { operations } = verdict
+    lines.push('', `The smallest illegal part found, ${counted(operations.length, 'operation')}:`)
+    for (const operation of operations.slice(0, listedMax)) lines.push(`  ${operationText(operation)}`)
+    if (operations.length > listedMax) lines.push(`  and ${operations.length - listedMax} more`)
+  }
+  if (html !== undefined) lines.push('', `Wrote ${html} (open it in a browser).`)
+  return `${lines.map(escapeControls).join('\n')}\n`
+}
+
+/** The same as data. The order that explains a legal history is left out: it is as long as the history. */
+function checkedData({ file, history, verdict, model, html }: CheckedFile): Readonly<Record<string, unknown>> {
+  const { order: _, ...told } = { order: undefined, ...verdict }
+  return { file, operations: history.length, model, verdict: told, html }
+}
+
+// Asks a checker with few steps first and then with more, so that a long search says how far it is. A search begins anew each
+// time; with four times as many steps each time, all that is done again is a third of the last search at most.
+
+const growth = 4
+
+/** The verdict on a history; `firstSteps` is how many steps the first search has. */
+export async function decide(
+  file: string,
+  { guarantee }: { readonly guarantee: GuaranteeName },
+  question: Question,
+  shell: Shell,
+  bar: ProgressBar,
+  firstSteps = 250_000,
+): Promise<Verdict> {
+  const { stepsMax } = question
+  if (!searches(guarantee)) return ask(guarantee, question)
+  for (let steps = firstSteps; steps < stepsMax; steps *= growth) {
+    const verdict = ask(guarantee, { ...question, stepsMax: steps })
+    if (verdict.kind !== 'unknown') return verdict
+    bar.show(() => ({
+      part: steps / stepsMax,
+      before: file,
+      after: `undecided after ${grouped(steps)} of ${grouped(stepsMax)} steps`,
+    }))
+    await shell.breathe()
+  }
+  return ask(guarantee, question)
+}

@@ -1,0 +1,102 @@
+/** `meldkit recommend`: asks what is needed of a datum, and says which guarantee and which type that is. */
+import { type DatumAnswers, type Question, type QuestionName, questions } from '../../planner/questions'
+import { type Advice, type Recommendation, recommend } from '../../planner/recommend'
+import { oneOf, parseCommand } from './arguments'
+import { type ExitCode, exitCode } from './exit-code'
+import type { Shell } from './shell'
+import { table } from './text'
+import { UsageError } from './usage-error'
+
+const types = { answers: 'string', json: 'boolean', debug: 'boolean' } as const
+const names = Object.keys(questions) as readonly QuestionName[]
+
+/** Runs the command; 1 when the answers contradict each other. */
+export async function recommendCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
+  const { values, files } = parseCommand('recommend', args, types)
+  if (files.length > 0) {
+    throw new UsageError(`meldkit recommend takes no files, got ${files.join(' ')}. Answers go after --answers.`)
+  }
+  const answers = values.answers === undefined ? await asked(shell) : answersOf(values.answers)
+  if (answers === undefined) return exitCode.interrupted
+  const advice = recommend(answers)
+  shell.out(values.json === true ? `${JSON.stringify({ answers, advice }, null, 2)}\n` : adviceText(advice))
+  return advice.kind === 'use' ? exitCode.ok : exitCode.problem
+}
+
+/** Answers such as `kind=set,offline=yes`. */
+function answersOf(text: string): DatumAnswers {
+  const given = new Map<string, string>()
+  for (const part of text.split(',')) {
+    const [name = '', answer = ''] = part.split('=').map(word => word.trim())
+    if (!Object.hasOwn(questions, name)) {
+      throw new UsageError(`--answers: there is no question ${JSON.stringify(name)}, only ${names.join(', ')}.`)
+    }
+    given.set(name, answer)
+  }
+  const missing = names.filter(name => !given.has(name))
+  if (missing.length > 0) {
+    const [name] = missing as [QuestionName]
+    const choice = Object.keys(questions[name].answers).join('|')
+    throw new UsageError(
+      `--answers: ${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} missing; ${name}=${choice}.`,
+    )
+  }
+  const entries = names.map(name => {
+    return [name, oneOf(`answers ${name}`, given.get(name) as string, Object.keys(questions[name].answers))]
+  })
+  return Object.fromEntries(entries) as DatumAnswers
+}
+
+/** Asks one question after another; undefined when the terminal was closed. */
+async function asked(shell: Shell): Promise<DatumAnswers | undefined> {
+  const { ask } = shell
+  if (ask === undefined) {
+    throw new UsageError(
+      'Without a terminal there is nobody to ask. Give --answers; `npx meldkit help recommend` has the questions.',
+    )
+  }
+  const answers: Partial<Record<QuestionName, string>> = {}
+  for (const name of names) {
+    const answer = await choose(questions[name], shell, ask)
+    if (answer === undefined) return undefined
+    answers[name] = answer
+  }
+  return answers as DatumAnswers
+}
+
+/** Asks until the answer is one of the words, its beginning, or its number. */
+async function choose(
+  { ask: question, answers }: Question,
+  shell: Shell,
+  ask: NonNullable<Shell['ask']>,
+): Promise<string | undefined> {
+  const words = Object.keys(answers)
+  shell.err(
+    `\n${question}\n${table(words.map((word, at) => [`  ${at + 1}`, word.padEnd(8), answers[word] as string]))}`,
+  )
+  for (;;) {
+    const given = (await ask('> '))?.trim().toLowerCase()
+    if (given === undefined) return undefined
+    const fitting = given === '' ? [] : words.filter((word, at) => word.startsWith(given) || given === String(at + 1))
+    const chosen = words.find(word => word === given) ?? (fitting.length === 1 ? fitting[0] : undefined)
+    if (chosen !== undefined) return chosen
+    shell.err(`One of ${words.join(', ')}, or its number.\n`)
+  }
+}
+
+function adviceText(advice: Advice): string {
+  if (advice.kind === 'use') return recommendationText(advice)
+  const { because, either, between } = advice
+  const [first, ...others] = between
+  const [online, relaxed] = either
+  return `These answers contradict each other: ${between.join(', ')}.\n${because}\n\nIf ${first} is answered otherwise:\n${recommendationText(online)}\nIf ${others.join(' and ')} ${others.length === 1 ? 'is' : 'are'} answered otherwise:\n${recommendationText(relaxed)}`
+}
+
+function recommendationText({ declaration, because, weaker, stronger }: Recommendation): string {
+  const rows = [
+    ['use', declaration, because],
+    ...(weaker === undefined ? [] : [['weaker', weaker.declaration, weaker.but]]),
+    ...(stronger === undefined ? [] : [['stronger', stronger.declaration, stronger.but]]),
+  ]
+  return rows.map(([what = '', code, text]) => `${what.padEnd(10)}${code}\n${' '.repeat(10)}${text}\n`).join('')
+}

@@ -1,0 +1,334 @@
+/**
+ * The runners: many histories, every law on each, and for each broken law the smallest history that breaks it.
+ *
+ * A history is run once and all laws look at what came of it, so a few hundred histories take seconds. Left out: any test
+ * framework; `lawTests` gives plain functions to hand to yours.
+ */
+
+import fc, { type Arbitrary } from 'fast-check'
+import { InvariantError } from '../../core/base/error'
+import type { AnyCrdt } from '../../types/contract'
+import type { History, Step } from './history'
+import { interpret } from './interpret'
+import type { Law } from './law'
+import { laws as allLaws, type Broken, brokenLaws } from './laws'
+import type { AnySubject, Subject } from './subject'
+import { timeline } from './timeline'
+
+/** How a subject is tried. */
+export interface CheckOptions {
+  /** How many histories; 300 if left out. */
+  readonly histories?: number
+  /** The most steps of a history; 12 if left out. */
+  readonly stepsMax?: number
+  /** A whole number from which the histories follow; 1 if left out. */
+  readonly seed?: number
+  /** The one history to run again, from the report of an issue. */
+  readonly path?: string
+  /** The laws to check; all if left out. */
+  readonly laws?: readonly Law[]
+  /** Whether a history that breaks a law is made small; true if left out. */
+  readonly shrink?: boolean
+}
+
+/** What came of trying a subject. */
+export interface Report {
+  readonly subject: string
+  /** How many histories were run. */
+  readonly histories: number
+  readonly seed: number
+  /** The laws that do not hold, each with the smallest history found; empty when all hold. */
+  readonly issues: readonly Issue[]
+}
+
+/** One broken law. */
+export interface Issue {
+  readonly law: string
+  readonly says: string
+  /** What was found, in one line. */
+  readonly detail: string
+  readonly history: History<unknown>
+  /** The history as text, a column for each replica. */
+  readonly timeline: string
+  /** With these two as options the history runs again. */
+  readonly seed: number
+  readonly path: string
+}
+
+/** One law as a test. */
+export interface LawTest {
+  readonly name: string
+  /** Throws InvariantError `law` when the law is broken. */
+  run(): void
+}
+
+/**
+ * Tries a subject and reports which laws it breaks. Never throws for a broken law.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { addWinsSet } from 'meldkit'
+ * import { checkLaws } from 'meldkit/laws'
+ *
+ * const tags = {
+ *   name: 'tags',
+ *   type: addWinsSet<string>(),
+ *   edits: fc.record({ add: fc.boolean(), tag: fc.constantFrom('a', 'b') }),
+ *   apply: (edit, { add, tag }) => (add ? edit.add(tag) : edit.remove(tag)),
+ * }
+ * checkLaws(tags, { histories: 20 }).issues // => []
+ * ```
+ */
+export function checkLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: CheckOptions = {}): Report {
+  const tried = subject as unknown as AnySubject
+  const { seed = 1, path = '', laws = allLaws } = options
+  const runs = path === '' ? (options.histories ?? 300) : 1
+  const first = new Map<Law, string>()
+  const left = new Set(laws)
+  let count = 0
+  const collect = fc.property(historiesOf(tried, options), history => {
+    for (const { law } of brokenLaws(interpret(tried, history), [...left])) {
+      first.set(law, path === '' ? String(count) : path)
+      left.delete(law)
+    }
+    count++
+    // A path leads to one history; after it fast-check would try its neighbours. Where all laws are broken, no history tells more.
+    return path === '' && left.size > 0
+  })
+  fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
+  const issues = [...first].map(([law, at]) => issueOf(tried, law, { ...options, seed, path: at }))
+  return { subject: subject.name, histories: count, seed, issues }
+}
+
+/**
+ * Throws unless the subject keeps all laws.
+ *
+ * @throws InvariantError `law` when it breaks one; the message has the law, the timeline and how to repeat it, and
+ *   `detail` the whole report.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { assertLaws } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * assertLaws(counter, { histories: 20 })
+ * assertLaws({ ...counter, oracle: () => 7 }, { histories: 20 }) // => throws InvariantError
+ * ```
+ */
+export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: CheckOptions = {}): void {
+  const report = checkLaws(subject, options)
+  const [issue] = report.issues
+  if (issue !== undefined) throw new InvariantError('law', issueText(report, issue), report)
+}
+
+/**
+ * One test for each law, to hand to whatever runs your tests: `for (const { name, run } of lawTests(x)) test(name, run)`.
+ *
+ * The histories are run once, when the first test runs.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { lawTests } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const tests = lawTests(counter, { histories: 20 })
+ * tests.map(test => test.name).includes('commutative') // => true
+ * for (const test of tests) test.run()
+ * ```
+ */
+export function lawTests<T extends AnyCrdt, Op>(
+  subject: Subject<T, Op>,
+  options: CheckOptions = {},
+): readonly LawTest[] {
+  let report: Report | undefined
+  return (options.laws ?? allLaws).map(law => ({
+    name: law.name,
+    run() {
+      report ??= checkLaws(subject, options)
+      const issue = report.issues.find(({ law: name }) => name === law.name)
+      if (issue !== undefined) throw new InvariantError('law', issueText(report, issue), issue)
+    },
+  }))
+}
+
+/** An issue as people read it. */
+export function issueText({ subject, issues }: Report, issue: Issue): string {
+  const others = issues.filter(other => other !== issue).map(other => other.law)
+  return [
+    `${subject} breaks the law "${issue.law}": ${issue.says}`,
+    `Found: ${issue.detail}.`,
+    '',
+    issue.timeline,
+    '',
+    `Repeat it with { seed: ${issue.seed}, path: '${issue.path}' }.`,
+    ...(others.length === 0 ? [] : [`It also breaks: ${others.join(', ')}.`]),
+  ].join('\n')
+}
+
+/** Runs the history at a path again and makes it as small as it gets while it breaks this law. */
+function issueOf(
+  subject: AnySubject,
+  law: Law,
+  options: CheckOptions & { readonly seed: number; readonly path: string },
+): Issue {
+  const { seed, path, shrink = true } = options
+  let last: Fault | undefined
+  const holds = fc.property(historiesOf(subject, options), history => {
+    const fault = faultOf(subject, law, history)
+    last = fault ?? last
+    return fault === undefined
+  })
+  const { counterexamplePath } = fc.check(holds, { seed, path, numRuns: 1, endOnFailure: !shrink })
+  const found = last as Fault | undefined
+  // A law that held when asked again depends on something outside of the history.
+  if (found === undefined) return unsteadyIssue(law, seed, path)
+  const { history, broken } = shrink ? trimmed(subject, law, found) : found
+  return {
+    law: law.name,
+    says: law.says,
+    detail: broken.detail,
+    history,
+    timeline: timeline(interpret(subject, history)),
+    seed,
+    path: counterexamplePath ?? path,
+  }
+}
+
+/** The issue of a law that was broken once and not again: the type keeps something outside of its values. */
+function unsteadyIssue(law: Law, seed: number, path: string): Issue {
+  const history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
+  const detail = 'the same history broke it once and kept it once, so something outside of the values has changed'
+  return { law: law.name, says: law.says, detail, history, timeline: '', seed, path }
+}
+
+function historiesOf(subject: AnySubject, { stepsMax }: CheckOptions) {
+  return histories(subject.edits, stepsMax === undefined ? {} : { stepsMax })
+}
+
+// Takes away from a history each step that the fault does not need.
+//
+// The generator's own shrinking drops steps from the front and makes edits simpler, but leaves steps behind the fault. Left
+// out: anything but whole steps.
+
+/** A history that breaks a law, with what shows it. */
+export interface Fault {
+  readonly history: History<unknown>
+  readonly broken: Broken
+}
+
+/** The fault with as few steps as still break the same law, each tried alone, the last first. O(steps²) runs at most. */
+function trimmed(subject: AnySubject, law: Law, fault: Fault): Fault {
+  const { steps } = fault.history
+  for (let at = steps.length - 1; at >= 0; at--) {
+    const shorter = faultOf(subject, law, { ...fault.history, steps: [...steps.slice(0, at), ...steps.slice(at + 1)] })
+    if (shorter !== undefined) return trimmed(subject, law, shorter)
+  }
+  return fault
+}
+
+/** The fault of a history, if it breaks the law. */
+function faultOf(subject: AnySubject, law: Law, history: History<unknown>): Fault | undefined {
+  const [broken] = brokenLaws(interpret(subject, history), [law])
+  return broken === undefined ? undefined : { history, broken }
+}
+
+// Generates histories. They shrink: steps go, edits get simpler, clocks and seeds get smaller.
+
+/** How long the histories are. */
+export interface HistoryOptions {
+  /** The most steps of a history; 12 if left out. */
+  readonly stepsMax?: number
+}
+
+/**
+ * The histories of three replicas whose edits come from `edits`.
+ *
+ * Two in five are rounds of concurrent edits, each followed by a meeting and, in half of them, a compaction. In the others
+ * about two steps in five are edits; the rest sends deltas, late, again or out of order, lets replicas exchange all they
+ * hold, compacts, restarts and branches them. Half of all histories keep causal order, which is where an oracle has
+ * something to say.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { histories } from 'meldkit/laws'
+ *
+ * const [history] = fc.sample(histories(fc.constantFrom('a', 'b'), { stepsMax: 5 }), { numRuns: 1, seed: 1 })
+ * history.steps.length <= 5 // => true
+ * ```
+ */
+export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOptions = {}): Arbitrary<History<Op>> {
+  return fc.record({
+    steps: fc.oneof(
+      { weight: 3, arbitrary: fc.array(stepOf(edits), { minLength: 1, maxLength: stepsMax, size: 'max' }) },
+      { weight: 2, arbitrary: roundsOf(edits, stepsMax) },
+    ),
+    delivery: fc.constantFrom('causal' as const, 'any' as const),
+    seed: fc.nat(999),
+  })
+}
+
+/** Rounds of concurrent edits with a meeting after each: what goes wrong between an edit and a remove does so here. */
+function roundsOf<Op>(edits: Arbitrary<Op>, stepsMax: number): Arbitrary<readonly Step<Op>[]> {
+  const round = fc.tuple(
+    fc.array(editOf(edits, 1), { minLength: 1, maxLength: 3, size: 'max' }),
+    fc.array(compacting, { maxLength: 1 }),
+  )
+  return fc
+    .array(round, { minLength: 1, maxLength: 4, size: 'max' })
+    .map(rounds =>
+      rounds.flatMap(([round, after]): Step<Op>[] => [...round, { kind: 'meet' }, ...after]).slice(0, stepsMax),
+    )
+}
+
+function editOf<Op>(edits: Arbitrary<Op>, most: number): Arbitrary<Step<Op>> {
+  return fc
+    .tuple(
+      fc.nat(2),
+      fc.array(edits, { minLength: 1, maxLength: most, size: 'xsmall' }),
+      fc.option(fc.nat(3), { nil: undefined }),
+    )
+    .map(([at, ops, now]): Step<Op> => ({ kind: 'edit', at, ops, ...(now === undefined ? {} : { now }) }))
+}
+
+function stepOf<Op>(edits: Arbitrary<Op>): Arbitrary<Step<Op>> {
+  const at = fc.nat(2)
+  const reference = fc.nat(29)
+  const route = fc.constantFrom(...routes)
+  const all = (kind: 'merge' | 'load' | 'diff' | 'ask') => route.map(([from, to]): Step<Op> => ({ kind, from, to }))
+  const editing = editOf(edits, 3)
+  const sending = fc.record({
+    kind: fc.constant('send' as const),
+    to: at,
+    deltas: fc.array(reference, { minLength: 1, maxLength: 3, size: 'xsmall' }),
+    grouped: fc.boolean(),
+  })
+  return fc.oneof(
+    { weight: 10, arbitrary: editing },
+    { weight: 5, arbitrary: sending },
+    { weight: 3, arbitrary: fc.constant<Step<Op>>({ kind: 'meet' }) },
+    { weight: 2, arbitrary: all('merge') },
+    { weight: 2, arbitrary: all('diff') },
+    { weight: 1, arbitrary: compacting },
+    { weight: 1, arbitrary: all('ask') },
+    { weight: 1, arbitrary: all('load') },
+    { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), at }) },
+    { weight: 1, arbitrary: fc.record({ kind: fc.constant('branch' as const), at, version: reference }) },
+  )
+}
+
+const compacting = /* @__PURE__ */ fc.nat(2).map((at): Step<never> => ({ kind: 'compact', at }))
+
+const routes: readonly (readonly [from: number, to: number])[] = [
+  [0, 1],
+  [0, 2],
+  [1, 0],
+  [1, 2],
+  [2, 0],
+  [2, 1],
+]

@@ -1,0 +1,218 @@
+/**
+ * Draws the schedule of a seed. Each seed gets its own few kinds of faults (swarm testing): when everything fails at once,
+ * most of what is interesting never happens.
+ *
+ * @see Groce, Zhang, Eide, Chen & Regehr, "Swarm Testing" (ISSTA 2012). We differ: the strength of each fault is drawn, too.
+ */
+
+import { invariant, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import { type Draw, type Random, randomFrom, randomInt } from '../../core/base/random'
+import { type FaultKind, usualFaults } from './fault'
+import type { AnyScenario, Workload } from './scenario'
+import type { Action, ActionKind, Rates, Schedule } from './schedule'
+
+/** Faults of single messages and of clients, drawn as rates. */
+const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', 'retry'] as const
+/**
+ * The schedule of a seed. O(actions).
+ *
+ * @param seed a safe integer of at least 0.
+ * @throws InvariantError `argument` when the seed is not one, or the scenario has no nodes or more than 16.
+ *
+ * @example
+ * ```ts
+ * import { type Scenario, scheduleOf } from 'meldkit/simulate'
+ *
+ * const idle: Scenario<null> = { name: 'idle', protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }) }
+ * scheduleOf(idle, 7).nodes // => 3
+ * JSON.stringify(scheduleOf(idle, 7)) === JSON.stringify(scheduleOf(idle, 7)) // => true
+ * ```
+ */
+export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
+  const { nodes = 3, durationMs = 2000, workload } = scenario
+  invariant(Number.isInteger(nodes) && nodes >= 1 && nodes <= 16, 'argument', () => {
+    return `Scenario ${show(scenario.name)}: nodes must be a whole number from 1 to 16, got ${show(nodes)}.`
+  })
+  const draw = drawer(randomFrom(seed))
+  const allowed = allowedOf(scenario)
+  const span = drawSpan(draw, durationMs * 1000)
+  const faults = drawFaults(draw, actionsOf(scenario), nodes, span)
+  // Where days pass, messages are kept for afterwards.
+  const rates = drawRates(draw, allowed, faults.some(({ kind }) => kind === 'replay') ? 3277 : 0)
+  const requests = workload === undefined ? [] : drawRequests(draw, workload, allowed, nodes, span)
+  const actions = [...faults, ...requests].sort((a, b) => a.atUs - b.atUs)
+  return { seed, nodes, durationUs: durationMs * 1000, actions, rates }
+}
+
+/** The faults that make sense for a scenario, of those that it allows. */
+const allowedOf: (scenario: AnyScenario) => ReadonlySet<FaultKind> = /* @__PURE__ */ memoByIdentity(
+  ({ faults = usualFaults, wire, workload }: AnyScenario) =>
+    new Set(
+      faults.filter(kind => {
+        if (kind === 'corruption') return wire !== undefined
+        return kind === 'retry' || kind === 'abandon' ? workload !== undefined : true
+      }),
+    ),
+)
+
+/** Those of them that are actions of their own. */
+const actionsOf: (scenario: AnyScenario) => readonly ActionKind[] = /* @__PURE__ */ memoByIdentity(
+  (scenario: AnyScenario) =>
+    [...allowedOf(scenario)].filter(
+      kind => kind !== 'abandon' && !(rateKinds as readonly string[]).includes(kind),
+    ) as ActionKind[],
+)
+
+function drawRates(draw: Drawer, allowed: ReadonlySet<FaultKind>, replay: number): Rates {
+  const strengths = [655, 3277, 13107]
+  const rate = (kind: FaultKind) => (allowed.has(kind) && draw.below(2) === 0 ? draw.pick(strengths) : 0)
+  const loss = rate('loss')
+  const duplication = rate('duplication')
+  const reordering = rate('reordering')
+  const delay = rate('delay')
+  const corruption = rate('corruption')
+  const slowest = draw.pick([2000, 5000, 20_000])
+  return {
+    loss,
+    duplication,
+    reordering,
+    delay,
+    corruption,
+    replay,
+    networkUs: [200, slowest],
+    diskUs: [50, draw.pick([200, 2000, 10_000])],
+  }
+}
+
+/** When things happen: over the whole time, or crowded together, where they meet. */
+function drawSpan(draw: Drawer, durationUs: number): Span {
+  const most = Math.floor(durationUs * 0.9)
+  const lengthUs = Math.max(1, Math.floor(most / draw.pick([1, 4, 16])))
+  return { fromUs: draw.below(most - lengthUs + 1), lengthUs, durationUs }
+}
+
+function drawFaults(draw: Drawer, possible: readonly ActionKind[], nodes: number, span: Span): readonly Action[] {
+  const actions: Action[] = []
+  if (possible.length === 0) return actions
+  const kinds = draw.below(5)
+  for (let i = 0; i < kinds; i++) {
+    const kind = draw.pick(possible)
+    const times = 1 + draw.below(2)
+    for (let time = 0; time < times; time++) actions.push(drawFault(draw, kind, nodes, span))
+  }
+  return actions
+}
+
+function drawRequests(
+  draw: Drawer,
+  workload: Workload<unknown, unknown>,
+  allowed: ReadonlySet<FaultKind>,
+  nodes: number,
+  { fromUs, lengthUs, durationUs }: Span,
+): readonly Action[] {
+  const { clients = 3, operations = 8, timeoutMs = 200, request } = workload
+  const actions: Action[] = []
+  // Who may neither ask again nor give up waits for ever.
+  const [mayRetry, mayAbandon] = [allowed.has('retry'), allowed.has('abandon')]
+  const retriesOf = () => (!mayRetry ? 0 : mayAbandon ? draw.below(3) : 1000)
+  const ask = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
+    const made = draw.with((random: Random) => request(random, number))
+    actions.push({ atUs, kind: 'request', client, to: `n${1 + draw.below(nodes)}`, request: made, retries, patienceUs }) // biome-ignore format: one line
+  }
+  const patienceUs = mayRetry || mayAbandon ? timeoutMs * 1000 : 1e12
+  for (let i = 0; i < operations; i++) ask(i % clients, fromUs + draw.below(lengthUs), i, retriesOf(), patienceUs)
+  // When all is calm again, everything must be answered, also to clients that have waited for nothing yet.
+  for (let i = 0; i < 2; i++) ask(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
+  return actions
+}
+
+// Draws one fault of a kind: where, when, how long and how strong.
+
+/** When faults begin: from `fromUs` on, for `lengthUs`; and when all end. */
+export interface Span {
+  readonly fromUs: number
+  readonly lengthUs: number
+  readonly durationUs: number
+}
+
+/** One fault among `nodes` nodes that begins within the span. */
+function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, lengthUs, durationUs }: Span): Action {
+  const atUs = fromUs + draw.below(lengthUs)
+  const forUs = draw.between(1000, Math.max(1000, Math.floor(durationUs / 3)))
+  const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`)
+  const node = draw.pick(names)
+  const some = () => draw.shuffled(names).slice(0, 1 + draw.below(Math.max(1, nodes - 1)))
+  switch (kind) {
+    case 'clog':
+      return { atUs, kind, from: node, to: draw.pick(names), forUs }
+    case 'swizzle-clog':
+      return { atUs, kind, clog: draw.shuffled(names), unclog: draw.shuffled(names), forUs }
+    case 'partition':
+    case 'one-way':
+      return { atUs, kind, side: some(), forUs }
+    case 'ring':
+      return { atUs, kind, order: draw.shuffled(names), forUs }
+    case 'bridge': {
+      const [over = node, ...rest] = draw.shuffled(names)
+      return { atUs, kind, side: rest.slice(0, Math.ceil(rest.length / 2)), over, forUs }
+    }
+    case 'rollback':
+      return { atUs, kind, node, forUs, backUs: draw.between(1000, Math.max(1000, Math.floor(durationUs / 2))) }
+    case 'skew':
+      // In place from the start, up to a minute off.
+      return { atUs: 0, kind, node, byMs: draw.between(-60_000, 60_000) }
+    case 'jump':
+      return { atUs, kind, node, byMs: draw.pick([-3_600_000, -1000, -10, 10, 1000, 3_600_000, 31_536_000_000]) }
+    case 'drift':
+      return { atUs, kind, node, ppm: draw.pick([-200_000, -500, 500, 200_000]) }
+    case 'join':
+      return { atUs, kind }
+    case 'leave':
+    case 'replace':
+      return { atUs, kind, node }
+    case 'replay':
+      return { atUs, kind, days: draw.pick([1, 30, 400]) }
+    default:
+      return { atUs, kind, node, forUs } as Action
+  }
+}
+
+// Draws in a row from one generator: what `base/random` gives as values, kept in one place while a schedule is drawn.
+
+/** Draws one thing after another. */
+export interface Drawer {
+  /** A whole number from 0 to `count - 1`. */
+  below(count: number): number
+  /** A whole number from `least` to `most`. */
+  between(least: number, most: number): number
+  pick<Item>(items: readonly Item[]): Item
+  /** The items in another order. */
+  shuffled<Item>(items: readonly Item[]): readonly Item[]
+  /** Lets somebody else draw. */
+  with<Value>(draw: (random: Random) => Draw<Value>): Value
+}
+
+/** A drawer that starts at a generator. */
+function drawer(start: Random): Drawer {
+  let random = start
+  const below = (count: number) => {
+    const [value, next] = randomInt(random, count)
+    random = next
+    return value
+  }
+  return {
+    below,
+    between: (least, most) => least + below(most - least + 1),
+    pick: items => items[below(items.length)] as never,
+    shuffled(items) {
+      const order = items.map(item => [below(0x10000), item] as const)
+      return order.sort(([a], [b]) => a - b).map(([, item]) => item)
+    },
+    with(draw) {
+      const [value, next] = draw(random)
+      random = next
+      return value
+    },
+  }
+}

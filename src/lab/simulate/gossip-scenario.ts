@@ -1,0 +1,253 @@
+/**
+ * A whole scenario for a data type: the reference protocol, random edits and reads, and what strong eventual consistency asks.
+ *
+ * Left out: whether what replicas agree on is right. For that there are oracles, see `laws/`.
+ */
+import { memoByIdentity } from '../../core/base/memo'
+import { type Draw, type Random, randomInt, randomPick } from '../../core/base/random'
+import { hasSeen } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { plainOf, textOf } from '../../core/codec/plain'
+import type { Replica } from '../../replica/replica'
+import { view } from '../../replica/views/view'
+import type { AnyCrdt, Value } from '../../types/contract'
+import { type History, operationText } from '../check/history'
+import type { Verdict } from '../check/verdict'
+import { allFaults, type FaultKind } from './fault'
+import { type GossipOptions, gossip } from './gossip'
+import {
+  bytesOf,
+  type GossipAnswer,
+  type GossipMessage,
+  type GossipRecord,
+  type GossipRequest,
+  type GossipState,
+} from './gossip-state'
+import type { Cluster, Scenario } from './scenario'
+
+/** A data type with edits to try it by. */
+export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions<T, Op>, 'apply' | 'plain'> {
+  readonly name: string
+  readonly type: T
+  /** The edits as plain JSON, of which each is drawn; few, so that they meet. Or a function that draws the edit of a number. */
+  readonly edits: readonly Op[] | ((random: Random, number: number) => Draw<Op>)
+}
+
+/** What is tried. All faults if left out; the rest as in {@link Scenario} and {@link GossipOptions}. */
+export interface GossipScenarioOptions
+  extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
+    Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps'>> {
+  readonly clients?: number
+  readonly operations?: number
+}
+
+/** What {@link gossipScenario} makes. */
+export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
+  GossipState<T>,
+  GossipMessage,
+  GossipRequest<Op>,
+  GossipAnswer,
+  GossipRecord
+>
+
+/** The faults that take what was acknowledged and nobody else has: with them an edit may be lost. */
+const losing: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'leave', 'replace']
+/** The faults by which a node forgets that it wrote under its id. */
+const forging: readonly FaultKind[] = ['rollback', 'amnesia-same-id']
+
+/**
+ * A scenario in which a data type must converge under every fault.
+ *
+ * After every step: nodes that have seen the same dots hold the same canonical bytes and the same view, now and at any time
+ * before. Of the answers: reads that rest on the same dots show the same, and no two edits took one dot. When the faults
+ * have stopped: all nodes hold the same, and, where the scenario has no fault that takes a disk or a node for good, every
+ * acknowledged edit. With kept incarnations and faults by which a node forgets what it wrote, nothing is checked on the way,
+ * and nodes that found the fork need not agree any more.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet } from 'meldkit'
+ * import { gossipScenario } from 'meldkit/simulate'
+ *
+ * const tags = {
+ *   name: 'tags',
+ *   type: addWinsSet<string>(),
+ *   edits: [{ add: 'a' }, { add: 'b' }, { remove: 'a' }],
+ *   apply: (edit, { add, remove }) => (add === undefined ? edit.remove(remove) : edit.add(add)),
+ * }
+ * gossipScenario(tags, { faults: ['loss', 'crash'] }).name // => 'tags'
+ * ```
+ */
+export function gossipScenario<T extends AnyCrdt, Op>(
+  subject: GossipSubject<T, Op>,
+  options: GossipScenarioOptions = {},
+): GossipScenario<T, Op> {
+  const { name, type, apply, edits, plain = plainOf } = subject
+  const { everyMs, to, incarnation, clients, operations, ...rest } = options
+  const faults = options.faults ?? allFaults
+  const has = (kinds: readonly FaultKind[]) => faults.some(kind => kinds.includes(kind))
+  const holds = convergence(type, plain, incarnation === 'kept' ? 'durable' : 'replica')
+  // Two histories of one writer differ as soon as there are two, and until somebody meets both.
+  const isForged = incarnation === 'kept' && has(forging)
+  return {
+    name,
+    protocol: gossip(type, { apply, plain, ...present({ everyMs, to, incarnation }) }),
+    // Every node answers alone.
+    coreNodes: 1,
+    ...(isForged ? { settleSteps: 2000 } : { always: holds.always }),
+    ...rest,
+    faults,
+    workload: {
+      ...present({ clients, operations }),
+      request(random, number) {
+        const [isRead, next] = randomInt(random, 4)
+        if (isRead === 0) return [{ kind: 'read' }, next]
+        const [op, last] = typeof edits === 'function' ? edits(next, number) : randomPick(next, edits)
+        return [{ kind: 'edit', op }, last]
+      },
+      operation: request => (request.kind === 'read' ? { name: 'read' } : { name: 'edit', input: request.op }),
+      answer: ({ view: output, dot, seen }) => ({ seen, ...present({ output, dot }) }),
+    },
+    wire: {
+      encode: message => message.bytes,
+      decode(bytes) {
+        bytesOf(type).decode(bytes)
+        return { kind: 'state', bytes }
+      },
+    },
+    check: checkAnswers,
+    settled(cluster, history) {
+      if (isForged && [...cluster.values()].some(state => state.forked.length > 0)) return undefined
+      return holds.settled(cluster) ?? (has(losing) ? undefined : lostEdit(cluster, history))
+    },
+  }
+}
+
+/** The fields that are there. */
+function present<Fields extends object>(fields: Fields): { [Name in keyof Fields]?: NonNullable<Fields[Name]> } {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return Object.fromEntries(given) as { [Name in keyof Fields]?: NonNullable<Fields[Name]> }
+}
+
+// What strong eventual consistency asks of gossiping nodes: equal dots, equal bytes, equal views; and in the end equal dots.
+//
+// Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), definition 2.3.
+
+/** A version in the forms in which it is compared. */
+interface Held {
+  readonly node: string
+  readonly bytes: Uint8Array
+  readonly view: string
+}
+
+/** What was held in a run. */
+interface Known {
+  /** By the text of the dots seen, whoever held it first. */
+  readonly byDots: Map<string, Held>
+  /** By node, the version looked at last. */
+  readonly last: Map<string, unknown>
+}
+
+/** The two checks of a cluster, for a scenario. */
+export interface Convergence<T extends AnyCrdt> {
+  readonly always: (cluster: Cluster<GossipState<T>>, stepped: string) => string | undefined
+  readonly settled: (cluster: Cluster<GossipState<T>>) => string | undefined
+}
+
+/**
+ * The checks for a type whose views `plain` makes comparable. `of`: which version of a node counts; where an id outlives a
+ * crash, only what was durable, since the dots of what was not are given again.
+ */
+function convergence<T extends AnyCrdt>(
+  type: T,
+  plain: (view: Value<T>) => unknown,
+  of: 'replica' | 'durable',
+): Convergence<T> {
+  // The simulator has one cluster a run, which holds the newest states; with it goes what was held before.
+  const knownIn = memoByIdentity(
+    (_: Cluster<GossipState<T>>): Known => ({ byDots: new Map<string, Held>(), last: new Map<string, unknown>() }),
+  )
+  const heldBy = (node: string, replica: Replica<T>): Held => {
+    return { node, bytes: bytesOf(type).encode(replica), view: textOf(plain(view(type, replica))) }
+  }
+  const look = ({ byDots, last }: Known, node: string, state: GossipState<T>): string | undefined => {
+    const replica = state[of]
+    if (last.get(node) === replica) return undefined
+    last.set(node, replica)
+    const held = heldBy(node, replica)
+    const other = byDots.get(dotsOf(replica))
+    if (other === undefined) byDots.set(dotsOf(replica), held)
+    return other && difference(held, other)
+  }
+  return {
+    always(cluster, stepped) {
+      const known = knownIn(cluster)
+      for (const [node, state] of cluster) {
+        const wrong = node === stepped || !known.last.has(node) ? look(known, node, state) : undefined
+        if (wrong !== undefined) return wrong
+      }
+      return undefined
+    },
+    settled(cluster) {
+      const lacking = unsettled(cluster)
+      if (lacking !== undefined) return lacking
+      const [first, ...others] = [...cluster].map(([node, state]) => heldBy(node, state[of]))
+      return first && others.reduce<string | undefined>((found, held) => found ?? difference(held, first), undefined)
+    },
+  }
+}
+
+function difference(ours: Held, theirs: Held): string | undefined {
+  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'has, or had'}`
+  if (ours.view !== theirs.view) return `${who}, and shows ${ours.view} instead of ${theirs.view}.`
+  const isSame = ours.bytes.length === theirs.bytes.length && ours.bytes.every((byte, at) => byte === theirs.bytes[at])
+  return isSame ? undefined : `${who}, and shows the same, but encodes to other bytes.`
+}
+
+function unsettled(cluster: Cluster<GossipState<AnyCrdt>>): string | undefined {
+  const [first, ...others] = [...cluster]
+  if (first === undefined) return undefined
+  for (const [node, state] of cluster)
+    if (state.durable !== state.replica) return `${node} has not yet persisted what it knows.`
+  const [name, { replica }] = first
+  const behind = others.find(([, state]) => dotsOf(state.replica) !== dotsOf(replica))
+  if (behind === undefined) return undefined
+  return `${name} and ${behind[0]} have not seen the same: ${dotsOf(replica)} and ${dotsOf(behind[1].replica)}.`
+}
+
+const dotsOf = /* @__PURE__ */ memoByIdentity(({ seen: { ids, values } }: Replica<AnyCrdt>) =>
+  ids.map((id, i) => `${id}: ${(values[i] as readonly number[]).join('-')}`).join(', '),
+)
+
+/** The first acknowledged edit that some node lacks, as a complaint. */
+function lostEdit(cluster: Cluster<GossipState<AnyCrdt>>, history: History): string | undefined {
+  for (const operation of history) {
+    if (operation.outcome !== 'ok' || operation.dot === undefined) continue
+    const [id, counter] = operation.dot
+    for (const [node, { replica }] of cluster)
+      if (!hasSeen(replica.seen, id as ReplicaId, counter))
+        return `${node} lacks ${counter}@${id}, which was acknowledged. ${operationText(operation)}.`
+  }
+  return undefined
+}
+
+/** Whether answers that rest on the same dots are the same, and no dot was given to two edits. */
+function checkAnswers(history: History): Verdict {
+  const first = new Map<string, History[number]>()
+  const guarantee = 'strong eventual consistency'
+  for (const operation of history) {
+    const { outcome, dot, seen = {}, output } = operation
+    if (outcome !== 'ok' || (dot === undefined && output === undefined)) continue
+    const key = JSON.stringify(dot ?? Object.entries(seen))
+    const other = first.get(key)
+    first.set(key, other ?? operation)
+    if (other === undefined || (dot === undefined && textOf(output) === textOf(other.output))) continue
+    const [anomaly, what] =
+      dot === undefined
+        ? (['divergent read', 'Two reads rest on the same dots and show different views'] as const)
+        : (['dot used twice', `Two edits were acknowledged with one dot, ${dot[1]}@${dot[0]}`] as const)
+    const explanation = `${what}: ${operationText(other)}; ${operationText(operation)}.`
+    return { kind: 'violation', guarantee, steps: history.length, anomaly, operations: [other, operation], explanation }
+  }
+  return { kind: 'ok', guarantee, steps: history.length }
+}

@@ -1,0 +1,330 @@
+/**
+ * The reference protocol: every node holds a replica, and sends all of it to a peer again and again.
+ *
+ * The least that makes replicas of any data type agree, with everything done in the right order: an edit is persisted before
+ * it is answered, read or sent; one write is under way at a time; a node that may have lost something comes back under a new
+ * replica id. Left out: thrift. A node that sends states where deltas would do is easy to trust and costs a lot.
+ *
+ * Source: Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3, push.
+ */
+import { InvariantError } from '../../core/base/error'
+import type { Step } from '../../core/base/machine'
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, ok } from '../../core/base/outcome'
+import type { Moment, Protocol, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
+import { randomFrom, randomPick } from '../../core/base/random'
+import { highestOf, versionOf } from '../../core/clock/causal-context'
+import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
+import { DecodeError } from '../../core/codec/decode-error'
+import { plainOf } from '../../core/codec/plain'
+import { ForkedReplicaError } from '../../replica/chain'
+import { change } from '../../replica/change'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDeltaLog, type Replica, replica, replicaOf } from '../../replica/replica'
+import { view } from '../../replica/views/view'
+import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import {
+  bytesOf,
+  type GossipAnswer,
+  type GossipBytes,
+  type GossipMessage,
+  type GossipRecord,
+  type GossipRequest,
+  type GossipState,
+} from './gossip-state'
+
+/** How nodes gossip. */
+export interface GossipOptions<T extends AnyCrdt, Op> {
+  /** Makes an edit through the mutators of the type. */
+  readonly apply: (edit: Edit<T>, op: Op) => unknown
+  /** How long a node waits between two sendings; 50 ms if left out. */
+  readonly everyMs?: number
+  /** Whether it sends to one peer, drawn by lot, or to all; one if left out. */
+  readonly to?: 'one' | 'all'
+  /**
+   * Whether each start takes a new incarnation of the node's name, or goes on under the old replica id when no record is
+   * damaged; `fresh` if left out. Kept ids are safe as long as no disk forgets anything; they are here to show what then happens.
+   */
+  readonly incarnation?: 'fresh' | 'kept'
+  /** A view as plain data; `plainOf` if left out. */
+  readonly plain?: (view: Value<T>) => unknown
+}
+
+/** A gossiping node's machine, as the simulator and a shell of your own run it. */
+export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
+  GossipState<T>,
+  GossipMessage,
+  GossipRequest<Op>,
+  GossipAnswer,
+  GossipRecord
+>
+
+/**
+ * The protocol in which every node sends its whole replica to a peer every few milliseconds. For any data type.
+ *
+ * An acknowledged edit is on the disk of the node that answered, and on its way to the others: it outlives crashes, and a
+ * loss of that disk only if it was sent before. A retry with the same operation id does nothing again at the same node;
+ * another node does not know the id, so there the edit is made a second time. An edit that the type refuses has failed as far
+ * as that node goes; where a client has asked others before, it may have been made there.
+ *
+ * @throws InvariantError `replica-id` when a node's name, an incarnation apart, is not a replica id.
+ *
+ * @example
+ * ```ts
+ * import { operationId, pnCounter, view } from 'meldkit'
+ * import { runMachine } from 'meldkit/quorum'
+ * import { gossip } from 'meldkit/simulate'
+ *
+ * const Likes = pnCounter()
+ * const protocol = gossip(Likes, { apply: (likes, by: number) => likes.increment(by) })
+ * const moment = { wallMs: 1000, monotonicMs: 0, random: 7 }
+ * const { state, effects } = runMachine(protocol({ id: 'n1' }), [
+ *   { ...moment, kind: 'start', members: ['n1', 'n2'], epoch: 0, records: new Map(), damaged: [] },
+ *   { ...moment, kind: 'request', operation: operationId('client', 1), request: { kind: 'edit', op: 5 } },
+ *   { ...moment, kind: 'persisted', token: 1 },
+ *   { ...moment, kind: 'timer', timer: 'gossip' },
+ * ])
+ * view(Likes, state.durable) // => 5
+ * effects.map(effect => effect.kind) // => ['timer', 'persist', 'reply', 'timer', 'send']
+ * ```
+ *
+ * @see Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3. We differ: what is
+ *   sent is merged and never compared, so no order of versions is needed.
+ */
+export function gossip<T extends AnyCrdt, Op>(type: T, options: GossipOptions<T, Op>): GossipProtocol<T, Op> {
+  const { everyMs = 50, to = 'one', incarnation = 'fresh', apply, plain = plainOf } = options
+  const shared = {
+    type,
+    apply,
+    everyMs,
+    to,
+    incarnation,
+    plain,
+    ...bytesOf(type),
+  }
+  return ({ id }) => {
+    const context: Context<T, Op> = { ...shared, name: id }
+    const empty = replica(type, id)
+    return {
+      initial: {
+        members: [],
+        epoch: 0,
+        replica: empty,
+        durable: empty,
+        answers: new Map(),
+        waiting: [],
+        written: 0,
+        forked: [],
+      },
+      step: (state, event) => take(context, state, event),
+    }
+  }
+}
+
+function take<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>, event: Event<Op>): Next<T> {
+  if (event.kind === 'start') return start(context, event)
+  if (event.kind === 'timer') return { state, effects: [tick(context), ...sendings(context, state, event.random)] }
+  if (event.kind === 'message') return hear(context, state, event.message)
+  if (event.kind === 'members') return { state: joined(state, event.members, event.epoch), effects: [] }
+  if (event.kind === 'persisted') return written(context, state, event.token)
+  const { operation, request } = event
+  return request.kind === 'read'
+    ? { state, effects: [{ kind: 'reply', operation, outcome: ok(shown(context, state.durable)) }] }
+    : edit(context, state, operation, request.op, event)
+}
+
+/** The newest members count; older news may come later. */
+function joined<T extends AnyCrdt>(state: GossipState<T>, members: readonly string[], epoch: number): GossipState<T> {
+  return epoch < state.epoch ? state : { ...state, members, epoch }
+}
+
+// The steps of a gossiping node, one for each kind of event.
+
+type Effect = ProtocolEffect<GossipMessage, GossipAnswer, GossipRecord>
+
+/** What happens to a node. */
+export type Event<Op> = ProtocolEvent<GossipMessage, GossipRequest<Op>, GossipRecord>
+/** What comes of it. */
+export type Next<T extends AnyCrdt> = Step<GossipState<T>, Effect>
+
+/** A node's name, and what all nodes share. */
+export interface Context<T extends AnyCrdt, Op> extends GossipBytes<T> {
+  readonly name: string
+  readonly type: T
+  readonly apply: (edit: Edit<T>, op: Op) => unknown
+  readonly everyMs: number
+  readonly to: 'one' | 'all'
+  readonly incarnation: 'fresh' | 'kept'
+  readonly plain: (view: Value<T>) => unknown
+}
+
+/** The node starts: from the newest record that is whole, under its old id or a new one. */
+function start<T extends AnyCrdt, Op>(
+  context: Context<T, Op>,
+  { members, epoch, records, damaged, random }: Extract<Event<Op>, { kind: 'start' }>,
+): Next<T> {
+  const found = [...records.values()].sort((a, b) => b.number - a.number)
+  const past = found.find(record => decodedOr(context, record.bytes) !== undefined)
+  const isDamaged = damaged.length > 0 || past !== found[0]
+  const isNew = context.incarnation === 'fresh' || isDamaged
+  // Numbers of incarnations are drawn: what was lost may be the memory of the last one.
+  const id = isNew ? replicaId(context.name, 1 + random) : replicaId(past?.writer ?? context.name)
+  const from = past && context.decode(past.bytes)
+  const held = from === undefined || isNew ? replica(context.type, id, from) : replicaOf(id, from, emptyDeltaLog())
+  const state: GossipState<T> = {
+    members,
+    epoch,
+    replica: held,
+    durable: held,
+    answers: past?.answers ?? new Map(),
+    waiting: [],
+    written: past?.number ?? 0,
+    forked: past?.forked ?? [],
+  }
+  const notes: Effect[] = isDamaged ? [{ kind: 'note', note: 'damaged record' }] : []
+  return { state, effects: [tick(context), ...notes] }
+}
+
+/** A client edits; the answer waits for the disk. */
+function edit<T extends AnyCrdt, Op>(
+  context: Context<T, Op>,
+  state: GossipState<T>,
+  operation: OperationId,
+  op: Op,
+  { wallMs }: Moment,
+): Next<T> {
+  const { type, apply } = context
+  const { replica: before, answers } = state
+  const refuse = (reason: string): Next<T> => ({ state, effects: [reply(operation, failed(reason))] })
+  const known = answers.get(operation)
+  if (known !== undefined) {
+    const isOpen = state.waiting.includes(operation) || state.writing?.operations.includes(operation)
+    return { state, effects: isOpen ? [] : [reply(operation, ok(known))] }
+  }
+  if (state.forked.includes(before.id)) return refuse(`Replica ${before.id} has two histories and writes no more.`)
+  try {
+    const [after] = change(type, before, edit => void apply(edit, op), { now: Math.max(0, wallMs) })
+    const answer = answerOf(before, after)
+    const next = { ...state, replica: after, answers: new Map(answers).set(operation, answer) }
+    return flush(context, { ...next, waiting: [...state.waiting, operation] })
+  } catch (error) {
+    // The type refuses the edit, which has then changed nothing.
+    if (error instanceof InvariantError) return refuse(error.message)
+    throw error
+  }
+}
+
+/** Begins a write, unless one is under way or the disk holds everything. */
+function flush<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>): Next<T> {
+  const { replica: newest, durable, waiting: operations, answers, forked } = state
+  if (state.writing !== undefined) return { state, effects: [] }
+  if (newest === durable) {
+    return { state: { ...state, waiting: [] }, effects: operations.map(operation => answered(state, operation)) }
+  }
+  const number = state.written + 1
+  const value: GossipRecord = { number, writer: newest.id, bytes: context.encode(newest), answers, forked }
+  return {
+    state: { ...state, waiting: [], writing: { replica: newest, operations }, written: number },
+    effects: [{ kind: 'persist', token: number, key: `state-${number % 2}`, value }],
+  }
+}
+
+/** A write is done: its edits are answered, and what came meanwhile is written next. */
+function written<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>, token: number): Next<T> {
+  const { writing, ...rest } = state
+  if (writing === undefined || token !== state.written) return { state, effects: [] }
+  const next = flush(context, { ...rest, durable: writing.replica })
+  return {
+    state: next.state,
+    effects: [...writing.operations.map(operation => answered(state, operation)), ...next.effects],
+  }
+}
+
+/** A peer has sent its state. */
+function hear<T extends AnyCrdt, Op>(
+  context: Context<T, Op>,
+  state: GossipState<T>,
+  { bytes }: GossipMessage,
+): Next<T> {
+  const { replica: ours } = state
+  const theirs = decodedOr(context, bytes)
+  if (theirs === undefined) return { state, effects: [{ kind: 'note', note: 'damaged message' }] }
+  if (state.forked.some(id => isOther(ours, theirs, id as ReplicaId))) return { state, effects: [] }
+  // Nobody else writes under this id, and what was sent was on the disk before.
+  const isLost = highestOf(theirs.seen, ours.id) > highestOf(ours.seen, ours.id)
+  const notes: Effect[] = isLost ? [{ kind: 'note', note: 'own dots lost' }] : []
+  try {
+    const merged = merge(context.type, ours, theirs)
+    if (merged === ours) return { state, effects: notes }
+    const next = flush(context, { ...state, replica: merged })
+    return { state: next.state, effects: [...notes, ...next.effects] }
+  } catch (error) {
+    if (!(error instanceof ForkedReplicaError)) throw error
+    return {
+      state: { ...state, forked: [...state.forked, error.writer] },
+      effects: [...notes, { kind: 'note', note: 'fork' }],
+    }
+  }
+}
+
+/** Whether another version holds dots of a writer, and not the same changes as ours. */
+function isOther(ours: Delta<AnyCrdt>, theirs: Delta<AnyCrdt>, id: ReplicaId): boolean {
+  const runs = getOf(theirs.seen, id)
+  if (runs === undefined) return false
+  const text = ({ seen, chains }: Delta<AnyCrdt>) => JSON.stringify([getOf(seen, id), getOf(chains, id)])
+  return text(ours) !== text(theirs)
+}
+
+/** What the disk holds, for a peer or for all. */
+function sendings<T extends AnyCrdt, Op>(
+  { name, to, encode }: Context<T, Op>,
+  { members, durable }: GossipState<T>,
+  random: number,
+): readonly Effect[] {
+  const peers = members.filter(member => member !== name)
+  if (peers.length === 0 || durable.seen.ids.length === 0) return []
+  const message: GossipMessage = { kind: 'state', bytes: encode(durable) }
+  const chosen = to === 'all' ? peers : [randomPick(randomFrom(random), peers)[0]]
+  return chosen.map(peer => ({ kind: 'send', to: peer, message }))
+}
+
+/** The timer for the next sending. */
+function tick({ everyMs }: { readonly everyMs: number }): Effect {
+  return { kind: 'timer', timer: 'gossip', afterMs: everyMs }
+}
+
+function reply(operation: OperationId, outcome: Extract<Effect, { kind: 'reply' }>['outcome']): Effect {
+  return { kind: 'reply', operation, outcome }
+}
+
+function answered({ answers }: GossipState<AnyCrdt>, operation: OperationId): Effect {
+  return reply(operation, ok(answers.get(operation) as GossipAnswer))
+}
+
+function answerOf(before: Replica<AnyCrdt>, after: Replica<AnyCrdt>): GossipAnswer {
+  const seen = vectorOf(before)
+  return after === before ? { seen } : { seen, dot: [after.id, highestOf(after.seen, after.id)] }
+}
+
+/** The answer to a read. */
+function shown<T extends AnyCrdt>(
+  { type, plain }: { readonly type: T; readonly plain: (view: Value<T>) => unknown },
+  held: Replica<T>,
+): GossipAnswer {
+  return { view: plain(view(type, held)), seen: vectorOf(held) }
+}
+
+function vectorOf({ seen }: Replica<AnyCrdt>): Readonly<Record<string, number>> {
+  const { ids, values } = versionOf(seen)
+  return Object.fromEntries(ids.map((id, i) => [id, values[i] as number]))
+}
+
+function decodedOr<T extends AnyCrdt>({ decode }: GossipBytes<T>, bytes: Uint8Array): Delta<T> | undefined {
+  try {
+    return decode(bytes)
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * What others want to change here, as it is filtered before anything of it is taken in.
+ *
+ * One question for all guarantees, so that a rule holds however a change arrives: alone, in a whole state, or forwarded by others.
+ */
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  subtractContexts,
+} from '../core/clock/causal-context'
+import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
+import type { DotWithStamp, Writer } from '../core/codec/format'
+import { sizeWriter } from '../core/codec/size-writer'
+import type { Delta } from '../replica/replica'
+import type { AnyCrdt } from '../types/contract'
+import type { StructState } from '../types/struct'
+import type { DataClass } from './node-message'
+
+/** A change that somebody else wants to make. `Values` is what fields show, by name. */
+export interface IncomingChange<Values = { readonly [field: string]: unknown }> {
+  /** `members`: it changes which stores agree on strong data. */
+  readonly of: DataClass | 'weak' | 'strong' | 'quorum' | 'members'
+  /** The peer that sent it, which may have it from others. */
+  readonly from: string
+  /** The names of the stores that made it. */
+  readonly writers: readonly string[]
+  /** Every field that it would change. */
+  readonly data: readonly string[]
+  /** What these fields would show with it; of weak data, what the writer would show there. */
+  readonly value: Values
+}
+
+/** Values by field, each made when it is looked at: most rules need none. */
+export function shownBy(fields: readonly string[], look: (field: string) => unknown): IncomingChange['value'] {
+  const getters = fields.map(field => [field, { enumerable: true, get: () => look(field) }] as const)
+  return Object.defineProperties({}, Object.fromEntries(getters))
+}
+
+/**
+ * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only whether the peer may
+ * change these fields at all.
+ */
+export type ChangeFilter = (change: IncomingChange, isOfRights?: boolean) => string | undefined
+
+/** The part of a change that is about one field. */
+export function onlyOf(change: IncomingChange, field: string): IncomingChange {
+  return { ...change, data: [field], value: shownBy([field], () => change.value[field]) }
+}
+
+/**
+ * Describes what replicated data would gain by a merge: only what is new, with every field that differs after it.
+ *
+ * Who sends a change of others together with its removal leaves no difference, and yet nobody can add it any more. So with the `delta`
+ * that came, a field counts as well if something unseen is named there; and all fields do if the sender may have removed what others made.
+ */
+export function incomingOf(
+  of: DataClass,
+  from: string,
+  type: AnyCrdt,
+  before: Delta<AnyCrdt>,
+  after: Delta<AnyCrdt>,
+  delta?: Delta<AnyCrdt>,
+): IncomingChange {
+  const news = subtractContexts(after.seen, before.seen)
+  const writers = [...new Set(news.ids.map(id => replicaIdParts(id).name))]
+  const [old, next] = [before.state as StructState, after.state as StructState]
+  const changed = type.children.map((_, at) => old[at] !== next[at])
+  const changeOf = (are: readonly boolean[]): IncomingChange => {
+    const data = type.children.flatMap(([name], at) => (are[at] ? [name] : []))
+    const view = (field: string): unknown => {
+      const at = type.children.findIndex(([name]) => name === field)
+      return type.children[at]?.[1].view(next[at])
+    }
+    return { of, from, writers, data, value: shownBy(data, view) }
+  }
+  if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
+  const named = type.children.map(([, child], at) => dotsIn(child, (delta.state as StructState)[at]))
+  const touched = changed.map((is, at) => is || !contextsDisjoint(named[at] as CausalContext, news))
+  const isVague = type.children.some(([, child], at) => changed[at] && !namesDots(child))
+  // Who only forwards has removed nothing.
+  const isHidden = !isVague && writers.includes(from) && hasLost(news, named.reduce(joinContexts, emptyContext()), from)
+  return changeOf(isHidden ? changed.map(() => true) : touched)
+}
+
+/** Whether the latest change of somebody else shows nowhere. Earlier ones are mostly gone since their writer wrote again. */
+function hasLost(news: CausalContext, named: CausalContext, from: string): boolean {
+  return news.ids.some(id => replicaIdParts(id).name !== from && highestOf(news, id) > highestOf(named, id))
+}
+
+/** The types whose states name each change that stands. Texts, lists and counters do not: what is new may be theirs. */
+const naming =
+  /^(struct|openStruct|orMap|(lww|mv)Map|(lww|mv|max|min)Register|(add|remove)WinsSet|(en|dis)ableWinsFlag|presence)$/
+
+function namesDots({ tag, children }: AnyCrdt): boolean {
+  return naming.test(tag) && children.every(([, child]) => namesDots(child))
+}
+
+/** The dots that a state names one by one, live or gone. */
+function dotsIn(type: AnyCrdt, state: unknown): CausalContext {
+  let dots: CollectedDots
+  if (state === type.bottom) return emptyContext()
+  const writer: Writer = Object.assign(sizeWriter(), {
+    dot(id: ReplicaId, counter: number) {
+      dots = collectDot(dots, id, counter)
+    },
+    gone(id: ReplicaId, from: number, to: number) {
+      dots = collectDot(dots, id, from, to)
+    },
+    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, write: (entry: Entry, to: Writer) => void) {
+      for (const entry of entries) {
+        dots = collectDot(dots, entry.id, entry.counter)
+        if (entry.stamp >= 0) write(entry, writer)
+      }
+    },
+  })
+  type.write(writer, state)
+  return contextOfDots(dots)
+}

@@ -1,0 +1,212 @@
+/**
+ * Who lacks which fields, as nodes tell each other, and which writers never change some.
+ *
+ * A node that lacks fields synchronizes with nobody who has not answered what it says of that: who takes its copy for the whole would
+ * believe that the missing fields were emptied.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { replicaIdParts } from '../../core/clock/replica-id'
+import { mapReplicas } from '../../core/clock/replica-map'
+import { loggedDeltas, type Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { StructState } from '../../types/struct'
+import { note } from '../effects'
+import type { DataClass, PartialMessage } from '../node-message'
+import { classes } from '../node-message'
+import type { StepContext, Taken } from '../part'
+import { type Classes, tell } from '../replicated/class-data'
+import { followWriters, isIn, lacksFor, lacksOf, learn, setLacks, tellLacks, union } from '../replicated/hidden-fields'
+import { isSame, type PartialPeer, partialWith, peersOf, type Rights, syncWith } from '../replicated/partial-state'
+import { broughtBy, isReachable } from '../sync/queries'
+import type { PeerRole } from '../sync/sync'
+import { endCopies, share, unshare } from './partial-copies'
+import { endRetake, retake } from './take-snapshot'
+
+/** With how many peers known it is forgotten what those lack that are gone. */
+const peersMax = 1000
+
+/** A new connection. See `PeerEvent`. */
+export interface Connected extends Pick<Rights, 'peer' | 'role'> {
+  readonly hidden: readonly string[]
+  readonly denied: readonly string[] | undefined
+}
+
+/** A connection has opened. */
+export function connectPeer(context: StepContext, settings: Classes, { peer, role, hidden, denied }: Connected): void {
+  for (const of of classes) endRetake(context, settings[of], peer)
+  if (denied !== undefined) followRights(context, settings, { peer, role, denied: union(denied) })
+  // What a peer has said in a connection before, it may have said before this one was known here.
+  const lacks = context.partial.peers.get(peer)?.lacks ?? []
+  introduce(context, settings, peer, { role, denied: union(hidden), lacks, hidden: [], isSilent: lacks.length > 0 })
+}
+
+/** Tells a peer what is lacking here, and synchronizes the rest with it: at once if it knows that already. */
+function introduce(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
+  const { denied, lacks } = known
+  const told = lacksFor(context, settings, peer)
+  const isSilent = known.isSilent || !told.every(name => denied.includes(name))
+  meet(context, settings, peer, { ...known, hidden: union(denied, told, lacks), isSilent })
+  if (told.length > 0 || isSilent || context.partial.writers.size > 0) tellLacks(context, settings, peer, !isSilent)
+}
+
+/** Other fields are lacking here than before: all peers are told, and share others. */
+function refresh(context: StepContext, settings: Classes, except?: string): void {
+  const { peers } = context.partial
+  for (const name of new Set([
+    ...classes.flatMap(of =>
+      [...peersOf(context, of).keys()].filter(name => isReachable(syncWith(context, of, name), name)),
+    ),
+    ...peers.keys(),
+  ])) {
+    if (name === except) continue
+    const known = peers.get(name) ?? { role: roleOf(context, name), denied: [], lacks: [], hidden: [], isSilent: false }
+    if (known.isSilent) tellLacks(context, settings, name, false)
+    else introduce(context, settings, name, known)
+  }
+}
+
+/** A connection has closed. */
+export function disconnectPeer(context: StepContext, settings: Classes, peer: string): void {
+  const isFetching = classes.some(of => context[of].retake?.peer === peer && context[of].retake?.fewer !== undefined)
+  for (const of of classes) endRetake(context, settings[of], peer)
+  unshare(context, settings, peer)
+  if (isFetching) refresh(context, settings, peer)
+  const { peers } = context.partial
+  const known = peers.get(peer)
+  const isKept = known !== undefined && known.lacks.length > 0 && peers.size < peersMax
+  remember(context, peer, isKept ? { ...known, isSilent: true } : undefined)
+}
+
+/** A peer tells what it lacks, of its own accord or as an answer. */
+export function receivePartial(
+  context: StepContext,
+  settings: Classes,
+  from: string,
+  { isAnswer, lacks, writers }: PartialMessage,
+): void {
+  learn(
+    context,
+    writers.filter(({ writer }) => isBelieved(context, from, writer)),
+  )
+  const before = context.partial.peers.get(from)
+  const { role, denied } = before ?? { role: roleOf(context, from), denied: [] }
+  const hidden = union(denied, lacks, lacksFor(context, settings, from))
+  if (!isAnswer) tellLacks(context, settings, from, true)
+  if (before?.isSilent || !isSame(before?.hidden ?? [], hidden))
+    meet(context, settings, from, { role, denied, lacks, hidden, isSilent: false })
+}
+
+function roleOf(context: StepContext, peer: string): PeerRole | undefined {
+  return syncWith(context, 'eventual', peer).peers.get(peer)?.role
+}
+
+/** Whether nothing that a peer says of a class of data is heard yet. It is asked again, as the question may be lost. */
+export function isSilent(context: StepContext, settings: Classes, of: DataClass, from: string): boolean {
+  const { retake } = context[of]
+  if (retake?.fewer !== undefined) return retake.peer !== from
+  const { lacks, peers } = context.partial
+  if (!(peers.get(from)?.isSilent ?? lacks.length > 0)) return false
+  note(context, 'peer has not said what it lacks')
+  tellLacks(context, settings, from, false)
+  return true
+}
+
+/** The replica of a class was replaced by the copy of a peer, which may have other fields. */
+export function followCopy(context: StepContext, settings: Classes, { of, without }: Taken): void {
+  const { size } = context.partial.copies
+  if (without !== undefined) setLacks(context, settings, of, without)
+  endCopies(context, of)
+  // Else a server that is about to send more fields would hear that they are lacking, and leave them out.
+  if (without !== undefined || context.partial.copies.size < size) {
+    followWriters(context, settings)
+    refresh(context, settings)
+  }
+  const { rights } = context.partial
+  if (rights !== undefined && isReachable(syncWith(context, of, rights.peer), rights.peer))
+    followRights(context, settings, rights)
+}
+
+function meet(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
+  const { hidden, role } = known
+  remember(context, peer, hidden.length + context.partial.lacks.length > 0 ? known : undefined)
+  if (known.isSilent) unshare(context, settings, peer)
+  else share(context, settings, { kind: 'connected', peer, ...(role && { role }) }, hidden)
+}
+
+function remember(context: StepContext, peer: string, known: PartialPeer | undefined): void {
+  if (known === undefined && !context.partial.peers.has(peer)) return
+  const peers = new Map(context.partial.peers)
+  if (known === undefined) peers.delete(peer)
+  else peers.set(peer, known)
+  context.partial = partialWith(context.partial, { peers })
+}
+
+/** Nobody speaks for others that are here themselves. Of others, a peer is believed as it is with what it passes on of them. */
+function isBelieved(context: StepContext, from: string, writer: string): boolean {
+  const name = writer.split('#')[0] as string
+  return name === from || (name !== context.self && !peersOf(context, 'eventual').has(name))
+}
+
+/**
+ * A peer decides which fields this node can read. If they are others than before, its copy is taken: what is here has seen changes
+ * whose content in these fields it never had, or holds what must not be sent any more.
+ */
+function followRights(context: StepContext, settings: Classes, rights: Rights): void {
+  const { peer, role, denied } = rights
+  context.partial = partialWith(context.partial, { rights })
+  let isChanged = false
+  for (const of of classes) {
+    const before = lacksOf(context, settings, of)
+    const fields = denied.filter(name => isIn(settings, of, name))
+    const { replica } = context[of].sync
+    // A record that only a newer program can read would be lost.
+    const isKept = context.kept.some(key => key.startsWith(`${of}/`))
+    if (isSame(before, fields) || context[of].retake !== undefined || isKept) continue
+    isChanged = true
+    const more = before.filter(name => !fields.includes(name))
+    if (more.length === 0 && neverHeld(replica, settings[of].type, fields)) {
+      setLacks(context, settings, of, fields)
+      learn(
+        context,
+        ownWriters(context, of).map(writer => ({ writer, without: fields })),
+      )
+      continue
+    }
+    // What writers did who may have changed these fields is complete there only.
+    const isWhole = (id: string) => more.every(name => context.partial.writers.get(id)?.includes(name))
+    const awaited = mapReplicas(replica.seen, (runs, id) => (more.length === 0 || isWhole(id) ? undefined : runs))
+    tell(context, settings[of], { kind: 'connected', peer, role })
+    retake(context, settings[of], peer, undefined, { fields, awaited })
+  }
+  if (!isChanged) return
+  followWriters(context, settings)
+  refresh(context, settings, peer)
+}
+
+/** The writers that this node has used since its start: a page takes a new one each time it is hidden. */
+function ownWriters(context: StepContext, of: DataClass): readonly string[] {
+  const { sync } = context[of]
+  const made = subtractContexts(
+    sync.replica.seen,
+    broughtBy(sync, () => true),
+  ).ids
+  return made.filter(id => id !== sync.replica.id && replicaIdParts(id).name === context.self)
+}
+
+/** Whether no change of a replica concerns these fields, as far as its log tells. */
+function neverHeld({ seen, log }: Replica<AnyCrdt>, { children }: AnyCrdt, fields: readonly string[]): boolean {
+  const places = children.flatMap(([name], at) => (fields.includes(name) ? [at] : []))
+  let known: CausalContext = emptyContext()
+  for (const delta of loggedDeltas(log)) {
+    if (places.some(at => (delta.state as StructState)[at] !== children[at]?.[1].bottom)) return false
+    known = joinContexts(known, delta.seen)
+  }
+  return contextLeq(seen, known)
+}

@@ -1,0 +1,52 @@
+/**
+ * The code that replaces or copies a replica: after a rejected change, for retired writers, and for hidden fields.
+ *
+ * Most clients never need it, so a store loads it on first use. A local change calls it only when the state proves that it is loaded.
+ */
+
+import type { ReplicatedSettings } from '../replicated/settings'
+import type { SyncExtensions } from '../sync/extensions'
+import { follow, followAgain, followAny, receivePast, stopFollowing, takeEdition } from './follow-edition'
+import { followGain, permitted, tellCopies, tellCopy } from './partial-copies'
+import { connectPeer, disconnectPeer, followCopy, isSilent, receivePartial } from './partial-peers'
+import { beginEdition, beginPlanned, followMembers, planEdition, rememberAll } from './retire'
+import { receiveForRetake, receiveRejection, tellFetching } from './take-snapshot'
+
+/** The functions that the replicated part calls. */
+export const rebase = {
+  // Rejected changes
+  receiveRejection,
+  receiveForRetake,
+  tellFetching,
+  // Retired writers
+  planEdition,
+  beginPlanned,
+  beginEdition,
+  rememberAll,
+  followMembers,
+  follow,
+  followAny,
+  followAgain,
+  stopFollowing,
+  receivePast,
+  takeEdition,
+  // Hidden fields
+  connectPeer,
+  disconnectPeer,
+  receivePartial,
+  isSilent,
+  tellCopy,
+  tellCopies,
+  followCopy,
+  followGain,
+  permitted,
+} as const
+
+/** The code of replicated data that is loaded on first use. */
+export interface ReplicatedCode {
+  readonly sync: SyncExtensions
+  readonly rebase: () => typeof rebase
+}
+
+/** The settings of replicated data, with access to this module. */
+export type Replicated = ReplicatedSettings & ReplicatedCode

@@ -1,0 +1,337 @@
+/**
+ * One class of data in the steps of a node: local changes, what its sync machine asks for, and when what is new is written.
+ */
+
+import type { OperationId } from '../../core/base/operation-id'
+import { operationId } from '../../core/base/operation-id'
+import { failed, type Outcome, ok } from '../../core/base/outcome'
+import { type CausalContext, highestOf } from '../../core/clock/causal-context'
+import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { merge } from '../../replica/merge'
+import { reconcile } from '../../replica/reconcile'
+import { type Delta, deltaOf, type Replica, replica } from '../../replica/replica'
+import { view } from '../../replica/views/view'
+import type { AnyCrdt } from '../../types/contract'
+import { cancelTimer, note, persist, send, setTimer } from '../effects'
+import { votersOf } from '../members'
+import type { NodeReply } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from '../sync/sync'
+import type { ClassState, Retired } from './class-state'
+import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
+import { editionOf } from './edition'
+import { load, numbersOf } from './load'
+import { withoutFields } from './partial-type'
+
+/** What a class of data is made of. */
+export interface ClassSettings {
+  readonly of: DataClass
+  readonly type: AnyCrdt
+  // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
+  readonly machine: SyncMachine<AnyCrdt, any>
+  /** The same for another type, such as one with fewer fields. */
+  // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
+  readonly machineOf: (type: AnyCrdt, canApply?: SyncOptions<AnyCrdt>['canApply']) => SyncMachine<AnyCrdt, any>
+  /** Whether changes of others are filtered here. */
+  readonly isFiltering: boolean
+  readonly groupMs: number
+  /** Whether nothing is kept: there is no disk. */
+  readonly isVolatile: boolean
+  /** See `SyncOptions`. */
+  readonly isReliable: boolean
+  /** Whether its writers are never retired. */
+  readonly isLasting: boolean
+}
+
+/** What happens to a sync machine, but for the moment of it. */
+export type Told = SyncEvent<AnyCrdt> extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+
+/** Reads what is on disk, in the hands of a writer that is new: even incarnations are eventual, odd ones causal. */
+export function startClass(
+  context: StepContext,
+  settings: ClassSettings,
+  records: ReadonlyMap<string, Uint8Array>,
+  damaged: readonly string[],
+): void {
+  const { of, type } = settings
+  const loaded = load(type, of, records, damaged)
+  const writer = writerIn(context, of, context.life)
+  const own = replica(type, writer, withoutFields(type, loaded.version, context.partial.lacks))
+  const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
+  context[of] = { ...classOf(settings.machine.initial as SyncView<AnyCrdt>, disk), retired: storedPasts(of, records) }
+  for (const key of loaded.marks) persist(context, key, new Uint8Array())
+  for (const key of loaded.useless) persist(context, key, undefined)
+  if (loaded.kept.length > 0) {
+    context.kept = [...context.kept, ...loaded.kept]
+    note(context, `${of} record kept`)
+  }
+  if (loaded.damaged.length > 0) {
+    context.damaged = [...context.damaged, ...loaded.damaged]
+    note(context, `${of} record damaged`)
+  }
+  tell(context, settings, {
+    kind: 'start',
+    replica: own,
+    members: votersOf(context.members),
+    epoch: context.members.epoch,
+  })
+  if (loaded.isScattered) write(context, settings)
+}
+
+function storedPasts(of: DataClass, records: ReadonlyMap<string, Uint8Array>): ClassState<AnyCrdt>['retired'] {
+  const numbers = numbersOf(pastKey(of, ''), [...records.keys()])
+  if (numbers.length === 0) return nobodyRetired
+  return { ...nobodyRetired, pasts: new Map(numbers.map(each => [each, records.get(pastKey(of, each)) as Uint8Array])) }
+}
+
+/** The key of a record of what was parted from a version. */
+export function pastKey(of: DataClass, number: number | ''): string {
+  return `${of}/past/${number}`
+}
+
+/** The writer of a class in a life. */
+export function writerIn({ self }: StepContext, of: DataClass, life: number): ReplicaId {
+  return replicaId(self, 2 * life + (of === 'causal' ? 1 : 0))
+}
+
+/** The state of a class before the start. */
+export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] {
+  return classOf(machine.initial as SyncView<AnyCrdt>, emptyDisk())
+}
+
+/** Lets the sync machine hear something, made for this call, and does what it asks for. */
+export function tell(context: StepContext, settings: ClassSettings, told: Told): void {
+  hear(context, settings, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
+}
+
+/** The same for an event that has its moment. */
+export function hear(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
+  const { of, machine } = settings
+  const { sync, disk } = context[of]
+  const step = machine.step(sync, event)
+  context[of] = classWith(context[of], step.state as SyncView<AnyCrdt>, disk)
+  for (const effect of step.effects) {
+    if (effect.kind === 'joined') keep(context, settings, effect.delta, effect.bytes)
+    else if (effect.kind === 'rejected') context.rejected.push({ of, told: effect })
+    else carryOut(context, of, 'sync', effect)
+  }
+}
+
+/** Does what a sync machine asks for, but for what concerns the data. `machine` identifies it in its timers. */
+export function carryOut(
+  context: StepContext,
+  of: DataClass,
+  machine: MachineName,
+  effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' | 'rejected' }>,
+): void {
+  switch (effect.kind) {
+    case 'send':
+      if (!('to' in effect.message && isHeldBack(context[of].retired, effect.to)))
+        send(context, effect.to, { to: of, sync: effect.message })
+      break
+    case 'broadcast': {
+      const { to, lives, message } = effect
+      if (context[of].retired.coming === undefined) context.effects.push({ kind: 'broadcast', of, to, lives, message })
+      else
+        to.forEach((peer, i) => {
+          carryOut(context, of, machine, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
+        })
+      break
+    }
+    case 'timer':
+      setTimer(context, [of, machine, effect.timer], effect.afterMs)
+      break
+    case 'cancel':
+      cancelTimer(context, [of, machine, effect.timer])
+      break
+    case 'refused':
+      note(context, 'sync message refused')
+      context.effects.push({ kind: 'disconnect', peer: effect.from, reason: effect.reason })
+      break
+    case 'note':
+      context.effects.push(effect)
+  }
+}
+
+/**
+ * Whether a peer gets no data yet, because it has taken this replica for new. A replica that receives the first data of another edition
+ * restarts, and then all peers know its edition.
+ */
+function isHeldBack({ coming, apart }: Retired, peer: string): boolean {
+  return coming !== undefined && coming.peer !== peer && (apart.has(peer) || editionOf(coming.seen) !== '')
+}
+
+/** The state of a class that begins. */
+export function classOf(sync: SyncView<AnyCrdt>, disk: ClassState<AnyCrdt>['disk']): ClassState<AnyCrdt> {
+  return { sync, disk, compactedDots: 0, retake: undefined, givenUp: none, row: undefined, told: none, retired: nobodyRetired } // biome-ignore format: one line
+}
+
+/** Nothing is written into it. */
+const none: readonly never[] = []
+const noEntries: ReadonlyMap<never, never> = new Map<never, never>()
+const nobodyRetired: ClassState<AnyCrdt>['retired'] = {
+  pasts: noEntries,
+  planned: undefined,
+  apart: noEntries,
+  isMet: false,
+  coming: undefined,
+  waitsMs: 0,
+  owed: undefined,
+  aside: none,
+}
+
+/** The same class with what changes most often. Written out, so that all share a hidden class. */
+function classWith(
+  { compactedDots, retake, givenUp, row, told, retired }: ClassState<AnyCrdt>,
+  sync: SyncView<AnyCrdt>,
+  disk: ClassState<AnyCrdt>['disk'],
+): ClassState<AnyCrdt> {
+  return { sync, disk, compactedDots, retake, givenUp, row, told, retired }
+}
+
+/** What is new is written with what comes in the next moments, or behind the write that is under way. */
+function keep(
+  context: StepContext,
+  settings: ClassSettings,
+  delta: Delta<AnyCrdt>,
+  bytes: Uint8Array | undefined,
+): void {
+  const { of, groupMs, isVolatile } = settings
+  const { sync, disk } = context[of]
+  if (context.partial.copies.size > 0) context.gained.push({ of, delta })
+  if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
+    // Nothing is safer than it is now.
+    const { seen } = sync.replica
+    context[of] = classWith(context[of], sync, savedAt(disk, seen))
+    const { wallMs, monotonicMs, random } = context.moment
+    hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
+    return
+  }
+  if (disk.gathered === undefined && disk.writing === undefined) {
+    setTimer(context, [of, 'disk'], groupMs)
+  }
+  context[of] = classWith(context[of], sync, gather(disk, delta, bytes, isVolatile))
+}
+
+/** Why a local change is refused; undefined if it is not. */
+type ProblemOf = (delta: Delta<AnyCrdt>, before: Delta<AnyCrdt>, after: Delta<AnyCrdt>) => string | undefined
+
+/**
+ * A local change: all of it, or nothing when it throws or does nothing.
+ *
+ * @param problemOf why other stores could not be sent it, or this one not hold it; undefined if they can.
+ */
+export function changeClass(
+  context: StepContext,
+  settings: ClassSettings,
+  asked: OperationId,
+  make: (before: Replica<AnyCrdt>) => readonly [Replica<AnyCrdt>, Delta<AnyCrdt>],
+  problemOf: ProblemOf = () => undefined,
+): void {
+  const before = context[settings.of].sync.replica
+  let made: ReturnType<typeof make>
+  try {
+    made = make(before)
+  } catch (error) {
+    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(`The change threw: ${String(error)}`) })
+    return
+  }
+  const [next, delta] = made
+  const problem = next === before ? undefined : problemOf(delta, before, next)
+  if (problem !== undefined) {
+    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
+    return
+  }
+  if (next !== before) keepOwn(context, settings, next, delta)
+  context.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
+}
+
+/** What was exported elsewhere is new here and goes on to others, or is a fork and joined by nobody. */
+export function joinClass(
+  context: StepContext,
+  settings: ClassSettings,
+  asked: OperationId,
+  delta: Delta<AnyCrdt>,
+  problemOf: ProblemOf,
+): void {
+  const { replica: before } = context[settings.of].sync
+  let outcome: Outcome<NodeReply> = ok({ kind: 'changed', operation: undefined })
+  try {
+    const next = merge(settings.type, before, delta)
+    const problem = next === before ? undefined : problemOf(delta, before, next)
+    if (problem !== undefined) outcome = failed(problem)
+    else if (next !== before) keepOwn(context, settings, next, delta)
+  } catch (error) {
+    outcome = failed(String(error))
+  }
+  context.effects.push({ kind: 'reply', operation: asked, outcome })
+}
+
+/** A change that the node itself has made, or takes over as it was sent by `from`, is told and kept. */
+export function keepOwn(
+  context: StepContext,
+  settings: ClassSettings,
+  next: StepContext['eventual']['sync']['replica'],
+  delta: Delta<AnyCrdt>,
+  from?: string,
+): void {
+  const { id, seen } = next
+  // Not when what came from outside is joined: no change of this writer has seen that.
+  if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
+    context.past = seen
+  tell(context, settings, { kind: 'made', replica: next, delta, from })
+  keep(context, settings, delta, undefined)
+}
+
+function changed(id: ReplicaId, before: CausalContext, after: CausalContext): NodeReply {
+  const last = highestOf(after, id)
+  return { kind: 'changed', operation: last === highestOf(before, id) ? undefined : operationId(id, last) }
+}
+
+/** Writes what has gathered, unless a write is under way. */
+export function write(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
+  const { sync, disk } = context[of]
+  const next = nextRecord(type, disk, isVolatile)
+  if (next === undefined) return
+  const { record, bytes, replaced } = next
+  const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
+  context[of] = classWith(context[of], sync, writingOf(disk, { token, record, replaced, seen: sync.replica.seen }))
+}
+
+/** All writes up to a token are on disk. */
+export function saved(context: StepContext, settings: ClassSettings, token: number): void {
+  const { of } = settings
+  const { sync, disk } = context[of]
+  const { writing } = disk
+  if (writing === undefined || writing.token > token) return
+  context[of] = classWith(context[of], sync, written(disk, writing))
+  // Only now: a crash that takes the new record must leave the old ones.
+  for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)
+  tell(context, settings, { kind: 'saved', seen: writing.seen })
+  write(context, settings)
+}
+
+/** The classes of data of a node. */
+export type Classes = { readonly [Of in DataClass]: ClassSettings }
+
+/** A sync machine of a class: the main one, the one that fetches a snapshot, or that of the partial copy with this number. */
+export type MachineName = 'sync' | 'retake' | number
+
+/**
+ * The replica with what only `ghost`, a removed member, had: as one change under fresh dots, so that nothing compacted returns.
+ * Elements of sequences whose neighbours were compacted away are left out.
+ *
+ * Were the ghost joined, the view would be another one; the edits that lead to it are what the ghost has to offer. What it still shows of
+ * dots that were seen here is removed by the join. To undo and redo its changes would not do: an undo looks for the rows of its
+ * own writer, and a redo would write under a name that was given up.
+ *
+ * @param replica has taken in what the others have.
+ */
+export function offerAgain<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  ghost: Delta<T>,
+): readonly [Replica<T>, Delta<T>] {
+  return reconcile(type, replica, view(type, merge(type, deltaOf(replica), ghost)))
+}

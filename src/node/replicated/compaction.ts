@@ -1,0 +1,81 @@
+/**
+ * When a node compacts a class of data: what all members have on disk needs no marks any more.
+ *
+ * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`), and what is
+ * stable (`core/clock/matrix-clock.ts`).
+ */
+
+import { contextOf, countDots } from '../../core/clock/causal-context'
+import { stableVector } from '../../core/clock/matrix-clock'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { copyReplicaMap } from '../../core/clock/replica-map'
+import { compact } from '../../replica/compact'
+import type { AnyCrdt, Horizon } from '../../types/contract'
+import { note, setTimer } from '../effects'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import { isReachable } from '../sync/queries'
+import { type ClassSettings, keepOwn } from './class-data'
+import type { ReplicatedSettings } from './settings'
+
+/** A member that was not heard for so long does not count as the one that compacts. */
+const heardWithinMs = 10_000
+
+/** Compacts, if this node is to do it and enough has become stable since the last time. */
+export function compactClass(
+  context: StepContext,
+  settings: ClassSettings,
+  { compactDots: dotsMin, isReliable }: Pick<ReplicatedSettings, 'compactDots' | 'isReliable'>,
+): void {
+  const { of, type } = settings
+  const { members } = context
+  const { sync, compactedDots } = context[of]
+  // In a joint epoch a member may be on its way that has nothing yet.
+  if (members.next !== undefined || !isFirst(context, settings, isReliable)) return
+  const stable = stableVector(sync.matrix, { epoch: members.epoch, members: members.members as readonly ReplicaId[] })
+  const stableDots = countDots(contextOf(stable))
+  if (stableDots < compactedDots + dotsMin) return
+  context[of] = { ...context[of], compactedDots: stableDots }
+  const [next, delta] = compact(keepingTombstones(type), sync.replica, stable)
+  if (next === sync.replica) return
+  note(context, 'compacted')
+  keepOwn(context, settings, next, delta)
+}
+
+/** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
+function keepingTombstones(type: AnyCrdt): AnyCrdt {
+  const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true })
+  return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
+}
+
+/** Looks later whether something can be compacted, if a class of data has changed. */
+export function followGrowth(
+  context: StepContext,
+  { compactMs }: Pick<ReplicatedSettings, 'compactMs'>,
+  before: NodeState,
+): void {
+  const isSame = context.eventual.sync.replica === before.eventual.sync.replica
+  if (isSame && context.causal.sync.replica === before.causal.sync.replica) return
+  compactLater(context, compactMs)
+}
+
+/** Sets the timer, unless it runs. */
+export function compactLater(context: StepContext, compactMs: number): void {
+  if (context.isCompacting) return
+  context.isCompacting = true
+  setTimer(context, ['replicated', 'compact'], compactMs)
+}
+
+/** Whether no member of a smaller name is there. */
+function isFirst(
+  { self, members, moment, ...context }: StepContext,
+  { of }: ClassSettings,
+  isReliable: boolean,
+): boolean {
+  if (!members.members.includes(self)) return false
+  return members.members.every(name => {
+    if (isReliable) return name >= self || !isReachable(context[of].sync, name)
+    const heardMs = context[of].sync.peers.get(name)?.heardMs
+    return name >= self || heardMs === undefined || heardMs < moment.monotonicMs - heardWithinMs
+  })
+}

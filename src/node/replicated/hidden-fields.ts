@@ -1,0 +1,120 @@
+/**
+ * The fields that this node lacks, and the writers that never change some fields.
+ *
+ * Local changes and imports need this at once. Left out: syncing with peers that have other fields (`node/rebase/partial-peers.ts`).
+ */
+
+import type { Delta } from '../../replica/replica'
+import { emptyDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { persist, send } from '../effects'
+import type { ReplicatedRequest } from '../node-event'
+import type { DataClass, PartialMessage } from '../node-message'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { encodePartial, partialRecord, readRecord } from '../wire/partial-codec'
+import type { Classes, ClassSettings } from './class-data'
+import { tell } from './class-data'
+import { emptyPartial, isSame, partialWith } from './partial-state'
+import { withoutFields } from './partial-type'
+
+/** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
+const writersMax = 1000
+
+/** Reads what this node lacks. Storages of earlier releases say nothing: they lack nothing. */
+export function startPartial(context: StepContext, records: ReadonlyMap<string, Uint8Array>): void {
+  context.partial = { ...emptyPartial(), ...readRecord(records.get(partialRecord)) }
+}
+
+/** After each step: a new life writes under new names, and its changes never concern what it lacks. */
+export function followWriters(context: StepContext, settings: Classes): void {
+  if (context.partial.lacks.length === 0) return
+  const own = classes.map(of => ({ writer: context[of].sync.replica.id, without: lacksOf(context, settings, of) }))
+  if (!learn(context, own)) return
+  for (const [name, { isSilent }] of context.partial.peers) if (!isSilent) tellLacks(context, settings, name, true)
+}
+
+export function tellLacks(context: StepContext, settings: Classes, to: string, isAnswer: boolean): void {
+  const lacks = lacksFor(context, settings, to)
+  const { writers } = context.partial
+  const told = Array.from(writers, ([writer, without]) => ({ writer, without }))
+  send(context, to, { to: 'partial', isAnswer, lacks, writers: told })
+}
+
+/** Remembers which fields writers never change, and returns whether that is news. It stays true: who gets more fields takes a new name. */
+export function learn(context: StepContext, told: PartialMessage['writers']): boolean {
+  const writers = new Map(context.partial.writers)
+  const news = told.filter(({ writer, without }) => !without.every(name => writers.get(writer)?.includes(name)))
+  if (news.length === 0) return false
+  for (const { writer, without } of news) writers.set(writer, union(writers.get(writer) ?? [], without))
+  context.partial = partialWith(context.partial, { writers: new Map([...writers].slice(-writersMax)) })
+  if (context.partial.lacks.length > 0) persist(context, partialRecord, encodePartial(context.partial))
+  return true
+}
+
+/** The fields of a class that this node lacks. */
+export function lacksOf({ partial }: StepContext, settings: Classes, of: DataClass): readonly string[] {
+  return partial.lacks.filter(name => isIn(settings, of, name))
+}
+
+export const isIn = (settings: Classes, of: DataClass, name: string): boolean =>
+  settings[of].type.children.some(([field]) => field === name)
+
+/**
+ * The fields that this node lacks as far as a peer is concerned: not those whose copy it fetches there, but those that it may not read
+ * any more.
+ */
+export function lacksFor(context: StepContext, settings: Classes, peer: string): readonly string[] {
+  return classes.flatMap(of => {
+    const { retake } = context[of]
+    return retake?.peer === peer ? [] : union(lacksOf(context, settings, of), retake?.fewer?.fields ?? [])
+  })
+}
+
+export function setLacks(context: StepContext, settings: Classes, of: DataClass, denied: readonly string[]): void {
+  const others = context.partial.lacks.filter(name => !isIn(settings, of, name))
+  const lacks = union(
+    others,
+    denied.filter(name => isIn(settings, of, name)),
+  )
+  if (isSame(lacks, context.partial.lacks)) return
+  context.partial = partialWith(context.partial, { lacks })
+  persist(context, partialRecord, lacks.length === 0 ? undefined : encodePartial(context.partial))
+}
+
+/**
+ * What comes from elsewhere without what is lacking here. The last life of a store may have lacked more than is known here: then this one
+ * does, too.
+ */
+export function joinable(
+  context: StepContext,
+  settings: Classes,
+  asked: Extract<ReplicatedRequest, { kind: 'join' }>,
+): Delta<AnyCrdt> {
+  const { of, delta, without = [] } = asked
+  const { type } = settings[of]
+  const more = without.filter(name => !context.partial.lacks.includes(name))
+  if (more.some(name => isIn(settings, of, name))) {
+    setLacks(context, settings, of, union(context.partial.lacks, more))
+    const replica = withoutFields(type, context[of].sync.replica, context.partial.lacks)
+    tell(context, settings[of], { kind: 'made', replica, delta: emptyDelta(type) })
+  }
+  return withoutFields(type, delta, context.partial.lacks)
+}
+
+/** Why a local change is not made: others would not get it. */
+export function lackingProblem(
+  { partial }: StepContext,
+  { type }: ClassSettings,
+  delta: Delta<AnyCrdt>,
+): string | undefined {
+  const name = partial.lacks.find((_, i) => withoutFields(type, delta, partial.lacks.slice(i, i + 1)) !== delta)
+  return (
+    name && `${name}: it cannot be changed here, since this store cannot read it. Ask its server for the permission.`
+  )
+}
+
+/** All names of some lists, ascending. */
+export function union(...lists: readonly (readonly string[])[]): readonly string[] {
+  return [...new Set(lists.flat())].sort()
+}

@@ -1,0 +1,163 @@
+/**
+ * What of a class of data is found on disk at the start: joined, or kept for a newer program, or left out as damaged.
+ */
+import { invariant } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import { DecodeError } from '../../core/codec/decode-error'
+import { isWhole } from '../../core/codec/envelope'
+import type { Limits } from '../../core/codec/format'
+import { decode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../node-message'
+import type { ClassDisk, DiskRecord } from './class-state'
+import { emptyDisk, recordKey, recordOf } from './disk'
+
+/** A start that finds more records than this writes the whole state as one. */
+const recordsMax = 64
+
+/** What was found on disk at the start. */
+export interface Loaded<T extends AnyCrdt> {
+  readonly version: Delta<T>
+  readonly disk: ClassDisk<T>
+  /** Keys of records that could not be read. */
+  readonly damaged: readonly string[]
+  /** Keys of records that are whole, but only a newer program can read, and of causal ones that may build on them. */
+  readonly kept: readonly string[]
+  /** Keys of records that are of no use. */
+  readonly useless: readonly string[]
+  /** Keys of marks that are to be made: nothing that is written from now on builds on these records. */
+  readonly marks: readonly string[]
+  /** Whether the whole had better be written anew. */
+  readonly isScattered: boolean
+}
+
+/** While records are read. */
+interface Loading<T extends AnyCrdt> {
+  version: Delta<T>
+  readonly found: DiskRecord<T>[]
+  readonly damaged: string[]
+  readonly kept: number[]
+  readonly useless: string[]
+}
+
+/**
+ * Reads and joins all records of a class, but for those of a newer schema, which stay as they are.
+ *
+ * Each key is written once and then deleted. So of a torn write nothing is there, and a record that is there although it is called torn
+ * was being deleted: it is whole.
+ *
+ * A causal record that comes after a damaged one might hold effects without their causes, and so might one after a kept one. What
+ * a program writes that could not read the kept ones does not build on them, which marks say; so marked ones are read last.
+ *
+ * @throws InvariantError `schema` when a record is of another type.
+ */
+export function load<T extends AnyCrdt>(
+  type: T,
+  of: DataClass,
+  records: ReadonlyMap<string, Uint8Array>,
+  torn: readonly string[],
+): Loaded<T> {
+  const keys = [...records.keys(), ...torn]
+  if (keys.length === 0) return nothingFor(type) as Loaded<T>
+  const wholes = numbersOf(recordKey(of, '', true), keys)
+  const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
+  const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
+  const start = wholes.findLast(number => isReadable(type, keyOf(number), records)) ?? 0
+  const numbers = all.filter(number => number >= start)
+  const marked = numbersOf(markKey(of, ''), keys)
+  const loading: Loading<T> = { version: emptyDelta(type), found: [], damaged: [], kept: [], useless: [] }
+  const first = numbers.filter(number => !marked.includes(number))
+  const last = numbers.filter(number => marked.includes(number))
+  for (const some of [first, last]) readAll(type, of, some, keyOf, records, loading)
+  const { version, found, damaged, kept, useless } = loading
+  const replaced = all.filter(number => number < start).map(keyOf)
+  const unmarked = marked.filter(number => !kept.includes(number))
+  return {
+    version,
+    disk: {
+      gathered: undefined,
+      writing: undefined,
+      records: found.sort((a, b) => a.number - b.number),
+      next: (all.at(-1) ?? 0) + 1,
+      saved: version.seen,
+      isReplaced: false,
+    },
+    damaged,
+    kept: kept.map(keyOf),
+    useless: [...damaged, ...useless, ...replaced, ...unmarked.map(number => markKey(of, number))],
+    marks: of === 'causal' ? kept.filter(number => !marked.includes(number)).map(number => markKey(of, number)) : [],
+    isScattered: found.length > recordsMax,
+  }
+}
+
+/** What a new store finds. */
+const nothingFor = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): Loaded<AnyCrdt> => {
+  const none: readonly string[] = []
+  const [version, disk] = [emptyDelta(type), emptyDisk()]
+  return { version, disk, damaged: none, kept: none, useless: none, marks: none, isScattered: false }
+})
+
+function readAll<T extends AnyCrdt>(
+  type: T,
+  of: DataClass,
+  numbers: readonly number[],
+  keyOf: (number: number) => string,
+  records: ReadonlyMap<string, Uint8Array>,
+  loading: Loading<T>,
+): void {
+  const { found, damaged, kept, useless } = loading
+  const isCausal = of === 'causal'
+  for (const number of numbers) {
+    const key = keyOf(number)
+    const bytes = records.get(key)
+    if (isCausal && kept.length > 0) kept.push(number)
+    else if (bytes === undefined) damaged.push(key)
+    else if (isCausal && damaged.length > 0) useless.push(key)
+    else {
+      const delta = read(type, key, bytes)
+      if (delta === 'damaged') damaged.push(key)
+      else if (delta === 'kept') kept.push(number)
+      else {
+        loading.version = merge(type, loading.version, delta)
+        found.push(recordOf(number, bytes.length, delta, key !== recordKey(of, number)))
+      }
+    }
+  }
+}
+
+/** Whether a record that takes the place of earlier ones is whole: else those are read, if they are still there. */
+function isReadable(type: AnyCrdt, key: string, records: ReadonlyMap<string, Uint8Array>): boolean {
+  const bytes = records.get(key)
+  // With the right checksum it is not damaged, and is decoded once, when its turn comes.
+  return bytes !== undefined && (isWhole(bytes) || read(type, key, bytes) !== 'damaged')
+}
+
+/** An empty record that says of a kept one: what was written after it by a program that could not read it does not build on it. */
+function markKey(of: DataClass, number: number | ''): string {
+  return `${of}/kept/${number}`
+}
+
+/** The numbers of the records whose keys begin so, ascending. */
+export function numbersOf(prefix: string, keys: readonly string[]): readonly number[] {
+  const numbers = keys.filter(key => key.startsWith(prefix)).map(key => Number(key.slice(prefix.length)))
+  return [...new Set(numbers)].filter(number => Number.isSafeInteger(number) && number > 0).sort((a, b) => a - b)
+}
+
+/** What was taken in is read again, however large it has become: limits are for what comes from others. */
+export const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
+
+function read<T extends AnyCrdt>(type: T, key: string, bytes: Uint8Array): Delta<T> | 'damaged' | 'kept' {
+  try {
+    return decode(type, bytes, noLimits)
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    const { code, message } = error
+    invariant(code !== 'type', 'schema', () => {
+      return `The record ${key} on disk is of another type. ${message} Open it with the schema that wrote it, or give a changed datum a new name.`
+    })
+    // What is whole was written so. Even if a mistake of this program is why it cannot be read, a later one can.
+    return code === 'version' || isWhole(bytes) ? 'kept' : 'damaged'
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * What a field and a store may hold in memory: a change that would exceed it is rejected, whoever makes it.
+ *
+ * Counted is the state with all that is kept of deleted content, and the history of writers. To count costs more than a keystroke,
+ * so of the latest version it is known how much it takes at most: what was counted last, and what was added since, estimated high.
+ * Only where that does not fit is it counted again.
+ */
+
+import { show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
+import { memoByIdentity } from '../../core/base/memo'
+import type { CausalContext, Runs } from '../../core/clock/causal-context'
+import { countReplicas, foldReplicasOnce } from '../../core/clock/replica-map'
+import { removesOnly } from '../../core/codec/removal-writer'
+import { diff } from '../../replica/diff'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { StructState } from '../../types/struct'
+import type { DataClass } from '../node-message'
+import type { HeldLimits } from '../node-state'
+import type { StepContext } from '../part'
+import type { Room } from '../sync/decode-limit'
+import { bytesOf } from '../sync/item-size'
+
+/** A change of one class of data. */
+export interface Growth {
+  readonly type: AnyCrdt
+  readonly before: Delta<AnyCrdt>
+  readonly after: Delta<AnyCrdt>
+  /** What led from one to the other. */
+  readonly delta: Delta<AnyCrdt>
+  /** The bytes of memory that the other data of the store take. */
+  readonly elsewhere: number
+}
+
+/** What the latest version of each store takes at most. That of the version before is deleted: many weak entries cost more than all else here. */
+const latest = /* @__PURE__ */ new WeakMap<object, number>()
+/** No byte that a type writes takes more in memory, nor does what a change adds around them. */
+const bytesPerByte = 128
+const bytesPerChange = 2048
+/** What removals may add beyond a limit: they leave marks until a compaction. */
+const marksShare = 1.25
+const marksBytes = 4096
+/** What a message may always take while it is read: it may only remove. */
+const removalBytes = 4 * 1024 * 1024
+
+/** Why a change does not fit; undefined if it does. What only removes fits always. O(change). */
+export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefined {
+  const { type, before, after, delta, elsewhere } = growth
+  const { state, seen } = after
+  const known = latest.get(before.state as object)
+  if (known !== undefined) {
+    const added = bytesPerChange + bytesPerByte * bytesOf(type, delta.state) + historyBytes(delta.seen)
+    const bytes = known + added
+    if (fits(limits, bytes, bytes, seen, elsewhere)) return remember(growth, bytes)
+  }
+  const bytes = heapSize(state)
+  const all = bytes + historyBytes(seen)
+  return fits(limits, bytes, all, seen, elsewhere) ? remember(growth, all) : problemOf(limits, growth, bytes)
+}
+
+function remember({ before, after }: Growth, bytes: number): undefined {
+  latest.delete(before.state as object)
+  latest.set(after.state as object, bytes)
+}
+
+/** What a version takes in memory with its history. */
+const sizeOfVersion = /* @__PURE__ */ memoByIdentity(
+  ({ state, seen }: Delta<AnyCrdt>) => heapSize(state) + historyBytes(seen),
+)
+
+function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContext, elsewhere: number): boolean {
+  const { fieldBytesMax, storeBytesMax, writersMax } = limits
+  return bytes <= fieldBytesMax && all + elsewhere <= storeBytesMax && countReplicas(seen) <= writersMax
+}
+
+/** The bytes that what was seen takes, with the marks of its chains. */
+const historyBytes = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
+  all => all.reduce((sum, runs) => sum + 200 + 50 * runs.length, 0),
+  parts => parts.reduce((sum, bytes) => sum + bytes, 0),
+)
+
+function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | undefined {
+  const { type, before, after, elsewhere } = growth
+  const { fieldBytesMax, storeBytesMax, writersMax } = limits
+  const [old, next] = [before.state as StructState, after.state as StructState]
+  const over: Over[] = type.children.map(([name], at) => {
+    const [had, has] = [heapSize(old[at]), heapSize(next[at])]
+    return { what: `${show(name)} would take ${has} bytes of memory, and a field`, had, has, most: fieldBytesMax, option: 'fieldBytesMax' } // biome-ignore format: one line
+  })
+  const had = heapSize(old) + historyBytes(before.seen) + elsewhere
+  const has = bytes + historyBytes(after.seen) + elsewhere
+  over.push({ what: `All data would take ${has} bytes of memory, and this store`, had, has, most: storeBytesMax, option: 'storeBytesMax' }) // biome-ignore format: one line
+  const exceeded = over.find(({ had, has, most }) => has > most && has > had)
+  if (exceeded !== undefined && !isRemoval(growth, exceeded)) {
+    const { what, most, option } = exceeded
+    return `${what} holds at most ${most}. Nothing was changed. Remove something first, or raise limits.${option} in the options of this store.`
+  }
+  const writers = countReplicas(after.seen)
+  if (writers <= writersMax || writers <= countReplicas(before.seen)) return undefined
+  return `The history would name ${writers} writers, and this store takes at most ${writersMax}. Nothing was changed. Raise limits.writersMax in the options of this store.`
+}
+
+/** Something that takes more than before, and more than it may. */
+interface Over {
+  readonly what: string
+  readonly had: number
+  readonly has: number
+  readonly most: number
+  readonly option: keyof HeldLimits
+}
+
+function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): boolean {
+  if (has > marksShare * most && has > had + marksBytes) return false
+  const news = diff(type, after, before)
+  return type.children.every(([, child], at) => {
+    const part = (news.state as StructState)[at]
+    return part === child.bottom || removesOnly(writer => child.write(writer, part))
+  })
+}
+
+/** The bytes of memory that a node's data take but for one class; weak data have bounds of their own. */
+export function elsewhere(data: DataOf, of: DataClass): number {
+  let bytes = sizeOfVersion((of === 'eventual' ? data.causal : data.eventual).sync.replica)
+  for (const part of data.parts) bytes += part.bytes?.(data) ?? 0
+  return bytes
+}
+
+/** Why causal data from elsewhere would not fit, with the eventual data that come with them. */
+export function joinProblem(
+  limits: HeldLimits,
+  state: DataOf,
+  { causal: type }: { readonly causal: AnyCrdt },
+  causal: Delta<AnyCrdt>,
+  eventual: Delta<AnyCrdt>,
+): string | undefined {
+  const before = state.causal.sync.replica
+  const after = merge(type, before, causal)
+  if (after === before) return undefined
+  return sizeProblem(limits, { type, before, after, delta: causal, elsewhere: elsewhere(state, 'causal') + heapSize(eventual.state) }) // biome-ignore format: one line
+}
+
+/** The memory that a message about a class may take, which may repeat what is here; and what the other data take. */
+export function memoryFor(
+  { fieldBytesMax, storeBytesMax }: HeldLimits,
+  data: DataOf,
+  of: DataClass,
+  { children }: AnyCrdt,
+): { readonly elsewhere: number; readonly room: Room } {
+  const others = elsewhere(data, of)
+  const ofFields = fieldBytesMax * Math.max(1, children.length)
+  const ofStore = storeBytesMax - others
+  const bytes = Math.max(removalBytes, Math.min(ofFields, ofStore))
+  return { elsewhere: others, room: { bytes, option: ofFields < ofStore ? 'limits.fieldBytesMax' : 'limits.storeBytesMax' } } // biome-ignore format: one line
+}
+
+/** The memory of an immutable value, counted once. */
+export const sizeOfPart: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
+
+/** The data of a node, in a step or between two. */
+type DataOf = Pick<StepContext, 'eventual' | 'causal' | 'parts'>

@@ -1,0 +1,131 @@
+/**
+ * Answers to clients that know writers which are retired here, and imports of data that name such writers.
+ */
+
+import { emptyContext } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
+import { diff } from '../../replica/diff'
+import { decode, encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import { emptyDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { send } from '../effects'
+import { votersOf } from '../members'
+import type { DataClass, RetiredAnswer, RetiredAsk } from '../node-message'
+import type { StepContext } from '../part'
+import type { ClassSettings } from './class-data'
+import { adopted, editionNumber, editionOf, isAncestor, isSummary, pastOf } from './edition'
+import { noLimits } from './load'
+import { hiddenFor, peersOf } from './partial-state'
+import { withoutFields } from './partial-type'
+
+/** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
+export function answerPast(context: StepContext, settings: ClassSettings, from: string, asked: RetiredAsk): void {
+  const { of, type } = settings
+  const { number, seen, isWhole, via } = asked
+  const edition = editionOf(seen)
+  const { seen: own } = context[of].sync.replica
+  const past = pastSince(context, settings, edition)
+  // Only a member can tell an edition that was given up from one that is still on its way.
+  if (past === undefined || !(isAncestor(edition, past) || context.members.members.includes(context.self))) {
+    for (const name of peersOf(context, of).keys())
+      if (name !== from && !via.includes(name) && isAbove(context, of, name))
+        send(context, name, { ...asked, via: [...via, from] })
+    return
+  }
+  // Who has written since is known to both, and counts here from then on.
+  const isBack = (id: ReplicaId): boolean => getOf(own, id) !== undefined
+  const others = mapReplicas(seen, (runs, id) => (getOf(past.seen, id) === undefined ? runs : undefined))
+  // The client does not know the summary writers of the editions in between.
+  const isSince = edition === '' ? countReplicas(past.seen) > 0 : getOf(past.seen, edition) !== undefined
+  const isSame = past.seen.ids.every((id, i) => {
+    const theirs = getOf(seen, id)
+    if (isBack(id)) return false
+    if (theirs === undefined) return id !== edition && isSummary(id)
+    return theirs.length === 2 && theirs[1] === past.seen.values[i]?.at(-1)
+  })
+  const known = pastOf(type, past, seen)
+  const bytes =
+    isWhole || !isSince || !isSame ? encode(type, withoutFields(type, known, hiddenFor(context, from))) : undefined
+  const needed = isAncestor(edition, past) ? emptyContext() : own
+  send(context, from, {
+    to: 'retired',
+    of,
+    kind: 'answer',
+    number,
+    via,
+    edition: editionOf(own),
+    others,
+    needed,
+    past: bytes,
+  })
+}
+
+/** Whether a peer may know about retired writers what this replica does not: its server, or a member. */
+function isAbove(context: StepContext, of: DataClass, peer: string): boolean {
+  return peersOf(context, of).get(peer)?.role === 'server' || votersOf(context.members).includes(peer)
+}
+
+/** Passes the answer of a server on to the client that has asked, unless this replica has another edition by now. */
+export function passAnswer(
+  context: StepContext,
+  { of, type }: ClassSettings,
+  from: string,
+  answer: RetiredAnswer,
+): void {
+  const client = answer.via.at(-1) as string
+  const isExpected = isAbove(context, of, from) && (client === context.self || peersOf(context, of).has(client))
+  if (!isExpected || answer.edition !== editionOf(context[of].sync.replica.seen)) return
+  const hidden = hiddenFor(context, client)
+  const past =
+    answer.past === undefined || hidden.length === 0
+      ? answer.past
+      : encode(type, withoutFields(type, decode(type, answer.past), hidden))
+  send(context, client, { ...answer, past, via: answer.via.slice(0, -1) })
+}
+
+/**
+ * Translates an imported version into the edition of this replica; returns the reason as a text if that is impossible.
+ *
+ * A client does not know which writers its server has retired, only until when the last of them wrote.
+ */
+export function inEdition(
+  context: StepContext,
+  settings: ClassSettings,
+  version: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | string {
+  const { of, type } = settings
+  const { replica } = context[of].sync
+  const [here, there] = [editionOf(replica.seen), editionOf(version.seen)]
+  if (here === there || countReplicas(replica.seen) === 0 || countReplicas(version.seen) === 0) return version
+  const past = pastSince(context, settings, there)
+  if (past !== undefined && isAncestor(there, past))
+    return diff(type, adopted(type, replica, pastOf(type, past, version.seen), version), replica)
+  const since = here === '' ? 0 : (getOf(replica.chains, here)?.at(-1)?.stamp ?? 0)
+  const isLater = (_: ReplicaId, i: number): boolean => (version.chains.values[i]?.at(-1)?.stamp ?? 0) > since
+  if (there === '' && version.seen.ids.every(isLater)) return version
+  return 'It is too old for this client, or from another store. Import it on the server.'
+}
+
+/**
+ * All that was retired since an edition, or since the beginning if that edition is unknown here; undefined if a part is missing. Each edition
+ * retires the summary writer of the previous one.
+ */
+export function pastSince(
+  context: StepContext,
+  { of, type }: Pick<ClassSettings, 'of' | 'type'>,
+  edition: string,
+): Delta<AnyCrdt> | undefined {
+  const { sync, retired } = context[of]
+  let all = emptyDelta<AnyCrdt>(type)
+  for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
+    const bytes = retired.pasts.get(editionNumber(at))
+    if (bytes === undefined) return undefined
+    const past = decode(type, bytes, noLimits)
+    all = merge(type, all, past)
+    at = editionOf(past.seen)
+  }
+  return all
+}

@@ -1,0 +1,72 @@
+/**
+ * A compact encoding of a single change, for a peer that has the writer's previous change.
+ *
+ * A peer without that change cannot decode it. It does not acknowledge, and the retry carries the full encoding.
+ */
+import { hasSeen } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
+import { readerLender } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import type { Limits } from '../../core/codec/format'
+import type { Mark } from '../../replica/chain'
+import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+
+/** A change without the id of its writer, which stands beside it: a connection names it once. */
+export interface Brief {
+  readonly writer: ReplicaId
+  readonly bytes: Uint8Array
+}
+
+/** Some bits of the hash of a change, to tell it from another one with the same number. */
+const checkOf = ({ hash }: Mark): number => hash & 0x7f
+
+/** The short form of a delta; undefined if it is not the next change of a writer. */
+export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined {
+  const next = nextChangeOf(type, delta)
+  if (next === undefined) return undefined
+  const { id, before } = next
+  const writer = byteWriter([id])
+  writer.uint(before.counter)
+  writer.uint(checkOf(before))
+  writeNextChange(type, writer, next, delta.state)
+  return { writer: id, bytes: writer.copy() }
+}
+
+/**
+ * The delta that a short form stands for; of one that the replica has, what it has seen; undefined if the replica lacks the change before.
+ *
+ * @throws DecodeError when it is malformed.
+ */
+export function deltaOfBrief<T extends AnyCrdt>(
+  type: T,
+  { seen, chains }: Delta<T>,
+  { writer, bytes }: Brief,
+  limits: Limits,
+): Delta<T> | Pick<Delta<T>, 'seen'> | undefined {
+  return lend(bytes, 0, bytes.length, limits, [writer], reader => {
+    const counter = reader.uint()
+    const check = reader.uint()
+    if (hasSeen(seen, writer, counter + 1)) {
+      const upTo = counter + reader.uint()
+      // Changes are here as a whole or not at all.
+      return hasSeen(seen, writer, upTo) ? { seen: { ids: [writer], values: [[counter + 1, upTo]] } } : undefined
+    }
+    const before = getOf(chains, writer)?.findLast(mark => mark.counter === counter)
+    if (before === undefined || checkOf(before) !== check) return undefined
+    const delta = readNextChange(type, reader, writer, before)
+    if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
+    return delta
+  })
+}
+
+/** Where the state begins in the bytes of a brief change: behind four numbers, which are others each time. */
+export function stateStart(bytes: Uint8Array): number {
+  let at = 0
+  for (let numbers = 0; numbers < 4 && at < bytes.length; at++) if ((bytes[at] as number) < 0x80) numbers++
+  return at
+}
+
+const lend = /* @__PURE__ */ readerLender()

@@ -1,0 +1,190 @@
+/**
+ * Splits a large state into fragments and assembles them. Each fragment is encoded or decoded in a few milliseconds.
+ *
+ * The head carries the causal context, and each fragment some entries. Fragments may arrive twice and in any order.
+ */
+import { heapSize } from '../../../core/base/heap-size'
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../core/clock/causal-context'
+import { quickWriter } from '../../../core/codec/byte-writer'
+import { DecodeError } from '../../../core/codec/decode-error'
+import { seal, unseal } from '../../../core/codec/envelope'
+import type { Limits } from '../../../core/codec/format'
+import type { AnyChamp } from '../../../core/collections/champ'
+import { champSlice } from '../../../core/collections/champ-part'
+import { decode, encode } from '../../../replica/encode'
+import { type Delta, makeDelta } from '../../../replica/replica'
+import type { AnyCrdt, State } from '../../../types/contract'
+import { fingerprintOf, shapeOf } from '../../../types/shape'
+import { bytesOf } from '../item-size'
+import { placesOf } from '../leaf-fields'
+
+/** A fragment is at most so large where its entries allow it. */
+const bytesMax = 64 * 1024
+/** No fragment holds more entries: some 3 ms of work. Fewer would share less, and take a third more bytes than the whole. */
+const entriesMax = 2500
+const entriesFirst = 200
+/** A text or list of this size, in entries, is not cut: as a whole it takes fewer bytes. */
+const wholeMax = 500
+/** Nor is a tangled one, up to so many bytes: a message takes 16 MiB. */
+const tangledBytesMax = 14 * 1024 * 1024
+/** And no state more fragments. */
+const fragmentsMax = 0x10000
+
+/** The fragments of a version that are still to come: a value. */
+export interface Fragments<T extends AnyCrdt> {
+  readonly type: T
+  readonly version: Delta<T>
+  /** Which place is next, and which of its entries. */
+  readonly place: number
+  readonly entry: number
+  /** Where in a long text or list, as its type says; undefined for its start. */
+  readonly within: unknown
+  /** How many entries the next one holds. */
+  readonly entries: number
+}
+
+/** All fragments of a version. */
+export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
+  return { type, version, place: 0, entry: 0, within: undefined, entries: entriesFirst }
+}
+
+/** What a version has seen, without its state, as bytes. */
+export function encodeHead<T extends AnyCrdt>(type: T, { names, seen, ahead, chains, stamp }: Delta<T>): Uint8Array {
+  return encode(type, makeDelta<T>(names, seen, ahead, chains, stamp, type.bottom as State<T>))
+}
+
+/** The next fragment and what is left after it; undefined for nothing. Cost: O(fragment). */
+export function nextFragment<T extends AnyCrdt>(
+  fragments: Fragments<T>,
+): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
+  const { type, entries } = fragments
+  const { part, ...next } = cut(fragments)
+  // What is far too much is not encoded in vain: a letter takes two bytes of memory, an entry some more.
+  const size = entries === 1 ? 0 : heapSize(part)
+  if (size > 16 * bytesMax)
+    return nextFragment({ ...fragments, entries: Math.max(1, Math.floor((4 * entries * bytesMax) / size)) })
+  const bytes = encodeState(type, part)
+  if (bytes.length > bytesMax && entries > 1) {
+    const fewer = Math.max(1, Math.floor((entries * bytesMax) / (2 * bytes.length)))
+    return nextFragment({ ...fragments, entries: Math.min(fewer, entries - 1) })
+  }
+  const fitting = Math.floor((entries * bytesMax) / (2 * bytes.length))
+  const more = Math.max(1, Math.min(entriesMax, 2 * entries, fitting))
+  return [bytes, next.place < placesOf(type).length ? { ...fragments, ...next, entries: more } : undefined]
+}
+
+/** A state that holds just the next entries, and the place behind them. A part that cannot be taken apart counts as one entry. */
+function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'place' | 'entry' | 'within'> & Cut {
+  let part: unknown = type.bottom
+  let left = at.entries
+  let { place, entry, within } = at
+  for (const places = placesOf(type); place < places.length && left > 0; ) {
+    const { type: of, get, put } = places[place] as (typeof places)[number]
+    const whole = get(version.state)
+    const cutting = of.cutting
+    if (of.isKeyed === true) {
+      const upTo = Math.min(entry + left, (whole as AnyChamp).size)
+      if (upTo > entry) part = put(part, champSlice(whole as AnyChamp, entry, upTo))
+      left -= upTo - entry
+      entry = upTo
+      if (entry < (whole as AnyChamp).size) break
+    } else if (
+      cutting !== undefined &&
+      cutting.size(whole) > wholeMax &&
+      !(cutting.isTangled(whole) && bytesOf(of, whole) <= tangledBytesMax)
+    ) {
+      const [some, next] = cutting.next(whole, within, left)
+      part = put(part, some)
+      within = next
+      left = 0
+      if (within !== undefined) break
+    } else {
+      part = put(part, whole)
+      if (whole !== of.bottom) left--
+    }
+    place++
+    entry = 0
+  }
+  return { part, place, entry, within }
+}
+
+interface Cut {
+  readonly part: unknown
+}
+
+/** A state alone, in the frame of its type; `seen` of the version that it is of goes another way. */
+export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
+  const writer = quickWriter()
+  type.write(writer, state)
+  return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
+}
+
+/** What `encodeState` wrote of a version that has seen `seen`, and the dots that it removes ahead of them. Throws as `decode`. */
+export function decodeState<T extends AnyCrdt>(
+  type: T,
+  bytes: Uint8Array,
+  seen: CausalContext,
+  limits: Limits = {},
+): readonly [state: State<T>, ahead: CausalContext] {
+  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
+    reader.expect(seen, false)
+    return [type.read(reader) as State<T>, reader.ahead()]
+  })
+}
+
+/** What was put together so far: a value. */
+export interface Assembly<T extends AnyCrdt> {
+  readonly type: T
+  /** What the whole has seen, with the state so far. */
+  readonly version: Delta<T>
+  /** Which fragments have come, by number. */
+  readonly have: readonly boolean[]
+  /** How many there are, once the last one has come. */
+  readonly count: number | undefined
+}
+
+/** Begins with the head. Throws as `decode`. */
+export function assemblyOf<T extends AnyCrdt>(type: T, head: Uint8Array, limits: Limits = {}): Assembly<T> {
+  return { type, version: decode(type, head, limits), have: [], count: undefined }
+}
+
+/**
+ * With one more fragment, numbered from 0; the same when it is there already. O(fragment).
+ *
+ * @throws DecodeError as `decode`, and nothing was applied.
+ */
+export function withFragment<T extends AnyCrdt>(
+  assembly: Assembly<T>,
+  number: number,
+  isLast: boolean,
+  bytes: Uint8Array,
+  limits: Limits = {},
+): Assembly<T> {
+  if (assembly.have[number] === true) return assembly
+  if (!(number < fragmentsMax)) throw new DecodeError('limit', 0, `at most ${fragmentsMax} fragments`, number)
+  const { type, version } = assembly
+  const { names, seen, chains, stamp } = version
+  const [part, ahead] = decodeState(type, bytes, seen, limits)
+  // Parts hold different keys: with nothing seen on either side, each side keeps what it has.
+  const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
+  const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)
+  const have = Array.from({ length: Math.max(number + 1, assembly.have.length) }, (_, i) => assembly.have[i] === true)
+  have[number] = true
+  return {
+    type,
+    version: makeDelta<T>(names, seen, removed, chains, stamp, state),
+    have,
+    count: isLast ? number + 1 : assembly.count,
+  }
+}
+
+/** How many fragments have come without a gap. */
+export function fragmentsHad({ have }: Assembly<AnyCrdt>): number {
+  const gap = have.indexOf(false)
+  return gap < 0 ? have.length : gap
+}
+
+/** The version, when all of it is there. */
+export function assembled<T extends AnyCrdt>(assembly: Assembly<T>): Delta<T> | undefined {
+  return fragmentsHad(assembly) === assembly.count ? assembly.version : undefined
+}

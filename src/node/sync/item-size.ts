@@ -1,0 +1,106 @@
+/**
+ * Measures states, and finds items that are too large for any message.
+ *
+ * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
+ */
+
+import { show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
+import { sizeWriter } from '../../core/codec/size-writer'
+import { type AnyChamp, champEntries } from '../../core/collections/champ'
+import { champSlice } from '../../core/collections/champ-part'
+import type { AnyCrdt } from '../../types/contract'
+import { placesOf } from './leaf-fields'
+
+/** The largest message that stores of all releases take is 16 MiB; the rest is for what stands around the data. */
+export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024
+
+/** A text or list is measured in parts of so many entries first. */
+const entriesMax = 2500
+
+/** Why a change cannot be sent to others: the part of it that is too large. Undefined if there is none. O(change). */
+export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageBytesDefault): string | undefined {
+  if (bytesOf(type, state) <= bytesMax) return undefined
+  for (const { names, type: of, get } of placesOf(type)) {
+    const part = get(state)
+    if (part === of.bottom) continue
+    const name = names.join('.')
+    if (of.isKeyed !== true) {
+      const bytes = longestPart(of, part, bytesMax)
+      if (bytes > bytesMax) return tooLarge(show(name), bytes, bytesMax)
+      continue
+    }
+    let at = 0
+    for (const [key] of champEntries(part as AnyChamp)) {
+      const bytes = bytesOf(of, champSlice(part as AnyChamp, at, ++at))
+      if (bytes > bytesMax) return tooLarge(`${show(key)} in ${show(name)}`, bytes, bytesMax)
+    }
+  }
+  return undefined
+}
+
+/** The bytes of what travels in one piece: of a text or list the first part that is too large and cannot be smaller, if any. */
+function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
+  const cutting = type.cutting
+  const whole = bytesOf(type, state)
+  if (cutting === undefined || whole <= bytesMax) return whole
+  for (let at: unknown, most = entriesMax; ; ) {
+    const [part, next] = cutting.next(state, at, most)
+    const bytes = bytesOf(type, part)
+    if (bytes > bytesMax) {
+      if (most === 1) return bytes
+      most = Math.max(1, most >> 1)
+    } else if (next === undefined) return 0
+    else at = next
+  }
+}
+
+/** The message of an error: what is too large, and what to do. */
+export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDefault): string {
+  return `${what} has ${bytes} bytes, and other stores take at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and its address here.`
+}
+
+/** The short state that was measured last: each change is measured twice. */
+const last: { state: unknown; type: AnyCrdt | undefined; bytes: number } = {
+  state: undefined,
+  type: undefined,
+  bytes: 0,
+}
+/** What is longer does not stay in memory for it: it is remembered by identity. */
+const lastBytesMax = 1024
+const long = /* @__PURE__ */ new WeakMap<object, { readonly type: AnyCrdt; readonly bytes: number }>()
+
+/** The bytes of a part before anything is packed, about. */
+export function bytesOf(type: AnyCrdt, state: unknown): number {
+  if (last.state === state && last.type === type) return last.bytes
+  const known = long.get(state as object)
+  if (known?.type === type) return known.bytes
+  const writer = sizeWriter()
+  type.write(writer, state)
+  const bytes = writer.size()
+  if (bytes <= lastBytesMax) {
+    last.state = state
+    last.type = type
+    last.bytes = bytes
+  } else if (typeof state === 'object' && state !== null) long.set(state, { type, bytes })
+  return bytes
+}
+
+/** A peer decodes this many entries, or this much memory, in about 15 ms. */
+const longEntries = 10_000
+const memoryMax = 2 * 1024 * 1024
+
+/** Returns true if a state should travel in fragments. O(state) once. */
+export function isLong(type: AnyCrdt, state: unknown): boolean {
+  return isLarge(type, state, longEntries) || heapSize(state) > memoryMax
+}
+
+/** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
+export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
+  let entries = 0
+  for (const { type: of, get } of placesOf(type)) {
+    if (of.isKeyed === true) entries += (get(state) as AnyChamp).size
+    else entries += of.cutting?.size(get(state)) ?? 0
+  }
+  return entries > most
+}

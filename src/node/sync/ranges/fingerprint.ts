@@ -1,0 +1,142 @@
+/**
+ * Fingerprints of persistent maps and their ranges. Equal maps have equal fingerprints, and different maps almost never do.
+ *
+ * A map's shape depends only on its content, so a node's fingerprint hashes its size, entries and children in order. It is cached per
+ * node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones: compare only with trusted peers.
+ */
+import { memoByIdentity } from '../../../core/base/memo'
+import { hashWriter } from '../../../core/codec/hash-writer'
+import { type AnyChamp, champNode, childAt, dataLength } from '../../../core/collections/champ'
+import type { Scalar } from '../../../core/collections/key'
+import type { AnyCrdt } from '../../../types/contract'
+import { placesOf } from '../leaf-fields'
+
+/** 64 bits as two halves. */
+export interface Fingerprint {
+  readonly low: number
+  readonly high: number
+}
+
+/** Whether two fingerprints are the same; not that of what is not there. */
+export function samePrint(a: Fingerprint, b: Fingerprint | undefined): boolean {
+  return a.low === b?.low && a.high === b.high
+}
+
+/** The fingerprints of one type's states. */
+export interface Fingerprinter {
+  /** Of a state that is no map, as a whole. */
+  whole(state: unknown): Fingerprint
+  /** Of one entry of a map. */
+  entry(key: Scalar, value: unknown): Fingerprint
+  /** Of a node, or of its one entry. O(1) once it was computed. */
+  node(node: AnyChamp): Fingerprint
+  /** Computes those of a node from below, at most about so many entries; how many of these are left over: 0 when not done. */
+  warm(node: AnyChamp, entries: number): number
+}
+
+/** Finds the fingerprints of a type's states. */
+export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
+  const known = new WeakMap<object, Fingerprint>()
+  const hashed = (state: unknown): Fingerprint => {
+    const writer = hashWriter(1)
+    type.write(writer, state)
+    return writer.lanes()
+  }
+  const remembered = memoByIdentity(hashed as (state: object) => Fingerprint)
+  const whole = (state: unknown): Fingerprint =>
+    typeof state === 'object' && state !== null ? remembered(state) : hashed(state)
+  // A map of one entry, whatever node it stands in: what it writes is the entry.
+  const entry = (key: Scalar, value: unknown): Fingerprint => hashed(champNode(1, 0, [key, value], 1, null))
+  const node = (of: AnyChamp): Fingerprint => {
+    if (of.size === 0) return { low: 0, high: 0 }
+    if (of.size === 1) return entry(of.slots[0] as Scalar, of.slots[1])
+    const hit = known.get(of)
+    if (hit !== undefined) return hit
+    const writer = hashWriter(2)
+    writer.uint(of.size)
+    writer.uint(of.dataMap >>> 0)
+    writer.uint(of.nodeMap >>> 0)
+    const data = dataLength(of)
+    const add = ({ low, high }: Fingerprint): void => {
+      writer.uint(low)
+      writer.uint(high)
+    }
+    for (let i = 0; i < data; i += 2) add(entry(of.slots[i] as Scalar, of.slots[i + 1]))
+    for (let i = data; i < of.slots.length; i++) add(node(of.slots[i] as AnyChamp))
+    const made = writer.lanes()
+    known.set(of, made)
+    return made
+  }
+  const warm = (of: AnyChamp, entries: number): number => {
+    if (of.size < 2 || known.has(of)) return entries
+    let left = entries
+    const data = dataLength(of)
+    for (let i = data; i < of.slots.length && left > 0; i++) left = warm(of.slots[i] as AnyChamp, left)
+    if (left <= 0) return 0
+    node(of)
+    return Math.max(0, left - data / 2)
+  }
+  return { whole, entry, node, warm }
+})
+
+/** The fingerprint of all that a state of `type` holds. */
+export function printOf(type: AnyCrdt, state: unknown): Fingerprint {
+  const writer = hashWriter(3)
+  for (const { names, type: of, get } of placesOf(type)) {
+    const part = get(state)
+    if (part === of.bottom) continue
+    for (const name of names) writer.value(name)
+    const { low, high } =
+      of.isKeyed === true ? fingerprinterOf(of).node(part as AnyChamp) : fingerprinterOf(of).whole(part)
+    writer.uint(low)
+    writer.uint(high)
+  }
+  return writer.lanes()
+}
+
+/**
+ * Computes the fingerprints of a state for about so many entries more; whether all are known then. So the first time, which is
+ * O(n), can be spread over many steps. A part that is no map is computed at once.
+ */
+export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number): boolean {
+  let left = entries
+  for (const { type: of, get } of placesOf(type)) {
+    if (of.isKeyed !== true) continue
+    left = fingerprinterOf(of).warm(get(state) as AnyChamp, left)
+    if (left === 0) return false
+  }
+  return true
+}
+
+/** The sub-ranges of a range, by their next five bits: which hold something, and their fingerprints. */
+export interface Children {
+  readonly kind: 'children'
+  readonly bits: number
+  readonly prints: readonly Fingerprint[]
+}
+
+/** Up to so many entries are compared by a list of them, more by the fingerprints of parts. */
+export const listMax = 32
+
+/** The parts of a node at a level. */
+export function childrenOf(prints: Fingerprinter, node: AnyChamp, level: number): Children {
+  const bits = (node.dataMap | node.nodeMap) >>> 0
+  const held: Fingerprint[] = []
+  for (let rest = bits; rest !== 0; rest &= rest - 1) held.push(prints.node(childAt(node, rest & -rest, level)))
+  return { kind: 'children', bits, prints: held }
+}
+
+/** Calls `visit` for each part that either side holds, with what is held here, and with the fingerprint there. */
+export function eachChild(
+  node: AnyChamp,
+  level: number,
+  theirs: Pick<Children, 'bits' | 'prints'>,
+  visit: (digit: number, child: AnyChamp, theirs: Fingerprint | undefined) => void,
+): void {
+  let at = 0
+  for (let digit = 0; digit < 32; digit++) {
+    const bit = 1 << digit
+    const print = theirs.bits & bit ? theirs.prints[at++] : undefined
+    if (print !== undefined || (node.dataMap | node.nodeMap) & bit) visit(digit, childAt(node, bit, level), print)
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Answers range queries. An answer depends only on a version and the query.
+ *
+ * The caller must answer all queries of one comparison from the same version.
+ */
+import type { Limits } from '../../../core/codec/format'
+import { type AnyChamp, champEntries, champOf } from '../../../core/collections/champ'
+import { champUnder } from '../../../core/collections/champ-part'
+import type { Scalar } from '../../../core/collections/key'
+import type { Delta } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { type Place, placesOf } from '../leaf-fields'
+import {
+  type Children,
+  childrenOf,
+  eachChild,
+  type Fingerprint,
+  fingerprinterOf,
+  listMax,
+  printOf,
+  samePrint,
+} from './fingerprint'
+import {
+  type AnswerWriter,
+  type AskedRange,
+  answerWriter,
+  decodeAsk,
+  type Listed,
+  type Prefix,
+  type UnknownRange,
+} from './range-codec'
+
+/** So few are told without asking what the other side has. */
+const tellMax = 4
+/** An answer ends behind the range with which it becomes longer. */
+const bytesMax = 32 * 1024
+
+/**
+ * The answer of a version to `ask`. O(ranges) once its fingerprints are known, see `warmFingerprints`.
+ *
+ * @throws DecodeError as `decode`.
+ */
+export function answerRanges<T extends AnyCrdt>(
+  type: T,
+  version: Delta<T>,
+  ask: Uint8Array,
+  limits: Limits = {},
+): Uint8Array {
+  const { isFirst, ranges } = decodeAsk(type, ask, limits)
+  const answer = answerWriter(type, printOf(type, version.state), version.ahead)
+  if (isFirst) addUnasked(type, version.state, ranges, answer)
+  let done = 0
+  for (const range of ranges) {
+    if (range.place === undefined) answer.add(range)
+    else answerRange(range, range.place.get(version.state), answer)
+    done++
+    if (answer.size() > bytesMax) break
+  }
+  return answer.end(done)
+}
+
+/** What the asker did not ask about: it has another schema, or more places than it asked about at first. */
+function addUnasked(
+  type: AnyCrdt,
+  state: unknown,
+  ranges: readonly (AskedRange | UnknownRange)[],
+  answer: AnswerWriter,
+): void {
+  for (const place of placesOf(type))
+    if (place.get(state) !== place.type.bottom && !ranges.some(range => range.place === place))
+      answer.add({ place, prefix: [], holds: { kind: 'want' } })
+}
+
+function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answer: AnswerWriter): void {
+  const prints = fingerprinterOf(place.type)
+  if (place.type.isKeyed !== true) {
+    const mine = state === place.type.bottom ? [] : [prints.whole(state)]
+    const isSame = mine.length === holds.prints.length && mine.every((print, i) => samePrint(print, holds.prints[i]))
+    if (!isSame) answer.add({ place, prefix, holds: { kind: 'all', state } })
+    return
+  }
+  const node = champUnder(state as AnyChamp, prefix)
+  if (holds.kind === 'children') answerChildren(place, prefix, holds, node, answer)
+  // Far more than was listed: it is found out part by part what of it the other side lacks.
+  else if (node.size > 2 * listMax) answer.add({ place, prefix, holds: childrenOf(prints, node, prefix.length) })
+  else answerList(place, prefix, holds, node, answer)
+}
+
+function answerChildren(place: Place, prefix: Prefix, holds: Children, node: AnyChamp, answer: AnswerWriter): void {
+  const prints = fingerprinterOf(place.type)
+  eachChild(node, prefix.length, holds, (digit, child, theirs) => {
+    if (child.size === 0 ? theirs === undefined : samePrint(prints.node(child), theirs)) return
+    const under = [...prefix, digit]
+    if (child.size <= tellMax) answer.add({ place, prefix: under, holds: { kind: 'all', state: mapOf(child) } })
+    else if (child.size <= listMax) answer.add({ place, prefix: under, holds: { kind: 'want' } })
+    else answer.add({ place, prefix: under, holds: childrenOf(prints, child, under.length) })
+  })
+}
+
+function answerList(place: Place, prefix: Prefix, { prints }: Listed, node: AnyChamp, answer: AnswerWriter): void {
+  const { entry } = fingerprinterOf(place.type)
+  const nameOf = ({ low, high }: Fingerprint): string => `${low} ${high}`
+  const lacks = new Map(prints.map((print, i) => [nameOf(print), i]))
+  const more: [Scalar, unknown][] = []
+  for (const [key, value] of champEntries(node)) if (!lacks.delete(nameOf(entry(key, value)))) more.push([key, value])
+  if (lacks.size === 0 && more.length === 0) return
+  answer.add({ place, prefix, holds: { kind: 'changes', lacks: [...lacks.values()], state: champOf(more) } })
+}
+
+/** The entries of any node as a map. */
+function mapOf(node: AnyChamp): AnyChamp {
+  return champOf(champEntries(node))
+}

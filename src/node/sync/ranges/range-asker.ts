@@ -1,0 +1,188 @@
+/**
+ * The querying side of a range comparison, as an immutable value.
+ *
+ * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its own. The exact
+ * difference in each direction is then an ordinary delta.
+ *
+ * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes, because both sides
+ * already have that tree. Only one side keeps state. Answers carry entries, so a removal follows from the dots seen, not from absence.
+ */
+import { type CausalContext, emptyContext } from '../../../core/clock/causal-context'
+import type { Limits } from '../../../core/codec/format'
+import { type AnyChamp, champEach, champEntries, champUpdate } from '../../../core/collections/champ'
+import { champUnder } from '../../../core/collections/champ-part'
+import type { Scalar } from '../../../core/collections/key'
+import { decode } from '../../../replica/encode'
+import { type Delta, makeDelta } from '../../../replica/replica'
+import type { AnyCrdt, State } from '../../../types/contract'
+import { type Place, placesOf } from '../leaf-fields'
+import { childrenOf, eachChild, type Fingerprint, fingerprinterOf, listMax, printOf, samePrint } from './fingerprint'
+import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-codec'
+
+/** How many ranges one question is about at most. */
+const rangesMax = 64
+/** After so many answers it is given up: what differs so much had better be sent as a whole. */
+const roundsMax = 64
+
+/** What was found out so far: a value. */
+export interface RangeAsker<T extends AnyCrdt> {
+  readonly type: T
+  /** The version that is compared; changes made meanwhile do not matter. */
+  readonly own: Delta<T>
+  /** How many answers came. */
+  readonly round: number
+  /** What is to be asked about, the next question first. */
+  readonly pending: readonly Range[]
+  /** What the other version has seen. */
+  readonly head: Delta<T> | undefined
+  readonly ahead: CausalContext
+  /** The fingerprint of all that it holds. */
+  readonly print: Fingerprint | undefined
+  /** Its state as far as it is known: ours, but for what it was found to hold. */
+  readonly state: State<T>
+  /** Whether it came to nothing: the other side answered from another version, or there is too much that differs. */
+  readonly isLost: boolean
+}
+
+interface Range {
+  readonly place: Place
+  readonly prefix: Prefix
+}
+
+/** Begins to compare a version with another one. */
+export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>): RangeAsker<T> {
+  const pending = placesOf(type).map(place => ({ place, prefix: [] }))
+  const state = own.state as State<T>
+  return {
+    type,
+    own,
+    round: 0,
+    pending,
+    head: undefined,
+    ahead: emptyContext(),
+    print: undefined,
+    state,
+    isLost: false,
+  }
+}
+
+/** Whether there is something left to ask. */
+export function isAsking({ pending, head, isLost }: RangeAsker<AnyCrdt>): boolean {
+  return !isLost && (pending.length > 0 || head === undefined)
+}
+
+/** The question that is to be asked now; the same bytes each time. O(ranges) once the fingerprints of `own` are known. */
+export function askRanges<T extends AnyCrdt>({ type, own, round, pending }: RangeAsker<T>): Uint8Array {
+  return encodeAsk(
+    type,
+    round === 0,
+    pending.slice(0, rangesMax).map(range => held(range, own.state)),
+  )
+}
+
+function held({ place, prefix }: Range, state: unknown): AskedRange {
+  const prints = fingerprinterOf(place.type)
+  const part = place.get(state)
+  if (place.type.isKeyed !== true)
+    return { place, prefix, holds: { kind: 'list', prints: part === place.type.bottom ? [] : [prints.whole(part)] } }
+  const node = champUnder(part as AnyChamp, prefix)
+  if (node.size > listMax) return { place, prefix, holds: childrenOf(prints, node, prefix.length) }
+  const listed = Array.from(champEntries(node), ([key, value]) => prints.entry(key, value))
+  return { place, prefix, holds: { kind: 'list', prints: listed } }
+}
+
+/**
+ * With the answer to the question asked last. The first answer comes with the head of the version that answers.
+ *
+ * @throws DecodeError as `decode`, and nothing was applied.
+ */
+export function withAnswer<T extends AnyCrdt>(
+  asker: RangeAsker<T>,
+  answer: Uint8Array,
+  head: Uint8Array | undefined,
+  limits: Limits = {},
+): RangeAsker<T> {
+  const { type, own } = asker
+  const of = asker.head ?? decode(type, head as Uint8Array, limits)
+  const { print, ahead, done, ranges } = decodeAnswer(type, answer, of.seen, limits)
+  const round = asker.round + 1
+  const isLost =
+    (asker.print !== undefined && !samePrint(asker.print, print)) ||
+    (done === 0 && asker.pending.length > 0) ||
+    round > roundsMax
+  if (isLost) return { ...asker, isLost }
+  let state: unknown = asker.state
+  const more: Range[] = []
+  for (const range of ranges) {
+    const { place, prefix } = range
+    const part = place.get(state)
+    const next =
+      place.type.isKeyed === true
+        ? learnKeyed(range, part as AnyChamp, place.get(own.state) as AnyChamp, more)
+        : learnWhole(range, part)
+    state = place.put(state, next)
+    if (range.holds.kind === 'want') more.push({ place, prefix })
+  }
+  const pending = [...more, ...asker.pending.slice(done)]
+  return { type, own, round, pending, head: of, ahead, print, state: state as State<T>, isLost }
+}
+
+/** The other version, once nothing is left to ask; undefined before, and when what was told does not add up to it. */
+export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | undefined {
+  const { type, head, ahead, print, state } = asker
+  if (asker.isLost || isAsking(asker) || head === undefined || print === undefined) return undefined
+  if (!samePrint(printOf(type, state), print)) return undefined
+  return makeDelta<T>(false, head.seen, ahead, head.chains, head.stamp, state)
+}
+
+function learnWhole({ place, holds }: AnsweredRange, part: unknown): unknown {
+  return holds.kind === 'unknown' ? place.type.bottom : holds.kind === 'all' ? holds.state : part
+}
+
+/** The other's map as far as it is known, with what one range of it holds; `own` is what was asked about. */
+function learnKeyed({ place, prefix, holds }: AnsweredRange, known: AnyChamp, own: AnyChamp, more: Range[]): AnyChamp {
+  const node = champUnder(own, prefix)
+  switch (holds.kind) {
+    case 'want':
+      return known
+    case 'unknown':
+      return place.type.bottom as AnyChamp
+    case 'all':
+      return withEntries(without(known, node), holds.state as AnyChamp)
+    case 'changes': {
+      const listed = [...champEntries(node)]
+      const lacks = holds.lacks.reduce((map, at) => withoutKey(map, listed[at]?.[0]), known)
+      return withEntries(lacks, holds.state as AnyChamp)
+    }
+    case 'children': {
+      const prints = fingerprinterOf(place.type)
+      let left = known
+      eachChild(node, prefix.length, holds, (digit, child, theirs) => {
+        if (theirs === undefined) left = without(left, child)
+        else if (child.size === 0 || !samePrint(prints.node(child), theirs))
+          more.push({ place, prefix: [...prefix, digit] })
+      })
+      return left
+    }
+  }
+}
+
+function without(map: AnyChamp, node: AnyChamp): AnyChamp {
+  let left = map
+  champEach(node, (_, key) => {
+    left = withoutKey(left, key)
+  })
+  return left
+}
+
+function withoutKey(map: AnyChamp, key: Scalar | undefined): AnyChamp {
+  return key === undefined ? map : champUpdate(map, key, () => undefined)
+}
+
+function withEntries(map: AnyChamp, entries: AnyChamp): AnyChamp {
+  let next = map
+  champEach(entries, (value, key) => {
+    next = champUpdate(next, key, () => value)
+  })
+  return next
+}

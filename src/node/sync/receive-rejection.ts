@@ -1,0 +1,115 @@
+/**
+ * Handles a peer's rejection: finds the rejected delta by resending one at a time, then reports it to the node.
+ */
+import type { Moment } from '../../core/base/protocol'
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+} from '../../core/clock/causal-context'
+import { logItems } from '../../core/collections/log'
+import type { AnyCrdt } from '../../types/contract'
+import type { Context } from './extensions'
+import { placesOf } from './leaf-fields'
+import { outboxFirst } from './outbox'
+import type { Rejected } from './rejection'
+import { sendTo } from './send'
+import { sentSingly, stopped } from './stream'
+import type { MessageOf } from './sync-message'
+import { markActive, type Next, peerWith, type SyncState, withPeer } from './sync-state'
+
+/** Resends rejected deltas one at a time. When a single one is rejected, reports it and stops the stream. */
+export function receiveRejection<T extends AnyCrdt>(
+  context: Context<T>,
+  state: SyncState<T>,
+  name: string,
+  { session, by, seen, again, data, reason, word, wallMs }: MessageOf<'rejected'>,
+  { monotonicMs: nowMs }: Moment,
+): Next<T> {
+  const peer = state.peers.get(name)
+  if (session !== state.session || peer?.out === undefined || by !== peer.out.life)
+    return { state, effects: [{ kind: 'note', note: 'old session dropped' }] }
+  const { out } = peer
+  // It is told each time that it is sent the same.
+  if (out.isStopped || contextLeq(seen, peer.seen)) return { state, effects: [] }
+  const told = peerWith(markActive(peer, nowMs), { transfer: undefined })
+  const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(context.type, state, name, out.base, seen)
+  const [flight] = out.flights
+  const isSingle = out.base < out.singlyUpTo
+  // It may be about what was sent before: then what is in flight is answered as well.
+  if (isSingle && !(flight && contextLeq(seen, flight.seen))) return { state, effects: [] }
+  if (!isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)) {
+    const next = withPeer(state, name, peerWith(told, { out: sentSingly(out, upTo) }))
+    return sendTo(context, next, name, nowMs, false)
+  }
+  const halted = withPeer(state, name, peerWith(told, { out: stopped(out) }))
+  // That server tells this one itself. To give way would only bring the change back from there.
+  if (isServed) return { state: halted, effects: [{ kind: 'note', note: 'change of another server rejected' }] }
+  // Several that were sent as one all the same, with what the peer lacked from before.
+  const origin: Rejected['origin'] =
+    isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
+  return {
+    state: halted,
+    effects: [
+      {
+        kind: 'rejected',
+        from: name,
+        dots: seen,
+        again,
+        data: data.length > 0 ? data : fields,
+        reason,
+        word,
+        wallMs,
+        origin,
+      },
+    ],
+  }
+}
+
+/**
+ * Finds the outbox entries with the rejected changes. `isMade`: all were made here. `isServed`: all came from reachable servers.
+ * `isMixed`: some changes are older than the entries.
+ */
+function findRejected(
+  type: AnyCrdt,
+  { outbox, peers, copied }: SyncState<AnyCrdt>,
+  name: string,
+  base: number,
+  seen: CausalContext,
+) {
+  // A server that rejects what came from itself has lost it in a crash, or given it up.
+  const isServer = (from: string | undefined): boolean => {
+    const source = from === undefined || from === name ? undefined : peers.get(from)
+    return source?.role === 'server' && !source.isLost
+  }
+  const first = outboxFirst(outbox)
+  let known = emptyContext()
+  let [count, upTo, isMade, isServed] = [0, 0, true, true]
+  const fields = new Set<string>()
+  let number = Math.max(base, first)
+  for (const { delta, from } of logItems(outbox.entries, number - first)) {
+    number++
+    if (contextsDisjoint(delta.seen, seen)) continue
+    known = joinContexts(known, delta.seen)
+    count++
+    upTo = number
+    isMade &&= from === undefined
+    isServed &&= isServer(from)
+    for (const { names, type: of, get } of placesOf(type))
+      if (get(delta.state) !== of.bottom) fields.add(names[0] ?? '')
+  }
+  const isMixed = !contextLeq(seen, known)
+  // The copy of another server cannot be sent apart from what was made on top of it. To take one after the other would never end.
+  const isCopied = copied !== undefined && isServer(copied.from) && !contextsDisjoint(copied.seen, seen)
+  return {
+    count,
+    upTo,
+    isMade,
+    isMixed,
+    isServed: isMixed ? isCopied : isServed && count > 0,
+    // Where changes cannot be told apart, none of their fields is named for all.
+    fields: isMixed ? [] : [...fields],
+  }
+}

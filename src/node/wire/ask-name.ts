@@ -1,0 +1,28 @@
+/**
+ * The name of an ask as bytes: the same for strong and for quorum data.
+ */
+import { parseOperationId } from '../../core/base/operation-id'
+import type { AskName } from '../node-message'
+import type { BlobReader, BlobWriter } from './blobs'
+import { readText, writeText } from './blobs'
+
+/** Whether two asks are one, which came twice. */
+export function isSameAsk(a: AskName, b: AskName): boolean {
+  return a.operation === b.operation && a.attempt === b.attempt && a.call === b.call
+}
+
+export function writeName(to: BlobWriter, { operation, attempt, call }: AskName): void {
+  writeText(to, operation)
+  to.head.uint(attempt)
+  to.head.uint(call)
+}
+
+export function readName(from: BlobReader): AskName {
+  const text = readText(from)
+  try {
+    return { operation: parseOperationId(text), attempt: from.head.uint(), call: from.head.uint() }
+  } catch (error) {
+    if (error instanceof Error && error.name === 'DecodeError') throw error
+    return from.head.refuse('an operation id', text)
+  }
+}

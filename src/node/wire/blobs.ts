@@ -1,0 +1,111 @@
+/**
+ * Bytes that carry other bytes: a head of small parts, and behind it the large ones as they are.
+ *
+ * So a delta is put into a message, and taken out of it, without being looked at.
+ */
+
+import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
+import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
+import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
+import { DecodeError } from '../../core/codec/decode-error'
+import { type Limits, sizeMaxDefault } from '../../core/codec/format'
+
+/** Writes a head, and puts blobs behind it. */
+export interface BlobWriter {
+  readonly head: ByteWriter
+  blob(bytes: Uint8Array): void
+}
+
+/** Reads a head, and what is behind it. */
+export interface BlobReader {
+  readonly head: ByteReader
+  /** A view into the bytes that are read. */
+  blob(): Uint8Array
+}
+
+/** What `write` writes: the length of the head, the head, the blobs. */
+export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
+  const head = byteWriter()
+  const blobs: Uint8Array[] = []
+  write({
+    head,
+    blob(bytes) {
+      head.uint(bytes.length)
+      blobs.push(bytes)
+    },
+  })
+  const body = head.done()
+  const length = byteWriter()
+  length.uint(body.length)
+  const parts = [length.done(), body, ...blobs]
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
+/** Reads all of it, or throws a `DecodeError`. */
+export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from: BlobReader) => Whole): Whole {
+  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
+  const sizeMax = limits.sizeMax ?? sizeMaxDefault
+  if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
+  const [size, start] = lendLength(bytes, 0, Math.min(bytes.length, 9), {}, [], from => [from.uint(), from.offset()])
+  if (size > bytes.length - start)
+    throw new DecodeError('truncated', start, `a head of ${size} bytes`, `${bytes.length - start} bytes`)
+  let at = start + size
+  return lendHead(bytes, start, at, limits, [], head => {
+    const whole = read({
+      head,
+      blob() {
+        const from = at
+        at += head.uint()
+        if (at > bytes.length) head.refuse(`${at - from} bytes behind the head`, bytes.length - from, 'truncated')
+        return bytes.subarray(from, at)
+      },
+    })
+    if (head.offset() < start + size || at < bytes.length)
+      throw new DecodeError('malformed', head.offset(), 'the end', 'more bytes')
+    return whole
+  })
+}
+
+const lendLength = /* @__PURE__ */ readerLender()
+const lendHead = /* @__PURE__ */ readerLender()
+
+export function writeText({ head }: BlobWriter, text: string): void {
+  head.value(text)
+}
+
+export function readText({ head }: Pick<BlobReader, 'head'>): string {
+  const text = head.value()
+  if (typeof text === 'string' && text.length <= 1024) return text
+  return head.refuse('a text of at most 1,024 units', text)
+}
+
+const sumBytes = 4
+
+/** A record with its checksum; the mark tells it from other kinds. */
+export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Array {
+  const body = withBlobs(write)
+  const bytes = new Uint8Array(sumBytes + body.length)
+  bytes.set(body, sumBytes)
+  putUint32(bytes, 0, checksum(body, 0, body.length, mark))
+  return bytes
+}
+
+/** What is in such a record. Throws `DecodeError`. */
+export function opened<Whole>(bytes: Uint8Array, mark: number, read: (from: BlobReader) => Whole): Whole {
+  const sum = checksum(bytes, Math.min(sumBytes, bytes.length), bytes.length, mark)
+  if (bytes.length < sumBytes || uint32At(bytes, 0) !== sum)
+    throw new DecodeError('checksum', 0, `the checksum ${sum}`, bytes.length)
+  return readBlobs(bytes.subarray(sumBytes), {}, read)
+}
+
+export function readFlag({ head }: BlobReader): boolean {
+  const flag = head.uint()
+  if (flag > 1) head.refuse('0 or 1', flag)
+  return flag === 1
+}

@@ -1,0 +1,287 @@
+/**
+ * Messages over one connection, which keeps their order and loses none: what both ends remember is not said again.
+ *
+ * Changes and acknowledgements name two lives, a position and a writer, which mostly are those of the message before. So a change that
+ * many connections carry has the same few bytes on all of them, which are made once. Of the state of a brief change the beginning is left out that
+ * the one before had, too: when somebody types, all but the letter. Format: the byte 0, with which no other message
+ * begins, then flags, then what they announce. Left out: all other messages (`wire.ts`).
+ */
+
+import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
+import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
+import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { Limits } from '../../core/codec/format'
+import type { DataClass, NodeMessage } from '../node-message'
+import { stateStart } from '../sync/brief'
+import type { Broadcast } from '../sync/sync'
+import type { SyncMessage, SyncSession } from '../sync/sync-message'
+import { readVector, writeVector } from './sync-codec'
+import type { Codecs } from './wire'
+import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
+
+/** Encodes and decodes the messages of one connection, each direction in its order. */
+export interface ConnectionCodec {
+  readonly encode: (message: NodeMessage) => Uint8Array
+  /** The same for changes that go to many peers. `to`: the life of this one. */
+  readonly changes: (of: DataClass, message: Broadcast['message'], to: SyncSession) => Uint8Array
+  /** Throws `DecodeError`. */
+  readonly decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
+}
+
+/** The short form of changes that was made last, for the next connection. */
+export interface LastShort {
+  flags: number
+  body: Uint8Array | undefined
+  /** The brief change before it. */
+  before: Uint8Array | undefined
+  bytes: Uint8Array
+}
+
+export function lastShort(): LastShort {
+  return { flags: 0, body: undefined, before: undefined, bytes: nothing }
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+const isCausal = 1
+/** The lives of both ends follow. */
+const hasLives = 2
+/** An acknowledgement; `hasSaved`: what is saved follows. */
+const isAck = 4
+const hasSaved = 8
+/** Changes that stand for all before; `hasFrom`: their beginning follows. Else they follow on the ones before. */
+const isFromStart = 8
+const hasFrom = 16
+/** The position of their end follows; else it is the next one. */
+const hasEnd = 32
+/**
+ * A single change, see `node/sync/brief.ts`; `hasWriter`: its writer is another one than before, and follows. With `isAck`, which means nothing
+ * else then: how many bytes its state shares with that of the brief change before follows.
+ */
+const isBrief = 64
+/** Longer brief changes are not remembered. */
+const briefBytesMax = 256
+/** One byte says so many. */
+const sharedMax = 127
+const hasWriter = 128
+
+/** What one direction remembers of one class of data. */
+interface Said {
+  own: number
+  other: number
+  upTo: number
+  writer: ReplicaId | undefined
+  /** The last brief change. */
+  brief: Uint8Array | undefined
+}
+
+type Memory = { [of in DataClass]?: Said }
+
+const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, brief: undefined })
+
+type Ack = Extract<SyncMessage, { kind: 'ack' }>
+
+/** A message to one peer that is so long says everything: it may be held back after it was encoded, as `store/repeats.ts` does. */
+const longBytes = 1024
+
+/** Makes the codec of a connection. `isShort`: whether the other end knows the short forms, and bytes among values. */
+export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs): ConnectionCodec =>
+  new StatefulCodec(isShort, last, codecs)
+
+const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
+
+class StatefulCodec implements ConnectionCodec {
+  private readonly sent: Memory = {}
+  private readonly came: Memory = {}
+
+  constructor(
+    private readonly isShort: boolean,
+    private readonly last: LastShort,
+    private readonly codecs: Codecs,
+  ) {}
+
+  changes(data: DataClass, message: Broadcast['message'], to: SyncSession): Uint8Array {
+    return this.isShort
+      ? encodeChanges(of(this.sent, data), data, message, to, this.last)
+      : encodeMessage({ to: data, sync: { ...message, to } }, this.codecs)
+  }
+
+  encode(message: NodeMessage): Uint8Array {
+    if (this.isShort && 'sync' in message) {
+      const { to, sync } = message
+      if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
+        return encodeChanges(of(this.sent, to), to, sync, sync.to, this.last)
+      if (sync.kind === 'ack') return encodeAck(of(this.sent, to), to, sync)
+    }
+    return this.isShort ? encodeMessage(message, this.codecs) : encodeForEarlier(message, this.codecs)
+  }
+
+  decode(bytes: Uint8Array, limits: Limits): NodeMessage {
+    if (bytes[0] !== 0) return decodeMessage(bytes, limits, this.codecs)
+    const flags = bytes[1]
+    if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
+    const to = (flags & isCausal) === 0 ? 'eventual' : 'causal'
+    const read = (flags & (isAck | isBrief)) === isAck ? decodeAck : decodeChanges
+    const said = of(this.came, to)
+    return lend(bytes, 2, bytes.length, limits, [], reader => ({ to, sync: read(said, flags, bytes, reader) }))
+  }
+}
+
+const lend = /* @__PURE__ */ readerLender()
+
+/** Notes between which lives a message goes; true if others were meant before. */
+function isOther(said: Said, own: number, other: number): boolean {
+  if (said.own === own && said.other === other) return false
+  said.own = own
+  said.other = other
+  said.upTo = 0
+  said.writer = undefined
+  said.brief = undefined
+  return true
+}
+
+function encodeChanges(
+  said: Said,
+  of: DataClass,
+  message: Broadcast['message'],
+  to: SyncSession,
+  last: LastShort,
+): Uint8Array {
+  const { session, from, upTo, bytes, brief } = message
+  const isNew = isOther(said, session, to)
+  const before = said.upTo
+  const isNamed = brief !== undefined && brief.writer !== said.writer
+  const known = brief && said.brief
+  const flags =
+    (of === 'causal' ? isCausal : 0) |
+    (isNew ? hasLives : 0) |
+    (from === 0 ? isFromStart : from === before ? 0 : hasFrom) |
+    (upTo === before + 1 ? 0 : hasEnd) |
+    (brief === undefined ? 0 : known === undefined ? isBrief : isBrief | isAck) |
+    (isNamed ? hasWriter : 0)
+  said.upTo = upTo
+  if (isNamed) said.writer = brief.writer
+  const body = brief?.bytes ?? bytes
+  if (brief !== undefined) said.brief = remembered(body)
+  if (
+    last.body === body &&
+    last.before === known &&
+    last.flags === flags &&
+    (flags & (hasLives | hasFrom | hasEnd | hasWriter)) === 0
+  )
+    return last.bytes
+  const head = byteWriter()
+  if (isNew) {
+    head.uint(session)
+    head.uint(to)
+  }
+  if ((flags & hasFrom) !== 0) head.uint(from)
+  if ((flags & hasEnd) !== 0) head.uint(upTo)
+  if (isNamed) head.value(brief.writer)
+  const shared = known === undefined ? 0 : sharedBytes(body, known)
+  if (known !== undefined) head.uint(shared)
+  last.flags = flags
+  last.body = body
+  last.before = known
+  last.bytes = withFlags(flags, head.done(), shared === 0 ? body : withoutShared(body, shared))
+  return last.bytes
+}
+
+const remembered = (brief: Uint8Array): Uint8Array | undefined => (brief.length > briefBytesMax ? undefined : brief)
+
+/** How many bytes the states of two brief changes begin with alike. */
+function sharedBytes(brief: Uint8Array, before: Uint8Array): number {
+  const start = stateStart(brief)
+  const startBefore = stateStart(before)
+  const most = Math.min(sharedMax, brief.length - start, before.length - startBefore)
+  let shared = 0
+  while (shared < most && brief[start + shared] === before[startBefore + shared]) shared++
+  return shared
+}
+
+/** A brief change without the beginning of its state. */
+function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
+  const start = stateStart(brief)
+  const left = new Uint8Array(brief.length - shared)
+  left.set(brief.subarray(0, start))
+  left.set(brief.subarray(start + shared), start)
+  return left
+}
+
+/** The brief change of which so much was left out. */
+function withShared(left: Uint8Array, shared: number, before: Uint8Array): Uint8Array {
+  const start = stateStart(left)
+  const startBefore = stateStart(before)
+  const brief = new Uint8Array(left.length + shared)
+  for (let i = 0; i < start; i++) brief[i] = left[i] as number
+  for (let i = 0; i < shared; i++) brief[start + i] = before[startBefore + i] as number
+  for (let i = start; i < left.length; i++) brief[shared + i] = left[i] as number
+  return brief
+}
+
+function withFlags(flags: number, head: Uint8Array, body: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(2 + head.length + body.length)
+  bytes[1] = flags
+  bytes.set(head, 2)
+  bytes.set(body, 2 + head.length)
+  return bytes
+}
+
+function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch }: Ack): Uint8Array {
+  const isNew = isOther(said, by, session)
+  const isSaved = countReplicas(saved) > 0
+  const head = byteWriter()
+  if (isNew) {
+    head.uint(by)
+    head.uint(session)
+  }
+  head.uint(upTo)
+  if (isSaved) {
+    head.uint(epoch)
+    writeVector(head, saved)
+  }
+  const flags = (of === 'causal' ? isCausal : 0) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0)
+  return withFlags(flags, head.done(), nothing)
+}
+
+function readLives(said: Said, flags: number, reader: ByteReader): void {
+  if ((flags & hasLives) !== 0) isOther(said, reader.uint(), reader.uint())
+  else if (said.own === 0) reader.refuse('the lives of both ends', flags)
+}
+
+function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
+  readLives(said, flags, reader)
+  const { own: session, other: to, upTo: before } = said
+  const from = (flags & isFromStart) !== 0 ? 0 : (flags & hasFrom) !== 0 ? reader.uint() : before
+  const upTo = (flags & hasEnd) !== 0 ? reader.uint() : before + 1
+  if (upTo < from) reader.refuse(`a position from ${from} on`, upTo)
+  said.upTo = upTo
+  if ((flags & isBrief) === 0)
+    return { kind: 'changes', session, to, from, upTo, bytes: bytes.subarray(reader.offset()), isPatient: true }
+  if ((flags & hasWriter) !== 0) {
+    const id = reader.value()
+    said.writer = typeof id === 'string' && isReplicaId(id) ? id : reader.refuse('a replica id', id)
+  }
+  const writer = said.writer ?? reader.refuse('a writer', undefined)
+  const shared = (flags & isAck) === 0 ? 0 : reader.uint()
+  const left = bytes.subarray(reader.offset())
+  if (shared > 0 && shared > (said.brief?.length ?? 0) - stateStart(said.brief ?? nothing))
+    reader.refuse('what the change before had, too', shared)
+  const whole = shared === 0 ? left : withShared(left, shared, said.brief as Uint8Array)
+  said.brief = remembered(whole)
+  const brief = { writer, bytes: whole }
+  return { kind: 'changes', session, to, from, upTo, bytes: nothing, brief, isPatient: true }
+}
+
+function decodeAck(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
+  readLives(said, flags, reader)
+  const { own: by, other: session } = said
+  const upTo = reader.uint()
+  const isSaved = (flags & hasSaved) !== 0
+  const epoch = isSaved ? reader.uint() : 0
+  const saved = isSaved ? readVector(reader) : emptyReplicaMap<number>()
+  if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
+  return { kind: 'ack', session, by, upTo, saved, epoch }
+}

@@ -1,0 +1,69 @@
+/**
+ * The members as bytes, in messages and on disk.
+ */
+
+import { DecodeError } from '../../core/codec/decode-error'
+import { note, votingWith } from '../effects'
+import type { Members } from '../members'
+import { membersOf, membersRecord, nobody } from '../members'
+import type { NodeStart } from '../node-event'
+import type { StepContext } from '../part'
+import type { BlobReader, BlobWriter } from './blobs'
+import { checked, opened, readFlag, readText, writeText } from './blobs'
+
+/** How many names a list of members may have. */
+const namesMax = 1024
+const membersMark = 0x53a2
+
+export function writeMembers(to: BlobWriter, { epoch, members, next, removed }: Members): void {
+  to.head.uint(epoch)
+  to.head.uint(next === undefined ? 0 : 1)
+  for (const names of [members, next ?? [], removed]) to.head.list(names, name => writeText(to, name))
+}
+
+export function readMembers(from: BlobReader): Members {
+  const { head } = from
+  const epoch = head.uint()
+  const isJoint = readFlag(from)
+  const names = () => {
+    const list = head.list(() => readText(from))
+    if (list.length > namesMax || new Set(list).size < list.length) head.refuse('names, each once', list.length)
+    return list
+  }
+  const members = names()
+  const next = names()
+  if (!isJoint && next.length > 0) head.refuse('no next members', next.length)
+  return membersOf(epoch, members, isJoint ? next : undefined, names())
+}
+
+/** The members as a record. */
+export function encodeMembers(members: Members): Uint8Array {
+  return checked(membersMark, to => writeMembers(to, members))
+}
+
+/** Throws `DecodeError`. */
+export function decodeMembers(bytes: Uint8Array): Members {
+  return opened(bytes, membersMark, readMembers)
+}
+
+/** Decodes a record that others rely on. Returns undefined and reports the record if it is damaged. */
+export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
+  try {
+    return decode()
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    context.damaged = [...context.damaged, record]
+    note(context, 'strong record damaged')
+    return undefined
+  }
+}
+
+/** Reads the members at a start. A damaged record leaves the node without members, until a peer names them. */
+export function loadMembers(context: StepContext, { records, damaged, members: given }: NodeStart): void {
+  const bytes = records.get(membersRecord)
+  if (damaged.includes(membersRecord)) context.damaged = [membersRecord]
+  if (bytes !== undefined) context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? nobody
+  else if (given.length > 0) context.members = membersOf(1, given)
+  context.isRemoved = context.members.removed.includes(context.self)
+  if (given.length > 0) context.voting = votingWith(context.voting, { given })
+}

@@ -1,0 +1,187 @@
+/**
+ * Messages of nodes as bytes: the protocol numbers, and the codec that each of them selects.
+ *
+ * A message starts with one byte of version and kind. Bytes that do not decode throw a `DecodeError`, within the limits.
+ * Left out: frames, checksums and authorization (`store/`).
+ */
+
+import { invariant } from '../../core/base/error'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { Limits } from '../../core/codec/format'
+import type {
+  ClassMessage,
+  DeniedMessage,
+  MembersMessage,
+  NodeMessage,
+  PartialMessage,
+  RetiredMessage,
+} from '../node-message'
+import type { MessageCodec } from '../part'
+import { readName, writeName } from './ask-name'
+import type { BlobReader, BlobWriter } from './blobs'
+import { readBlobs, readFlag, readText, withBlobs, writeText } from './blobs'
+import { readMembers, writeMembers } from './members-codec'
+import { readPartial, writePartial } from './partial-codec'
+import {
+  readPart,
+  readRejected,
+  readRetired,
+  readSync,
+  writePart,
+  writeRejected,
+  writeRetired,
+  writeSync,
+} from './sync-codec'
+
+/** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
+export type Codecs = (part: string) => MessageCodec | undefined
+
+/** Raised when old nodes could not read what new ones write. */
+const wireVersion = 1
+const kindsMax = 32
+
+/** Numbers 0 to 6 for eventual data, and 7 to 13 for causal data. */
+const syncKinds = ['hello', 'changes', 'ack', 'fragment', 'had', 'ask', 'answer'] as const
+
+/** Numbers 14 to 30: a name, and the kind of message if the part has several numbers. */
+const numbered: readonly (readonly [name: string, kind?: string])[] = [
+  ['strong', 'ask'],
+  ['strong', 'answer'],
+  ['strong', 'refusal'],
+  ['members'],
+  ['epoch'],
+  ['weak'],
+  ['age', 'ask'],
+  ['age', 'answer'],
+  ['quorum'],
+  ['rejected'],
+  ['strong', 'proxy ask'],
+  ['strong', 'proxy offer'],
+  ['denied'],
+  ['partial'],
+  ['strong', 'queued'],
+  ['part'],
+  ['retired'],
+]
+
+/** The last number is followed by the name of a part, so a new part needs no number. Nodes that lack the part skip the message. */
+const byName = kindsMax - 1
+
+/** A message that every release skips. */
+const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byName))
+
+/** The bytes of a message. Equal messages have equal bytes. */
+export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array {
+  return withBlobs(to => {
+    if ('sync' in message) writeClassMessage(to, message)
+    else if (!writeCommon(to, message as CommonMessage)) {
+      writeKind(to, message.to, 'kind' in message ? message.kind : undefined)
+      const codec = codecs(message.to)
+      invariant(
+        codec !== undefined,
+        'argument',
+        () => `Node: the part ${message.to} sends messages, so it needs a codec.`,
+      )
+      codec.write(to, message)
+    }
+  })
+}
+
+/** The same for a peer of an earlier release. Deltas say by themselves that they need a newer program (`crdt/open-struct.ts`). */
+export function encodeForEarlier(message: NodeMessage, codecs: Codecs): Uint8Array {
+  // They do not split fragments: the first piece stands for the whole.
+  if ('sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
+    const { session, to, upTo, number, isLast, head, whole: bytes } = message.sync
+    const sync = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes } as const
+    return encodeMessage({ to: message.to, sync }, codecs)
+  }
+  const adapt = codecs(message.to)?.forEarlier
+  const adapted = adapt === undefined ? message : adapt(message)
+  return adapted === undefined ? skipped : encodeMessage(adapted, codecs)
+}
+
+/**
+ * The message that bytes stand for.
+ *
+ * @throws DecodeError `upgrade` for a kind of message that only a newer program knows; it may be skipped.
+ * @throws DecodeError for anything else that `encodeMessage` does not write, or that is beyond the limits.
+ */
+export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs): NodeMessage {
+  return readBlobs(bytes, limits, (from): NodeMessage => {
+    const { head } = from
+    const first = head.uint()
+    const version = Math.floor(first / kindsMax)
+    if (version !== wireVersion) head.refuse(`version ${wireVersion} of the messages`, version, 'version')
+    const number = first % kindsMax
+    const syncKind = syncKinds[number % syncKinds.length]
+    if (number < 2 * syncKinds.length && syncKind !== undefined)
+      return { to: number < syncKinds.length ? 'eventual' : 'causal', sync: readSync(from, syncKind) }
+    const [name, kind] = numbered[number - 2 * syncKinds.length] ?? [readPartName(from)]
+    return (
+      readCommon(from, name) ??
+      codecs(name)?.read(from, limits, kind) ??
+      head.refuse('a kind of message', number, 'upgrade')
+    )
+  })
+}
+
+/** Returns an empty name for anything but the name of a part without a number. */
+function readPartName(from: BlobReader): string {
+  try {
+    const name = readText(from)
+    return numbered.some(([known]) => known === name) ? '' : name
+  } catch (error) {
+    if (error instanceof DecodeError) return ''
+    throw error
+  }
+}
+
+function writeNumber({ head }: BlobWriter, number: number): void {
+  head.uint(wireVersion * kindsMax + number)
+}
+
+function writeKind(to: BlobWriter, name: string, kind?: unknown): BlobWriter {
+  const at = numbered.findIndex(known => known[0] === name && (known[1] ?? kind) === kind)
+  writeNumber(to, at < 0 ? byName : 2 * syncKinds.length + at)
+  if (at < 0) writeText(to, name)
+  return to
+}
+
+function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void {
+  const isCausal = of === 'causal'
+  if (sync.kind === 'rejected') writeRejected(writeKind(to, 'rejected'), isCausal, sync)
+  else if (sync.kind === 'part' || sync.kind === 'had part') writePart(writeKind(to, 'part'), isCausal, sync)
+  else {
+    writeNumber(to, syncKinds.indexOf(sync.kind) + (isCausal ? syncKinds.length : 0))
+    writeSync(to, sync)
+  }
+}
+
+/** The other messages that need no codec of a part. */
+type CommonMessage = PartialMessage | RetiredMessage | MembersMessage | DeniedMessage
+
+/** Returns false for any other message. */
+function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
+  if (message.to === 'partial') writePartial(writeKind(to, 'partial').head, message)
+  else if (message.to === 'retired') writeRetired(writeKind(to, 'retired'), message)
+  else if (message.to === 'members') {
+    if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
+    else writeMembers(writeKind(to, 'members'), message.members)
+  } else if (message.kind === 'denied' && (message.to === 'strong' || message.to === 'quorum')) {
+    writeKind(to, 'denied').head.uint(message.to === 'strong' ? 0 : 1)
+    writeName(to, message.name)
+    writeText(to, message.reason)
+  } else return false
+  return true
+}
+
+function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
+  if (name === 'partial') return readPartial(from.head)
+  if (name === 'retired') return readRetired(from)
+  if (name === 'rejected') return readRejected(from)
+  if (name === 'part') return readPart(from)
+  if (name === 'members') return { to: 'members', members: readMembers(from) }
+  if (name === 'epoch') return { to: 'members', epoch: from.head.uint() }
+  if (name !== 'denied') return undefined
+  return { to: readFlag(from) ? 'quorum' : 'strong', kind: 'denied', name: readName(from), reason: readText(from) }
+}

@@ -1,0 +1,238 @@
+/**
+ * What a guarantee gives and costs, before anybody chooses it: predicted from where the data will live.
+ *
+ * Left out: load. A prediction is of machines that have time, and of networks that lose nothing.
+ */
+
+import type { Guaranteed } from '../guarantees/catalog'
+import type { Quorum } from '../guarantees/quorum/declaration'
+import { quorumLevel, sizeAmong } from '../guarantees/quorum/level'
+import type { Strong } from '../guarantees/strong/declaration'
+import { checkNumber, checkThat, checkWhole } from '../quorum/checks'
+import type { ReadWrite } from '../quorum/counts'
+import { majorityOf } from '../quorum/counts'
+import type { AnyCrdt } from '../types/contract'
+import { quorumCosts, quorumStaleness, sizesOf, strongCosts, type Tries } from './asked-costs'
+import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
+import { atOnce, deliveriesMs, localLosses, stalenessOf } from './local-costs'
+import { isPlanned } from './needs'
+import { msText, percentText } from './number-text'
+import { provenAgesMs, provenPart } from './proven-age'
+import { type Places, pairsOf, placesOf, type Topology } from './topology'
+import { meanOf, quantilesOf } from './trials'
+
+/** How a prediction is made. */
+export interface ExplainOptions {
+  /** How often latencies are drawn, from 100 to 1,000,000; 10,000 if left out. */
+  readonly trials?: number
+  /** As for `randomFrom`; 1 if left out. */
+  readonly seed?: number
+  /** The times after a write for which freshness is told; 0, 10, 100 and 1,000 ms if left out. */
+  readonly afterMs?: readonly number[]
+}
+
+/**
+ * What a declared datum gives and costs in a topology.
+ *
+ * Everything is computed from the topology, by trying with latencies drawn from a seed; where latencies are fixed and the datum asks
+ * nobody, it is exact. What is assumed:
+ *
+ * - Nothing is lost on the way and nobody is slow but by the latencies given. Members fail each by itself.
+ * - Weak, eventual, causal, session and bounded data are read and written where they are. They travel from writer to reader straight; a
+ *   topology in which they pass a server gives the link of the two a latency of `kind: 'sum'`.
+ * - A session read is one that begins right after a write elsewhere, with its token: the worst case.
+ * - Quorum data have no other write under way. A write asks for the newest version first. Sizes that do not meet are explained, too, though a
+ *   store refuses them.
+ * - Strong data are used by all readers and writers equally often, by one at a time. Who has made the last operation needs one round
+ *   trip for the next, others three.
+ * - A crash happens at a writer with a storage, right after something was written.
+ *
+ * Some 10 ms. Where latencies vary it is O(trials × members), up to a second for 64 members.
+ *
+ * @throws InvariantError `argument` when a part of the topology or the options is out of its range, or quorums need more members than
+ *   there are.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter, register, strong } from 'meldkit'
+ * import { explain } from 'meldkit/planner'
+ *
+ * const topology = { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['ams'] }
+ * const likes = explain(eventual(pnCounter()), topology)
+ * likes.read.roundTrips // => 0
+ * likes.staleness.freshAfterMs.p50 // => 40
+ * const stock = explain(strong(register(10)), { ...topology, readers: ['fra'] })
+ * stock.write.latencyMs.p50 // => 81
+ * stock.split.smaller.write // => 'fails'
+ * ```
+ *
+ * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), for quorum data.
+ */
+export function explain(datum: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
+  checkThat(
+    isPlanned(datum.guarantee),
+    'Explain: expected a guarantee that the planner has a model of',
+    datum.guarantee,
+  )
+  const places = placesOf(topology)
+  const tries = triesOf(options)
+  const facts = factsOf(datum, places, tries)
+  const { guarantee, type } = datum
+  return { guarantee, type: type.tag, ...facts, givesUp: givesUp(datum, facts) }
+}
+
+function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Tries {
+  checkWhole('Explain: trials', trials, 100, 1_000_000)
+  checkThat(Array.isArray(afterMs), 'Explain: expected a list of milliseconds after a write', afterMs)
+  for (const ms of afterMs) checkNumber('Explain: milliseconds after a write', ms, 0, 1e12)
+  return { trials, seed, afterMs }
+}
+
+function factsOf(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+  if (datum.guarantee === 'strong') return strongFacts(datum, places, tries)
+  if (datum.guarantee === 'quorum') return quorumFacts(datum, places, tries)
+  return localFacts(datum, places, tries)
+}
+
+const nothing = { kind: 'nothing' } as const
+const everything = { kind: 'everything' } as const
+const nothingLost: CrashLosses = { process: nothing, disk: nothing, machine: nothing }
+
+const neverStale = ({ afterMs }: Tries): Staleness => ({
+  fresh: afterMs.map(at => ({ afterMs: at, probability: 1 })),
+  freshAfterMs: { p50: 0, p99: 0, p999: 0 },
+})
+
+function strongFacts(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+  const { length } = places.members
+  const split = splitOf(datum, length, majoritySizes(length))
+  const crash = length > 1 ? nothingLost : { process: nothing, disk: everything, machine: everything }
+  return { ...strongCosts(places, tries), split, crash, staleness: neverStale(tries), ...classesOf(split, true, true) }
+}
+
+function quorumFacts(datum: Quorum<AnyCrdt>, places: Places, tries: Tries): ExplainedFacts {
+  const { length } = places.members
+  const sizes = sizesOf(datum, places.members)
+  const split = splitOf(datum, length, sizes)
+  const isMet = sizes.read + sizes.write > length
+  return {
+    ...quorumCosts(places, sizes, tries),
+    split,
+    crash: sizes.write > 1 ? nothingLost : { ...localLosses(places, tries), process: { kind: 'nothing' } },
+    staleness: isMet ? neverStale(tries) : quorumStaleness(places, sizes, tries),
+    ...classesOf(split, quorumLevel(datum, places.members).level === 'linearizable', isMet),
+  }
+}
+
+type Local = Exclude<Guaranteed, Quorum<AnyCrdt> | Strong<AnyCrdt>>
+
+function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts {
+  const deliveries = deliveriesMs(places, datum.guarantee === 'weak' ? datum.gatherMs : 'acknowledged', tries)
+  const staleness = stalenessOf(deliveries, tries)
+  const split = splitOf(datum, places.members.length, undefined)
+  const common = { write: atOnce, split, ...classesOf(split, false, false) }
+  switch (datum.guarantee) {
+    case 'weak': {
+      // They are in memory alone.
+      return { ...common, read: atOnce, staleness, crash: { process: everything, disk: nothing, machine: everything } }
+    }
+    case 'session': {
+      // Who has just written elsewhere waits for what it wrote, as long as somebody has it who can be reached.
+      const read = {
+        ...atOnce,
+        latencyMs: staleness.freshAfterMs,
+        availability: meanOf(
+          pairsOf(places).map(({ writer, reader }) => (writer === reader ? 1 : places.upOf(writer))),
+        ),
+      }
+      return { ...common, read, staleness, crash: localLosses(places, tries) }
+    }
+    case 'bounded': {
+      const ages = provenAgesMs(datum, places, tries)
+      const read = { ...atOnce, availability: datum.otherwise === 'serve' ? 1 : provenPart(datum, places, ages) }
+      return {
+        ...common,
+        read,
+        staleness: { ...staleness, provenMs: quantilesOf(ages) },
+        crash: localLosses(places, tries),
+      }
+    }
+    default:
+      return { ...common, read: atOnce, staleness, crash: localLosses(places, tries) }
+  }
+}
+
+/** The sentence. */
+function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
+  const { read, write, staleness, split } = facts
+  const membersCount = split.larger.members + split.smaller.members
+  const late = `others see a change after ${msText(staleness.freshAfterMs.p50)}, one in a hundred not before ${msText(staleness.freshAfterMs.p99)}`
+  switch (datum.guarantee) {
+    case 'weak':
+      return `Anything may be lost; ${late}.`
+    case 'eventual':
+      return `Reads may be old, and effects may be seen before their causes: ${late}.`
+    case 'causal':
+      return `Reads may be old: ${late}, or when what it builds on is there.`
+    case 'session':
+      return `Who reads right after writing elsewhere waits ${msText(read.latencyMs.p50)}, one in a hundred ${msText(read.latencyMs.p99)} or more.`
+    case 'bounded':
+      return datum.otherwise === 'serve'
+        ? `Reads may be ${msText(datum.stalenessMs)} old, and older when they say so.`
+        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them are refused since nobody can say how old they are.`
+    case 'quorum':
+      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}; ${quorumRisk(datum, facts, membersCount)}.`
+    default:
+      return `Each change takes ${msText(write.latencyMs.p50)}, and ${split.larger.write === 'works' ? `who is cut off with ${split.smaller.members} of ${membersCount} members` : 'both sides of a split'} can neither read nor write.`
+  }
+}
+
+function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: ExplainedFacts, length: number): string {
+  if (sizeAmong(read, { length }) + sizeAmong(write, { length }) <= length) {
+    const atOnce = staleness.fresh.find(({ afterMs }) => afterMs === 0)?.probability ?? 1
+    const missing =
+      atOnce < 1 ? `${percentText(1 - atOnce)} of the reads right after a write` : 'reads that are quicker than a write'
+    return `${missing} miss it, so a store refuses these sizes`
+  }
+  if (type.tag === 'register') return 'of two who write at once one is overwritten'
+  return 'a read may miss what is being written'
+}
+
+/** Both sides of the most even split. `sizes`: how many members reads and writes need, of data that ask them. */
+function splitOf(datum: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
+  const larger = Math.ceil(members / 2)
+  return { larger: sideOf(datum, larger, members, sizes), smaller: sideOf(datum, members - larger, members, sizes) }
+}
+
+function sideOf(datum: Guaranteed, here: number, members: number, sizes: ReadWrite | undefined): SplitSide {
+  if (sizes !== undefined) {
+    const none: InSplit = 'otherwise' in datum && datum.otherwise === 'queue' ? 'waits' : 'fails'
+    const answer = (needed: number): InSplit => (here >= needed ? 'works' : none)
+    return { members: here, read: answer(sizes.read), write: answer(Math.max(sizes.read, sizes.write)) }
+  }
+  const isWhole = here === members
+  if (datum.guarantee === 'session' && !isWhole) return { members: here, read: 'waits', write: 'works' }
+  if (datum.guarantee === 'bounded' && !isWhole) {
+    return { members: here, read: datum.otherwise === 'serve' ? 'old' : 'fails', write: 'works' }
+  }
+  return { members: here, read: 'works', write: 'works' }
+}
+
+/** How many members strong data need. */
+function majoritySizes(members: number): ReadWrite {
+  return { read: majorityOf(members), write: majorityOf(members) }
+}
+
+/** The classes of CAP and PACELC. `isFresh`: no read misses a write that was answered, while all are there. */
+function classesOf(
+  { larger, smaller }: Split,
+  isLinearizable: boolean,
+  isFresh: boolean,
+): Pick<Explained, 'cap' | 'pacelc'> {
+  const answers = [larger, smaller].flatMap(({ read, write }) => [read, write])
+  const isAvailable = answers.every(answer => answer === 'works' || answer === 'old')
+  return {
+    cap: isLinearizable ? 'CP' : isAvailable ? 'AP' : 'neither',
+    pacelc: `${isAvailable ? 'PA' : 'PC'}/${isFresh ? 'EC' : 'EL'}`,
+  }
+}

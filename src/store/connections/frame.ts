@@ -1,0 +1,152 @@
+/**
+ * Frames: what a connection carries. Each says what it is, and whether it is the next one and arrived as it left.
+ *
+ * Format: version and kind (1 byte), checksum (4); the body, up to the end of the frame. The frames of one direction are numbered from 0, and the checksum is
+ * of the number and the length, too, so that a frame lost, doubled, replayed, overtaken or cut is found without telling either. A message
+ * that does not fit goes as `part` frames before its `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
+ */
+import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
+import { DecodeError } from '../../core/codec/decode-error'
+
+/** What a frame is for. */
+export type FrameKind = (typeof frameKinds)[number]
+
+/** By their number on the wire. */
+const frameKinds = ['hello', 'welcome', 'message', 'part', 'ping', 'pong', 'permissions'] as const
+
+const frameVersion = 2
+const kindsMax = 16
+export const frameHeaderBytes = 5
+
+/** How long frames and messages may be. */
+export interface FrameLimits {
+  /** With the header. */
+  readonly frameBytesMax: number
+  /** Of a message put together from its parts. */
+  readonly messageBytesMax: number
+}
+
+/** Makes the frames of one direction of one connection. */
+export interface FrameWriter {
+  /** The frames for one message, none longer than allowed, to be sent in this order. */
+  readonly frames: (kind: FrameKind, body?: Uint8Array) => Uint8Array[]
+}
+
+/** Makes a writer of frames; they are numbered from 0. O(bytes): each byte is copied once. */
+export const frameWriter = (frameBytesMax: number): FrameWriter => new NumberingWriter(frameBytesMax)
+
+class NumberingWriter implements FrameWriter {
+  private number = 0
+
+  constructor(private readonly frameBytesMax: number) {}
+
+  frames(kind: FrameKind, body: Uint8Array = nothing): Uint8Array[] {
+    const bodyMax = this.frameBytesMax - frameHeaderBytes
+    const frames: Uint8Array[] = []
+    let start = 0
+    for (; body.length - start > bodyMax; start += bodyMax)
+      frames.push(frameOf('part', this.number++, body.subarray(start, start + bodyMax)))
+    frames.push(frameOf(kind, this.number++, body.subarray(start)))
+    return frames
+  }
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+function frameOf(kind: FrameKind, number: number, body: Uint8Array): Uint8Array {
+  const frame = new Uint8Array(frameHeaderBytes + body.length)
+  frame[0] = frameVersion * kindsMax + frameKinds.indexOf(kind)
+  frame.set(body, frameHeaderBytes)
+  putUint32(frame, 1, sumOf(frame, number))
+  return frame
+}
+
+/** Of all but the place where it stands. For one frame no two numbers give the same sum. */
+const sumOf = (frame: Uint8Array, number: number): number =>
+  checksum(frame, frameHeaderBytes, frame.length, checksum(frame, 0, 1, number))
+
+/** What frames told: a whole message, or another kind. */
+export interface Received {
+  readonly kind: Exclude<FrameKind, 'part'>
+  /** Valid as long as the frame that it came in. */
+  readonly body: Uint8Array
+}
+
+/** Reads the frames of one direction of one connection. */
+export interface FrameReader {
+  /**
+   * Takes the next frame; undefined after a part of a message that is not whole yet.
+   *
+   * @throws DecodeError on anything but the next frame as it was sent. The connection cannot go on after that.
+   */
+  readonly take: (frame: Uint8Array) => Received | undefined
+}
+
+/** Makes a reader of frames. Memory: twice the bytes of the parts that came, so at most twice `messageBytesMax`. */
+export const frameReader = (limits: FrameLimits): FrameReader => new JoiningReader(limits)
+
+class JoiningReader implements FrameReader {
+  private next = 0
+  private parts: Uint8Array = nothing
+  private partsLength = 0
+
+  constructor(private readonly limits: FrameLimits) {}
+
+  take(frame: Uint8Array): Received | undefined {
+    const kind = checkFrame(frame, this.next, this.limits.frameBytesMax)
+    this.next = (this.next + 1) >>> 0
+    const body = frame.subarray(frameHeaderBytes)
+    if (kind === 'part') {
+      if (body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
+      this.append(body)
+      return undefined
+    }
+    if (this.partsLength === 0) {
+      this.checkLength(body.length)
+      return { kind, body }
+    }
+    if (kind !== 'message') throw new DecodeError('malformed', 0, 'the rest of a message', kind)
+    this.append(body)
+    const whole = this.parts.subarray(0, this.partsLength)
+    this.parts = nothing
+    this.partsLength = 0
+    return { kind, body: whole }
+  }
+
+  private append(body: Uint8Array): void {
+    const length = this.partsLength + body.length
+    this.checkLength(length)
+    if (length > this.parts.length) {
+      const larger = new Uint8Array(Math.min(Math.max(length, 2 * this.parts.length), this.limits.messageBytesMax))
+      larger.set(this.parts.subarray(0, this.partsLength))
+      this.parts = larger
+    }
+    this.parts.set(body, this.partsLength)
+    this.partsLength = length
+  }
+
+  private checkLength(length: number): void {
+    const { messageBytesMax } = this.limits
+    if (length > messageBytesMax)
+      throw new DecodeError('limit', frameHeaderBytes, `a message of at most ${messageBytesMax} bytes`, length)
+  }
+}
+
+/** The kind of a frame that is right in itself and is the one with this number. */
+function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
+  if (!(frame instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)
+  if (frame.length > frameBytesMax)
+    throw new DecodeError('limit', 0, `a frame of at most ${frameBytesMax} bytes`, frame.length)
+  if (frame.length < frameHeaderBytes)
+    throw new DecodeError('truncated', frame.length, `a header of ${frameHeaderBytes} bytes`, `${frame.length} bytes`)
+  const first = frame[0] as number
+  const version = Math.floor(first / kindsMax)
+  if (version !== frameVersion) throw new DecodeError('version', 0, `frame version ${frameVersion}`, version)
+  const kind = frameKinds[first % kindsMax]
+  if (kind === undefined) throw new DecodeError('malformed', 0, `a kind below ${frameKinds.length}`, first % kindsMax)
+  const sum = sumOf(frame, number)
+  const found = uint32At(frame, 1)
+  if (found !== sum)
+    throw new DecodeError('checksum', 1, `frame ${number} as it was sent, with the checksum ${sum}`, found)
+  return kind
+}

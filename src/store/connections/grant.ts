@@ -1,0 +1,88 @@
+/**
+ * What one side of a connection may do at the other, as it is sent and kept. Left out: who decides it, see `rules.ts`.
+ */
+import { byteReader } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { Json } from '../../core/codec/value'
+
+/** Permissions with nothing left out. */
+export interface Grant {
+  readonly read: true | readonly string[]
+  /** Of eventual, causal, session, bounded and weak fields. */
+  readonly write: true | readonly string[]
+  /** Of strong and quorum fields. */
+  readonly strong: true | readonly string[]
+  readonly members: boolean
+  readonly forward: boolean
+}
+
+/** Everything but to be believed who made a change: what `true` of `authorize` means. */
+export const everything: Grant = { read: true, write: true, strong: true, members: true, forward: false }
+
+/** Fills in what was left out of permissions. The lists are copied: an application may go on with its own. */
+export function grantOf(permissions: Permissions): Grant {
+  const { read = true, write, strong, members = false, forward = false } = permissions
+  return { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
+}
+
+const fieldsOf = (fields: boolean | readonly string[] = false): true | readonly string[] =>
+  fields === true || [...new Set(fields || [])].sort()
+
+/** The bytes of what a peer may do; undefined where there is no `authorize`. */
+export function encodeGrant(grant: Grant | undefined): Uint8Array {
+  const writer = byteWriter()
+  writer.value((grant ?? null) as unknown as Json)
+  return writer.copy()
+}
+
+/** The body of a welcome: what the peer may do, and that this side knows the short forms of messages. Earlier releases pass over the latter. */
+export function encodeWelcome(grant: Grant | undefined): Uint8Array {
+  const permissions = encodeGrant(grant)
+  const bytes = new Uint8Array(permissions.length + 1)
+  bytes.set(permissions)
+  bytes[permissions.length] = 1
+  return bytes
+}
+
+/** Whether whoever sent a welcome knows the short forms. Throws `DecodeError`. */
+export function knowsShort(welcome: Uint8Array): boolean {
+  const reader = byteReader(welcome, 0, welcome.length)
+  reader.value()
+  return reader.offset() < welcome.length && reader.uint() >= 1
+}
+
+/**
+ * Reads what a peer allows. What only a newer program knows is passed over.
+ *
+ * @throws DecodeError when it is something else.
+ */
+export function decodeGrant(bytes: Uint8Array): Grant | undefined {
+  const value = byteReader(bytes, 0, bytes.length).value()
+  if (value === null) return undefined
+  const { read, write, strong, members, forward } = value as unknown as Grant
+  if (![read, write, strong].every(isFields))
+    throw new DecodeError('malformed', 0, 'permissions with lists of fields', value)
+  return { read, write, strong, members: members === true, forward: forward === true }
+}
+
+const isFields = (given: unknown): boolean =>
+  given === true || (Array.isArray(given) && given.every(name => typeof name === 'string'))
+
+/** Whether a list of fields, or all, includes one. */
+export const includes = (fields: true | readonly string[], name: string): boolean =>
+  fields === true || fields.includes(name)
+
+/** What `authorize` allows a peer. `{}` lets it read everything and change nothing. */
+export interface Permissions {
+  /** The fields that it can read. All if left out. */
+  readonly read?: true | readonly string[]
+  /** The eventual, causal, session, bounded and weak fields that it can change: all, none, or these. None if left out. */
+  readonly write?: boolean | readonly string[]
+  /** The strong and quorum fields that it can change. None if left out. */
+  readonly strong?: boolean | readonly string[]
+  /** Whether it can add and remove members, and connect under the name of a member. False if left out. */
+  readonly members?: boolean
+  /** Whether it is believed who made a change. If not, changes that it forwards count as its own, too. False if left out. */
+  readonly forward?: boolean
+}

@@ -1,0 +1,61 @@
+/**
+ * What a node says of itself in the first frame of a connection, and how it is written.
+ *
+ * Everything in it is claimed, not proved: `authorize` decides whether to believe it.
+ */
+import { byteReader } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import { DecodeError } from '../../core/codec/decode-error'
+
+/** The first frame each way. */
+export interface Hello {
+  /** Of the messages that follow. Nodes that speak different ones do not talk. */
+  readonly protocol: number
+  /** Which data this is: nodes of different stores do not talk. */
+  readonly store: string
+  /** The node's name, which no other node has. */
+  readonly name: string
+  /** Larger in each life of the node: a node that was restarted replaces what is left of its life before. */
+  readonly life: number
+  /** Whatever the application wants to be told by `authorize`, such as a token; empty if nothing. */
+  readonly credentials: string
+}
+
+/** The longest accepted hello, in bytes: the one thing that is read from strangers. */
+export const helloBytesMax = 16_384
+/** How long names may be, in UTF-16 units. */
+const nameLengthMax = 1024
+
+/** The bytes of a hello. */
+export function encodeHello({ protocol, store, name, life, credentials }: Hello): Uint8Array {
+  const writer = byteWriter()
+  writer.uint(protocol)
+  // A peer of another protocol can read the number, and needs nothing else.
+  for (const text of [store, name, credentials]) writer.value(text)
+  writer.uint(life)
+  return writer.copy()
+}
+
+/**
+ * Reads a hello that speaks our protocol.
+ *
+ * @throws DecodeError `version` when it speaks another protocol, `limit` when it is too long, else what is malformed.
+ */
+export function decodeHello(bytes: Uint8Array, protocol: number): Hello {
+  if (bytes.length > helloBytesMax)
+    throw new DecodeError('limit', 0, `a hello of at most ${helloBytesMax} bytes`, bytes.length)
+  const reader = byteReader(bytes, 0, bytes.length)
+  const theirs = reader.uint()
+  if (theirs !== protocol) throw new DecodeError('version', 0, `protocol ${protocol}`, theirs)
+  const [store, name, credentials] = ['store', 'name', 'credentials'].map(what => {
+    const at = reader.offset()
+    const text = reader.value()
+    if (typeof text !== 'string') throw new DecodeError('malformed', at, `text: the ${what}`, text)
+    if (what !== 'credentials' && (text === '' || text.length > nameLengthMax))
+      throw new DecodeError('limit', at, `a ${what} of 1 to ${nameLengthMax} units`, text.length)
+    return text
+  }) as [string, string, string]
+  const life = reader.uint()
+  if (reader.offset() < bytes.length) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
+  return { protocol, store, name, life, credentials }
+}

@@ -1,0 +1,408 @@
+/**
+ * All connections of a node: who is connected, by which of several connections one speaks to a peer, and whose input is next.
+ *
+ * A node speaks to a peer over the newest connection to it; older ones are heard until they close. When the connection that one
+ * speaks over changes, the peer is told as gone and as there again, since what was under way may be lost. Of two lives of one name
+ * the larger stays: what an older one still has open is closed. Left out: what messages mean.
+ */
+import { type ConnectionCodec, connectionCodec, lastShort } from '../../node/wire/connection-codec'
+import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
+import { FewMap, FewSet } from '../few'
+import { systemClock } from '../platform'
+import { repeating } from '../timers'
+import type { Permissions } from './grant'
+import { everything, type Grant, grantOf } from './grant'
+import type { Hello } from './hello'
+import { type Admitted, type Link, type LinkClock, type LinkContext, type LinkEnd, link } from './link'
+import { type LinksLimits, linkLimits } from './link-limits'
+import type { Later } from './outbound-queue'
+import { type Strangers, strangers } from './pending-peers'
+
+/** What is told about peers. The names are those that peers claim and `authorize` let in. */
+export interface LinkEvents {
+  readonly connected: (peer: LinkedPeer) => void
+  /** May throw a `DecodeError`: then the connection that it came over is closed. */
+  readonly message: (peer: string, message: Uint8Array, codec: ConnectionCodec) => void
+  /** `heardMs`: when it was heard last, by the monotonic clock. */
+  readonly disconnected: (peer: string, reason: string, heardMs: number) => void
+  /** A peer takes less than it is sent, or has caught up. */
+  readonly pressed?: (peer: string, isSlow: boolean) => void
+  /** What a connected peer may do, or this side may do there, has changed. */
+  readonly permitted?: (peer: LinkedPeer) => void
+  /** Is called with errors of this side, such as those of `authorize`. If left out, others are thrown. */
+  readonly failed?: (error: unknown) => void
+  /** A connection has ended before it was one, or for a reason that someone should know. */
+  readonly refused?: (label: string, reason: string) => void
+  /** Every connection that has opened, and how each has ended, by its label. */
+  readonly opened?: (connection: Connection) => void
+  readonly ended?: (connection: Connection, end: LinkEnd) => void
+}
+
+/** A peer and the connection that it is spoken to over. */
+export interface LinkedPeer {
+  readonly name: string
+  readonly life: number
+  readonly label: string
+  /** What it is to this node; undefined between equals, such as tabs. */
+  readonly role?: 'server' | 'client' | undefined
+  /** What it may do here; undefined without `authorize`. */
+  readonly given?: Grant | undefined
+  /** What this node may do there; undefined if the peer did not say. */
+  readonly received?: Grant | undefined
+}
+
+export interface LinksOptions {
+  readonly self: Hello
+  /**
+   * Whether a peer may come in, and what it may do: false, or a text that says why not, refuses it. Asked before anything but its hello is read.
+   * Has until `handshakeMs` are over. Without it everybody who knows the store's name is let in.
+   */
+  readonly authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>
+  readonly events: LinkEvents
+  readonly limits?: Partial<LinksLimits>
+  readonly timers: LinkTimers
+  /** @internal */
+  readonly codec?: LinkContext['codec']
+}
+
+/** What `authorize` answers: `true` allows everything, `false` or a text that says why not refuses the peer. */
+export type Admission = boolean | string | Permissions
+
+/** The clock of the shell. */
+export interface LinkTimers extends Later, Partial<Pick<LinkClock, 'every' | 'nowMs'>> {
+  /** Runs it when the event loop has had its turn. */
+  readonly soon: (run: () => void) => void
+}
+
+/** The connections of one node. */
+export interface Links {
+  readonly frameBytesMax: number
+  /** For `TransportHost`. */
+  readonly connected: (connection: Connection) => ConnectionHandlers
+  /** Returns false when the peer is not connected. */
+  readonly send: (peer: string, message: Uint8Array) => boolean
+  /** Returns how many bytes wait to be sent to the peer; 0 when it is not connected. */
+  readonly bufferedBytes: (peer: string) => number
+  /** The connection that one speaks to a peer over; undefined when it is not connected. @internal */
+  readonly to: (peer: string) => Pick<Link, 'codec' | 'send' | 'waitingBytes' | 'isSlow' | 'heardMs'> | undefined
+  readonly peers: () => readonly LinkedPeer[]
+  /** Closes all connections to a peer that sent what cannot be taken in. */
+  readonly disconnect: (peer: string, reason: string) => void
+  /** Changes what a connected peer may do; undefined ends its connections. Returns false when the peer is not connected. */
+  readonly permit: (peer: string, given: Grant | undefined) => boolean
+  /** Closes everything and lets nobody in any more. */
+  readonly close: (reason: string) => void
+}
+
+/** How many connections to one peer stay open; the oldest are closed. */
+const connectionsPerPeerMax = 4
+
+/** Makes the links of a node. Its functions can be taken out of it. */
+export function links(options: LinksOptions): Links {
+  const made = nodeLinks(options)
+  return {
+    frameBytesMax: made.frameBytesMax,
+    connected: connection => made.connected(connection),
+    send: (peer, message) => made.send(peer, message),
+    bufferedBytes: peer => made.bufferedBytes(peer),
+    to: peer => made.to(peer),
+    peers: () => made.peers(),
+    disconnect: (peer, reason) => made.disconnect(peer, reason),
+    permit: (peer, given) => made.permit(peer, given),
+    close: reason => made.close(reason),
+  }
+}
+
+/** The same for a store, of which a server may have thousands. */
+export const nodeLinks = (options: LinksOptions): Links => new NodeLinks(options)
+
+class NodeLinks implements Links, LinkContext {
+  readonly self: Hello
+  readonly limits: LinksLimits
+  readonly timers: LinkClock
+  readonly codec: LinkContext['codec']
+  private readonly authorize: LinksOptions['authorize']
+  private readonly events: LinkEvents
+  private readonly inputs: InputScheduler
+  private readonly all = new FewSet<Link>()
+  private readonly strangers: Strangers
+  /** Open links by the peer's name, the newest last. */
+  private readonly open = new FewMap<string, readonly Link[]>()
+  private isClosed = false
+  /** Whether what is being closed was refused after it had opened. */
+  private isRefusing = false
+
+  constructor({ self, authorize, events, limits, timers, codec }: LinksOptions) {
+    const { after, nowMs = systemClock.monotonicMs, every = (ms, run) => repeating(timers, ms, run) } = timers
+    this.self = self
+    this.limits = limits === undefined ? linkLimits : { ...linkLimits, ...limits }
+    this.timers = { after, nowMs, every }
+    this.codec = codec ?? (isShort => connectionCodec(isShort, lastShort(), () => undefined))
+    this.authorize = authorize
+    this.events = events
+    this.inputs = inputScheduler(this.limits.turnBytesMax, timers.soon)
+    this.strangers = strangers(this.limits.handshakesMax)
+  }
+
+  get frameBytesMax(): number {
+    return this.limits.frameBytesMax
+  }
+
+  connected(connection: Connection): ConnectionHandlers {
+    if (this.isClosed) return this.refuse(connection, 'the node is closed', 'ended')
+    const isChosen = connection.isIncoming === false
+    if (isChosen && this.isFull()) return this.refuse(connection, this.full(), 'refused')
+    const close = (reason: string): void => made.close(reason)
+    const stranger = isChosen ? undefined : this.strangers.enter(close, connection.isIncoming === true)
+    if (!isChosen && stranger === undefined)
+      return this.refuse(connection, 'too many connections wait to be let in', 'ended')
+    const made = link(connection, this, stranger)
+    this.all.add(made)
+    return made.handlers
+  }
+
+  send(peer: string, message: Uint8Array): boolean {
+    return this.to(peer)?.send(message) ?? false
+  }
+
+  bufferedBytes(peer: string): number {
+    return this.to(peer)?.waitingBytes() ?? 0
+  }
+
+  to(peer: string): Link | undefined {
+    return this.open.get(peer)?.at(-1)
+  }
+
+  peers(): readonly LinkedPeer[] {
+    return [...this.open.keys()].sort().map(name => peerOf(this.to(name) as Link))
+  }
+
+  disconnect(peer: string, reason: string): void {
+    this.isRefusing = true
+    // The oldest first: otherwise each would be spoken over for a moment.
+    for (const each of this.open.get(peer) ?? []) each.close(reason, 'refused')
+    this.isRefusing = false
+  }
+
+  permit(peer: string, given: Grant | undefined): boolean {
+    if (!this.open.has(peer)) return false
+    for (const each of [...this.all]) {
+      if (each.hello()?.name !== peer) continue
+      if (given === undefined) each.close('not authorized any more', 'refused')
+      else if (each.handlers.isAccepted?.() === true) each.permit(given)
+      // What `authorize` answers now may be older than this.
+      else each.close('permissions have changed')
+    }
+    if (given !== undefined) this.events.permitted?.(peerOf(this.to(peer) as Link))
+    return true
+  }
+
+  close(reason: string): void {
+    this.isClosed = true
+    for (const each of [...this.all]) each.close(reason)
+  }
+
+  waiting(link: Link): void {
+    this.inputs.waiting(link)
+  }
+
+  admit(connection: Connection, hello: Hello): Admitted | Promise<Admitted> {
+    const { self, authorize } = this
+    if (hello.store !== self.store) return `this is the store ${self.store}, not ${hello.store}`
+    if (hello.name === self.name)
+      return hello.life === self.life ? 'this is the node itself' : `another node is called ${self.name}, too`
+    // Of the hello only this: its credentials must not stay in memory until there is an answer.
+    const { name, life } = hello
+    // Only who is let in learns who is connected.
+    const judged = (answer: Admission | undefined): Admitted => {
+      const admitted = authorize && admittedOf(answer)
+      if (typeof admitted === 'string') return admitted
+      return (
+        this.laterLife({ name, life }) ?? (connection.isIncoming !== false && this.isFull() ? this.full() : admitted)
+      )
+    }
+    const answer = authorize?.(connection, hello)
+    return isPromise(answer) ? Promise.resolve(answer).then(judged) : judged(answer)
+  }
+
+  opened(link: Link): void {
+    const { name, life } = helloOf(link)
+    // Another life may have come while this one waited to be let in.
+    const refusal = this.laterLife(helloOf(link))
+    if (refusal !== undefined) {
+      link.close(refusal, 'refused')
+      return
+    }
+    const permissions = JSON.stringify(link.given())
+    for (const older of this.open.get(name) ?? []) {
+      if (helloOf(older).life < life) older.close(hasLater(name), 'refused')
+      // What came over either could not be told apart.
+      else if (JSON.stringify(older.given()) !== permissions) older.close('a newer connection has other permissions')
+    }
+    const same = this.open.get(name) ?? []
+    if (same.length > 0) this.events.disconnected(name, 'a newer connection', this.timers.nowMs())
+    this.open.set(name, [...same, link])
+    this.events.opened?.(link.connection)
+    this.events.connected(peerOf(link))
+    if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')
+  }
+
+  message(link: Link, message: Uint8Array): void {
+    this.events.message(helloOf(link).name, message, link.codec())
+  }
+
+  pressed(link: Link, isSlow: boolean): void {
+    const { name } = helloOf(link)
+    if (this.to(name) === link) this.events.pressed?.(name, isSlow)
+  }
+
+  permitted(link: Link): void {
+    if (this.to(helloOf(link).name) === link) this.events.permitted?.(peerOf(link))
+  }
+
+  get failed(): LinkEvents['failed'] {
+    return this.events.failed
+  }
+
+  closed(link: Link, end: LinkEnd): void {
+    const { events, open } = this
+    const { reason, wasOpen, isFault } = end
+    this.all.delete(link)
+    this.inputs.forget(link)
+    events.ended?.(link.connection, this.isRefusing ? { ...end, isFault: true } : end)
+    if (!wasOpen) {
+      events.refused?.(link.connection.label, reason)
+      return
+    }
+    const { name } = helloOf(link)
+    if (isFault) events.refused?.(name, reason)
+    const before = open.get(name) ?? []
+    const left = before.filter(other => other !== link)
+    if (left.length > 0) open.set(name, left)
+    else open.delete(name)
+    if (before.at(-1) !== link) return
+    events.disconnected(name, reason, link.heardMs())
+    const next = left.at(-1)
+    if (next !== undefined) events.connected(peerOf(next))
+  }
+
+  private refuse(connection: Connection, reason: string, code: CloseCode): ConnectionHandlers {
+    connection.close(reason, code)
+    this.events.refused?.(connection.label, reason)
+    this.events.ended?.(connection, { reason, code, wasOpen: false, isFault: false, isTheirs: false })
+    return { frame: () => {}, closed: () => {} }
+  }
+
+  private isFull(): boolean {
+    return this.all.size - this.strangers.count() >= this.limits.connectionsMax
+  }
+
+  private full(): string {
+    return `more than ${this.limits.connectionsMax} connections`
+  }
+
+  private laterLife({ name, life }: Pick<Hello, 'name' | 'life'>): string | undefined {
+    const newest = this.to(name)
+    return newest !== undefined && helloOf(newest).life > life ? hasLater(name) : undefined
+  }
+}
+
+/** One text for who is put out and for who is not let in again: each reason is logged once. */
+const hasLater = (name: string): string => `two stores must not have one name, and a later ${name} is connected`
+
+const helloOf = (link: Link): Hello => link.hello() as Hello
+
+const peerOf = (link: Link): LinkedPeer => {
+  const { name, life } = helloOf(link)
+  const { label, isIncoming } = link.connection
+  const role = isIncoming === undefined ? undefined : isIncoming ? 'client' : 'server'
+  return { name, life, label, role, given: link.given(), received: link.received() }
+}
+
+const isPromise = (answer: Admission | Promise<Admission> | undefined): answer is Promise<Admission> =>
+  typeof (answer as { readonly then?: unknown } | undefined)?.then === 'function'
+
+function admittedOf(answer: Admission | undefined): Admitted {
+  if (answer === true) return everything
+  if (typeof answer === 'object' && answer !== null) return grantOf(answer)
+  return typeof answer === 'string' && answer !== '' ? answer : 'not authorized'
+}
+
+/** The connections that have something to take in. */
+interface InputScheduler {
+  readonly waiting: (link: Link) => void
+  readonly forget: (link: Link) => void
+}
+
+/** Lets links take their input in, in turns: so much between two turns of the event loop, shared by all that have some. */
+const inputScheduler = (bytesMax: number, soon: (run: () => void) => void): InputScheduler =>
+  new FairScheduler(bytesMax, soon)
+
+class FairScheduler implements InputScheduler {
+  /** In the order in which they get their turn. */
+  private readonly queue = new FewSet<Link>()
+  private left: number
+  private isPlanned = false
+  private isRunning = false
+
+  constructor(
+    private readonly bytesMax: number,
+    private readonly soon: (run: () => void) => void,
+  ) {
+    this.left = bytesMax
+  }
+
+  waiting(link: Link): void {
+    if (!this.isRunning && this.left > 0 && this.queue.size === 0) this.runAlone(link)
+    else {
+      this.queue.add(link)
+      if (!this.isRunning && this.left > 0) this.run()
+    }
+  }
+
+  forget(link: Link): void {
+    this.queue.delete(link)
+  }
+
+  private run(): void {
+    const { queue } = this
+    this.isRunning = true
+    try {
+      while (this.left > 0 && queue.size > 0) {
+        const share = Math.max(1, Math.floor(this.left / queue.size))
+        for (const each of [...queue]) {
+          queue.delete(each)
+          this.left -= each.turn(share)
+          if (each.isWaiting()) queue.add(each)
+          if (this.left <= 0) break
+        }
+      }
+    } finally {
+      this.isRunning = false
+      // Also when nothing waits: the next bytes count against the same turn. Until half is used up it can wait.
+      if (2 * this.left < this.bytesMax) this.plan()
+    }
+  }
+
+  /** Mostly one link has something, and needs no queue. */
+  private runAlone(link: Link): void {
+    this.isRunning = true
+    try {
+      this.left -= link.turn(this.left)
+      if (link.isWaiting()) this.queue.add(link)
+    } finally {
+      this.isRunning = false
+    }
+    if (this.queue.size > 0 || 2 * this.left < this.bytesMax) this.run()
+  }
+
+  private plan(): void {
+    if (this.isPlanned) return
+    this.isPlanned = true
+    this.soon(() => {
+      this.isPlanned = false
+      this.left = this.bytesMax
+      this.run()
+    })
+  }
+}

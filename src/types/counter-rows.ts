@@ -1,0 +1,207 @@
+/**
+ * The state that counters share: a row for each writer, of which the later wins, with a baseline that was cleared away.
+ *
+ * A row has a running sum and no dots to remove, since increments concurrent with a removal must survive it: a removal sets
+ * the baseline to the sum as its author saw it. Left out: what a counter lets its users do; see the files of the types.
+ *
+ * Source: Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). We differ: a
+ * row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the later
+ * of each.
+ */
+import { invariant, show } from '../core/base/error'
+import { hasSeen } from '../core/clock/causal-context'
+import { counterMax } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import {
+  emptyReplicaMap,
+  everyReplica,
+  foldReplicasOnce,
+  getOf,
+  joinReplicaMaps,
+  mapDifferentReplicas,
+  mapReplicas,
+  type ReplicaMap,
+  setOf,
+} from '../core/clock/replica-map'
+import type { Reader, Writer } from '../core/codec/format'
+import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
+import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
+
+/** What one replica counted up to its dot `at`, and how much of that was cleared away, as of its dot `baseAt`; 0 for never. */
+export interface CounterRow {
+  readonly at: number
+  /** Increments minus decrements: a function of `at`, since only the replica itself changes its row. */
+  readonly sum: number
+  readonly baseAt: number
+  readonly baseSum: number
+}
+
+/** What a counter remembers: a row for each replica that ever counted. */
+export type CounterState = ReplicaMap<CounterRow>
+
+/** The descriptor of a counter; decoders refuse sums below `sumMin`. */
+export function counterType<Edit>(
+  tag: string,
+  edit: (scope: Scope<CounterState>) => Edit,
+  sumMin = -Number.MAX_SAFE_INTEGER,
+): Crdt<CounterState, number, Edit, 'causal'> {
+  return {
+    tag,
+    version: 1,
+    kind: 'causal',
+    children: [],
+    bottom: emptyReplicaMap(),
+    join: (a, b) => joinReplicaMaps(a, b, joinRows),
+    view: countOf,
+    edit,
+    clear: clearRows,
+    alive: state => !everyReplica(state, row => !isOpen(row)),
+    // A cleared row must stay: its writer may not have seen the removal and count on from its old sum, of which only the
+    // baseline tells how much is gone. A row does not know the dot of its removal, so not when that is stable.
+    compact: state => state,
+    since: (newer, older, gap) =>
+      gap.resend
+        ? mapReplicas(newer, (row, id) => rowSince(row, getOf(older, id) ?? noRow, id, gap))
+        : mapDifferentReplicas(newer, older, (row, old, id) => rowSince(row, old ?? noRow, id, gap)),
+    write: (writer, state) =>
+      writeReplicaMap(writer, state, row => {
+        writeSum(writer, row.at, row.sum)
+        writeSum(writer, row.baseAt, row.baseSum)
+      }),
+    read: reader => readReplicaMap(reader, id => readRow(reader, id, sumMin)),
+  }
+}
+
+/** What a counter shows. O(w) for w writers, and O(log w) for a version after one that was counted. */
+export function countOf(state: CounterState): number {
+  const { sum, moved } = totalOf(state)
+  // Beyond exact numbers the order of addition matters, and it must be the same everywhere.
+  return moved <= Number.MAX_SAFE_INTEGER ? sum : state.values.reduce((total, row) => total + countOfRow(row), 0)
+}
+
+/** The sum of what rows show, and of their amounts without signs. */
+interface Total {
+  readonly sum: number
+  readonly moved: number
+}
+
+const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
+  rows => {
+    let [sum, moved] = [0, 0]
+    for (const row of rows) {
+      const count = countOfRow(row)
+      sum += count
+      moved += Math.abs(count)
+    }
+    return { sum, moved }
+  },
+  totals => totals.reduce((a, b) => ({ sum: a.sum + b.sum, moved: a.moved + b.moved })),
+)
+
+/** The delta that takes away all that a state shows. */
+export function clearRows(state: CounterState): CounterState {
+  return mapReplicas(state, row => (isOpen(row) ? makeRow(0, 0, row.at, row.sum) : undefined))
+}
+
+/** Whether a type is a counter that nobody can set back: then it does not matter whose row counts what. */
+export function isFoldable({ tag }: AnyCrdt): boolean {
+  return tag === 'pnCounter' || tag === 'gCounter'
+}
+
+/** The counter with one row more, of a writer whose only change counted all that `rows` show; undefined if that is too much for a sum. */
+export function withSum(state: CounterState, rows: CounterState, writer: ReplicaId): CounterState | undefined {
+  const sum = countOf(rows)
+  if (!Number.isSafeInteger(sum)) return undefined
+  return sum === 0 ? state : setOf(state, writer, makeRow(1, sum, 0, 0))
+}
+
+/** The same rows with their sums as baselines: they show only what their writers count later. */
+export function closedRows(rows: CounterState): CounterState {
+  return mapReplicas(rows, ({ at, sum }) => makeRow(at, sum, at, sum))
+}
+
+/** The row without its baseline: it shows all that its writer has counted. */
+export function wholeRow({ at, sum }: CounterRow): CounterRow | undefined {
+  return at === 0 ? undefined : makeRow(at, sum, 0, 0)
+}
+
+/** How far a counter moves, checked. */
+export function checkStep(by: number): number {
+  invariant(
+    Number.isSafeInteger(by) && by >= 0,
+    'value',
+    () => `A counter moves by a safe integer of at least 0, got ${show(by)}. Nothing was written.`,
+  )
+  return by
+}
+
+/** Adds to the writer's row, also a negative number; nothing for 0. */
+export function addCount(scope: Scope<CounterState>, by: number): void {
+  if (by !== 0) emitCount(scope, by)
+}
+
+/** Adds to the writer's own row, under a fresh dot. */
+export function emitCount(scope: Scope<CounterState>, by: number): void {
+  const sum = (getOf(scope.peek(), scope.writer) ?? noRow).sum + by
+  invariant(
+    Number.isSafeInteger(sum),
+    'value',
+    () => `A counter's sum per writer is a safe integer, got ${show(sum)}. Nothing was written.`,
+  )
+  scope.emit({ ids: [scope.writer], values: [makeRow(scope.take(), sum, 0, 0)] })
+}
+
+export const noRow: CounterRow = /* @__PURE__ */ makeRow(0, 0, 0, 0)
+
+export function makeRow(at: number, sum: number, baseAt: number, baseSum: number): CounterRow {
+  return { at, sum, baseAt, baseSum }
+}
+
+/** The later sum and the later baseline, each by its dot. */
+function joinRows(a: CounterRow, b: CounterRow): CounterRow {
+  const total = b.at > a.at ? b : a
+  const base = b.baseAt > a.baseAt ? b : a
+  if (total === base) return total
+  // With equal dots the two agree, so one of them may hold both parts after all.
+  return b.at === a.at ? base : b.baseAt === a.baseAt ? total : makeRow(total.at, total.sum, base.baseAt, base.baseSum)
+}
+
+/** Whether something counts since the baseline; a baseline may be ahead of the sum that arrived here. */
+export function isOpen(row: CounterRow): boolean {
+  return row.at > row.baseAt
+}
+
+export function countOfRow(row: CounterRow): number {
+  return isOpen(row) ? row.sum - row.baseSum : 0
+}
+
+function rowSince(row: CounterRow, old: CounterRow, id: ReplicaId, gap: Gap): CounterRow | undefined {
+  const hasSum = row.at > old.at || (row.at > 0 && hasSeen(gap.claimed, id, row.at))
+  const hasBase = row.baseAt > old.baseAt || (gap.resend && row.baseAt > 0)
+  if (!hasSum && !hasBase) return undefined
+  return makeRow(hasSum ? row.at : 0, hasSum ? row.sum : 0, hasBase ? row.baseAt : 0, hasBase ? row.baseSum : 0)
+}
+
+function writeSum(writer: Writer, at: number, sum: number): void {
+  writer.uint(at)
+  if (at > 0) writer.value(sum)
+}
+
+function readRow(reader: Reader, id: ReplicaId, sumMin: number): CounterRow {
+  const at = reader.uint()
+  const sum = readSum(reader, at, sumMin)
+  const baseAt = reader.uint()
+  const baseSum = readSum(reader, baseAt, sumMin)
+  if (at > 0 ? !reader.hasSeen(id, at) : baseAt === 0)
+    reader.refuse('a sum as of a dot that was seen, or a baseline', at)
+  if (baseAt > counterMax) reader.refuse('a dot counter of at most 2^50 - 1', baseAt)
+  return makeRow(at, sum, baseAt, baseSum)
+}
+
+function readSum(reader: Reader, at: number, sumMin: number): number {
+  if (at === 0) return 0
+  const sum = reader.value()
+  return Number.isSafeInteger(sum) && (sum as number) >= sumMin
+    ? (sum as number)
+    : reader.refuse('a sum that this counter can have', sum)
+}

@@ -1,0 +1,195 @@
+/**
+ * Reconcile and undo for sets, maps and structs.
+ */
+
+import { invariant, show } from '../core/base/error'
+import type { Dot } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
+import { champEntries } from '../core/collections/champ'
+import { eachDifference } from '../core/collections/champ-diff'
+import type { Scalar } from '../core/collections/key'
+import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
+import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
+import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf } from './contract'
+import { checkKey, keyScope } from './dot-map'
+import { enableWinsFlag } from './enable-wins-flag'
+import { dotMapInverse, type EditFacets, productFacets, restore } from './facets-shared'
+import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
+import type { LwwMap, LwwMapState } from './lww-map'
+import type { MvMap, MvMapState } from './mv-map'
+import { childAt, type OrMap, type OrMapState } from './or-map'
+import { changedElements, changedKeys, readMap, readSet, readStruct, reconcilePart } from './plain'
+import { partScope } from './product'
+import { isStruct } from './shape'
+import type { Fields, StructState, StructValue } from './struct'
+
+/** The type under each key of a set or map that is made of `dotMapParts`. */
+function cellOf(type: AnyCrdt): AnyCausalCrdt {
+  return (type as AnyCrdt & { readonly cell: AnyCausalCrdt }).cell
+}
+
+/** The facets of `addWinsSet` and `removeWinsSet`. */
+export function dotSetFacets(type: AddWinsSet<Scalar>): EditFacets<AddWinsSetState<Scalar>> {
+  return { inverse: dotMapInverse(cellOf(type), { inverse: restore }), reconcile: reconcileSet(type) }
+}
+
+/** The facets of `causalLengthSet`. */
+export function causalLengthSetFacets(type: CausalLengthSet<Scalar>): EditFacets<CausalLengthSetState<Scalar>> {
+  return {
+    reconcile: reconcileSet(type),
+    inverse: (scope, before, after, restored) =>
+      eachDifference(before, after, (key, was = 0, became = 0) => {
+        const at = keyScope(scope, lengths, key)
+        const now = at.peek()
+        // Nothing to undo where somebody has gone on from what the change left, but by undoing what came after it.
+        if (now !== became && now !== restored.find(lengthAt(key, became)).counter) return
+        if (isOdd(was) !== isOdd(became)) incrementLength(at)
+        const from = restored.find(lengthAt(key, was))
+        const to = lengthAt(key, at.peek())
+        // Only ever upwards, so that what is noted has no circles.
+        if (from.counter < to.counter) restored.note(from, to)
+      }),
+  }
+}
+
+/** A length as `Restored` takes it, in the form of a dot: no replica's, since no replica id has an "@". */
+function lengthAt(key: Scalar, length: number): Dot {
+  return { id: `@${JSON.stringify(key)}` as ReplicaId, counter: length }
+}
+
+/** The facets of `growOnlySet`. */
+export function growOnlySetFacets(type: GrowOnlySet<Scalar>): EditFacets<GrowOnlySetState<Scalar>> {
+  return {
+    reconcile(scope, next) {
+      const wanted = readSet(next)
+      for (const [element] of champEntries(scope.read()))
+        invariant(wanted.has(element), 'value', () => {
+          return `A grow-only set cannot lose ${show(element)}. Use an addWinsSet.`
+        })
+      const { add } = type.edit(scope)
+      for (const element of wanted.keys()) add(element)
+    },
+    // What was added stays.
+    inverse: () => undefined,
+  }
+}
+
+/** The facets of `lwwMap`: a plain next value is a `Map` or a plain object. */
+export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> {
+  return {
+    inverse: dotMapInverse(cellOf(type), { inverse: restore }),
+    reconcile(scope, next, keyOf) {
+      const now = type.view(scope.read())
+      if (next === now) return
+      const wanted = readMap(next, keyOf)
+      const { set, delete: remove } = type.edit(scope)
+      for (const key of changedKeys(now, wanted, keyOf))
+        reconcilePart(keyOf, key, () => {
+          if (!wanted.has(key)) remove(key)
+          else if (!now.has(checkKey(key)) || !valuesEqual(now.get(key), wanted.get(key)))
+            set(key, wanted.get(key) as Json)
+        })
+    },
+  }
+}
+
+/** The facets of `mvMap`: a plain next value is a `Map` or a plain object of arrays of one. */
+export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<MvMapState<Json>> {
+  const cell = cellOf(type)
+  return {
+    inverse: dotMapInverse(cell, facetsOf(cell)),
+    reconcile(scope, next, keyOf) {
+      const now = type.view(scope.read())
+      if (next === now) return
+      const wanted = readMap(next, keyOf)
+      for (const key of changedKeys(now, wanted, keyOf))
+        reconcilePart(keyOf, key, () => {
+          if (!wanted.has(key)) return type.edit(scope).delete(key)
+          facetsOf(cell).reconcile(keyScope(scope, cell, checkKey(key)), wanted.get(key), keyOf)
+        })
+    },
+  }
+}
+
+/** The facets of `orMap`: a plain next value is a `Map`, a plain object, or an array of records with a key. */
+export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): EditFacets<OrMapState> {
+  const [, child] = type.children[0] as (typeof type.children)[number]
+  const slot = cellOf(type)
+  const ofSlot = productFacets([enableWinsFlag(), child], facetsOf)
+  const undoSlots = dotMapInverse<string, AnyCausalCrdt>(slot, ofSlot)
+  return {
+    inverse(scope, before, after, restored) {
+      undoSlots(scope, before, after, restored)
+      // A key that the change removed is there again, even if all that it held was a counter at 0.
+      eachDifference(before, after, (key, old = slot.bottom, now = slot.bottom) => {
+        const at = keyScope(scope, slot, key)
+        if (slot.alive(old) && !slot.alive(now) && !slot.alive(at.peek())) type.edit(scope).create(key)
+      })
+    },
+    reconcile(scope, next, keyOf) {
+      const now = type.view(scope.read())
+      if (next === now) return
+      const wanted = readMap(next, keyOf)
+      const isRecords = Array.isArray(next)
+      const { remove, create } = type.edit(scope)
+      for (const key of changedKeys(now, wanted, keyOf))
+        reconcilePart(keyOf, key, () => {
+          if (!wanted.has(key)) return remove(key)
+          if (!now.has(checkKey(key))) create(key)
+          const value = wanted.get(key)
+          const part = isRecords ? withoutKey(child, value, keyOf.field) : value
+          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key)), part, keyOf)
+        })
+    },
+  }
+}
+
+/** A record out of an array without the field that holds its key, unless its struct declares that field. */
+function withoutKey(child: AnyCrdt, item: unknown, field: string | undefined): unknown {
+  if (field === undefined || !isStruct(child) || child.children.some(([name]) => name === field)) return item
+  if (!isPlainObject(item)) return item
+  const { [field]: _, ...rest } = item as Record<string, unknown>
+  return rest
+}
+
+/** The facets of records: a plain next value may leave fields out, which then stay. */
+export function structFacets(
+  type: Crdt<StructState, StructValue<Fields>, unknown>,
+  facetsOf: FacetsOf,
+): EditFacets<StructState> {
+  const children = type.children.map(([, child]) => child)
+  const names = new Set(type.children.map(([name]) => name))
+  return {
+    ...productFacets(children, facetsOf),
+    reconcile(scope, next, keyOf) {
+      const now = type.view(scope.read())
+      if (next === now) return
+      const wanted = readStruct(next, names)
+      type.children.forEach(([name, child], i) => {
+        if (!Object.hasOwn(wanted, name) || wanted[name] === now[name]) return
+        reconcilePart(keyOf, name, () =>
+          facetsOf(child).reconcile(partScope(scope, type.bottom, i), wanted[name], keyOf),
+        )
+      })
+    },
+  }
+}
+
+/** The `reconcile` of a set: a plain next value is a `Set` or an array. */
+function reconcileSet<State>(
+  type: Pick<
+    Crdt<State, ReadonlySet<Scalar>, { add(element: Scalar): void; remove(element: Scalar): void }>,
+    'view' | 'edit'
+  >,
+): Facets<State>['reconcile'] {
+  return (scope, next, keyOf) => {
+    const now = type.view(scope.read())
+    if (next === now) return
+    const wanted = readSet(next)
+    const { add, remove } = type.edit(scope)
+    for (const element of changedElements(now, wanted, keyOf))
+      if (wanted.has(element)) add(element)
+      else remove(element)
+  }
+}

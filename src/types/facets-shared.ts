@@ -1,0 +1,123 @@
+/**
+ * The facets of dot stores and products. Built-in and custom types compose their facets from these.
+ */
+
+import { emptyContext } from '../core/clock/causal-context'
+import type { Dot } from '../core/clock/dot'
+import { valuesEqual } from '../core/codec/value'
+import { eachDifference } from '../core/collections/champ-diff'
+import type { Scalar } from '../core/collections/key'
+import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf, Restored, Scope, State } from './contract'
+import { type DotFun, dotEntry, joinDotFuns, liveEntries, removeLive } from './dot-fun'
+import { type DotMap, keyScope } from './dot-map'
+import { type ProductState, partScope } from './product'
+import { dotFunReasons, dotMapReasons, productReasons } from './reasons'
+
+/** The facets that edit a state. Those that read one are in `reasons.ts`. */
+export type EditFacets<State> = Pick<Facets<State>, 'reconcile' | 'inverse'>
+
+/** What is particular to the facets of a type made by `dotFunType`. */
+export interface DotFunFacetParts<Payload, Value, Edit> {
+  /** Makes the view equal to a plain value from outside, which differs from it. */
+  assign(edit: Edit, next: unknown, now: Value): void
+  /** The entries that make the view, of those that are live; all of them if left out. */
+  winners?(live: DotFun<Payload>): DotFun<Payload>
+}
+
+/** The facets of a descriptor made by `dotFunType`. */
+export function dotFunFacets<Payload, Value, Edit>(
+  type: Pick<Crdt<DotFun<Payload>, Value, Edit>, 'view' | 'edit'>,
+  { assign, winners }: DotFunFacetParts<Payload, Value, Edit>,
+): Facets<DotFun<Payload>> {
+  return {
+    reconcile(scope, next) {
+      // Nothing changes a dot fun in place, so that a look at it may be remembered.
+      const now = type.view(scope.peek())
+      if (!valuesEqual(now, next)) assign(type.edit(scope), next, now)
+    },
+    inverse: restore,
+    ...dotFunReasons(winners),
+  }
+}
+
+/**
+ * Undoes a change of one store: takes back what it wrote and still stands, and puts back, under fresh dots, what it
+ * replaced. Does nothing where somebody has written over the change, or anew since it removed something.
+ *
+ * What comes back has the stamp that it had, and the winner of it that of the write in whose place it stands again: so
+ * it wins over nothing that had won over either.
+ */
+export function restore<Value>(
+  scope: Scope<DotFun<Value>>,
+  before: DotFun<Value>,
+  after: DotFun<Value>,
+  restored: Restored,
+): void {
+  const now = liveEntries(scope.read())
+  const left = liveEntries(after)
+  const find = (entry: Dot): Dot => restored.find(entry)
+  const wrote = left.filter(entry => !holds(before, entry)).map(find)
+  const stands = now.filter(entry => holds(wrote, entry))
+  const replaced = liveEntries(before).filter(entry => !holds(after, entry))
+  const isAnew = (): boolean => {
+    const known = left.map(find)
+    return now.some(entry => !holds(known, entry))
+  }
+  if (wrote.length > 0 ? stands.length === 0 : replaced.length === 0 || isAnew()) return
+  // Ascending by stamp, since of equal stamps the later dot wins: what won before wins again.
+  const back = [...replaced].sort((a, b) => a.stamp - b.stamp)
+  const fresh = back.map((entry, i) => {
+    const rank = i === back.length - 1 ? stands : []
+    const stamp = rank.reduce((most, { stamp }) => Math.max(most, stamp), entry.stamp)
+    const written = dotEntry(scope.writer, scope.take(), stamp, entry.value)
+    restored.note(entry, written)
+    return written
+  })
+  scope.emit(joinDotFuns(removeLive(stands), fresh, emptyContext(), emptyContext()))
+}
+
+function holds(store: readonly Dot[], dot: Dot): boolean {
+  return store.some(entry => entry.counter === dot.counter && entry.id === dot.id)
+}
+
+/** All facets of a dot map but `reconcile`. */
+export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
+  child: Child,
+  facets: Facets<State<Child>>,
+): Omit<Facets<DotMap<Key, State<Child>>>, 'reconcile'> {
+  type S = State<Child>
+  return {
+    inverse: dotMapInverse<Key, Child>(child, facets),
+    ...dotMapReasons<Key, S>(facets, part => (child.alive(part) ? [child, part] : undefined)),
+  }
+}
+
+/** Undoes a change of a dot map key by key. */
+export function dotMapInverse<Key extends Scalar, Child extends AnyCausalCrdt>(
+  child: Child,
+  facets: Pick<Facets<State<Child>>, 'inverse'>,
+): Facets<DotMap<Key, State<Child>>>['inverse'] {
+  type S = State<Child>
+  const none = child.bottom as S
+  return (scope, before, after, restored) =>
+    eachDifference(before, after, (key, old: S = none, now: S = none) =>
+      facets.inverse(keyScope(scope, child, key), old, now, restored),
+    )
+}
+
+/** All facets of a product but `reconcile`. */
+export function productFacets(
+  children: readonly AnyCrdt[],
+  facetsOf: FacetsOf,
+): Omit<Facets<ProductState>, 'reconcile'> {
+  const facets = children.map(facetsOf)
+  const bottom: ProductState = children.map(child => child.bottom as unknown)
+  return {
+    inverse(scope, before, after, restored) {
+      facets.forEach((facet, i) => {
+        if (before[i] !== after[i]) facet.inverse(partScope(scope, bottom, i), before[i], after[i], restored)
+      })
+    },
+    ...productReasons(facets),
+  }
+}

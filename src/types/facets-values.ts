@@ -1,0 +1,121 @@
+/**
+ * Reconcile and undo for registers, flags and presence.
+ */
+
+import { InvariantError, invariant, show } from '../core/base/error'
+import { compareDots } from '../core/clock/dot'
+import { type Json, valuesEqual } from '../core/codec/value'
+import type { Crdt } from './contract'
+import type { DotSet } from './dot-fun'
+import { dotFunFacets, type EditFacets, restore } from './facets-shared'
+import type { LwwRegister, LwwRegisterState } from './lww-register'
+import type { MaxRegister, MaxRegisterState } from './max-register'
+import type { MinRegister, MinRegisterState } from './min-register'
+import type { MvRegister, MvRegisterState } from './mv-register'
+import type { OrderedRegisterState } from './ordered-register'
+import { changedKeys, readMap, refuse } from './plain'
+import { ownSlot, type Presence, type PresenceState, slotOf } from './presence'
+import { emitWrite, type Register, type RegisterState } from './register'
+
+/** The facets of both flags. */
+export function flagFacets(
+  type: Crdt<DotSet, boolean, { enable(): void; disable(): void }, 'causal'>,
+): EditFacets<DotSet> {
+  return dotFunFacets(type, {
+    assign(edit, next) {
+      if (typeof next !== 'boolean') refuse('a boolean', next)
+      return next ? edit.enable() : edit.disable()
+    },
+  })
+}
+
+/** The facets of `lwwRegister`. */
+export function lwwRegisterFacets(type: LwwRegister<Json>): EditFacets<LwwRegisterState<Json>> {
+  return dotFunFacets(type, {
+    assign: (edit, next) => edit.set(next as Json),
+  })
+}
+
+/** The facets of `mvRegister`. */
+export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterState<Json>> {
+  // A plain next value is an array of one: several siblings are never written by a single writer.
+  return dotFunFacets(type, {
+    assign(edit, next) {
+      if (!Array.isArray(next) || next.length !== 1) refuse('an array of the one value to write', next)
+      edit.set(next[0] as Json)
+    },
+  })
+}
+
+/** The facets of a max or min register; `write` makes an edit. */
+function orderedRegisterFacets<Edit>(
+  type: Crdt<OrderedRegisterState, number | undefined, Edit>,
+  way: 1 | -1,
+  write: (edit: Edit, value: number) => void,
+): EditFacets<OrderedRegisterState> {
+  return dotFunFacets(type, {
+    assign(edit, next, now) {
+      if (!Number.isFinite(next)) refuse('a finite number', next)
+      invariant(now === undefined || way * (next as number) > way * now, 'value', () => {
+        return `A ${type.tag} cannot go back from ${show(now)} to ${show(next)}. Remove its key, or use an lwwRegister.`
+      })
+      write(edit, next as number)
+    },
+  })
+}
+
+/** The facets of `maxRegister`. */
+export function maxRegisterFacets(type: MaxRegister): EditFacets<MaxRegisterState> {
+  return orderedRegisterFacets(type, 1, (edit, value) => edit.raise(value))
+}
+
+/** The facets of `minRegister`. */
+export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterState> {
+  return orderedRegisterFacets(type, -1, (edit, value) => edit.lower(value))
+}
+
+/** The facets of `register`. */
+export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {
+  return {
+    reconcile(scope, next) {
+      if (!valuesEqual(type.view(scope.peek()), next)) type.edit(scope).set(next as Json)
+    },
+    inverse(scope, before, after, restored) {
+      const [wrote] = after
+      const [now] = scope.peek()
+      // Only while the write of the change stands, or one that an undo put in its place.
+      if (wrote === undefined || now === undefined || wrote === before[0]) return
+      if (compareDots(restored.find(wrote), now) !== 0) return
+      // As it was, whatever a schema says of it: what does not validate does not show.
+      emitWrite(scope, before[0] === undefined ? type.view(before) : (before[0].value as Json))
+      const back = scope.peek()[0]
+      if (before[0] !== undefined && back !== undefined) restored.note(before[0], back)
+    },
+  }
+}
+
+/** The facets of `presence`. A plain next value is a `Map` or a plain object. */
+export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<Json>> {
+  return {
+    reconcile(scope, next, keyOf) {
+      const { writer } = scope
+      const wanted = readMap(next, keyOf)
+      const now = type.view(scope.read()) as ReadonlyMap<string, unknown>
+      if (next === now) return
+      const differing = [...changedKeys(now, wanted, keyOf)].filter(id => !valuesEqual(now.get(id), wanted.get(id)))
+      const foreign = differing.find(id => id !== writer)
+      if (foreign !== undefined)
+        throw new InvariantError(
+          'value',
+          `Expected the slot of ${foreign} to be ${show(now.get(foreign))}, got ${show(wanted.get(foreign))}. ${writer} can change its own slot only.`,
+        )
+      if (differing.length === 0) return
+      const { set, leave } = type.edit(scope)
+      if (wanted.has(writer)) set(wanted.get(writer) as Json)
+      else leave()
+    },
+    // Slots of others that the change evicted do not come back: only their owners can fill them.
+    inverse: (scope, before, after, restored) =>
+      restore(ownSlot(scope), slotOf(before, scope.writer), slotOf(after, scope.writer), restored),
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Finds the facets of a type: plain values in, undo, reasons.
+ *
+ * A custom type brings its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, apart from the types, so that a
+ * bundler can leave them out or load them later. The table has one line for each type.
+ */
+
+import { memoByIdentity } from '../core/base/memo'
+import type { AnyCrdt, Facets, FacetsOf, State } from './contract'
+import { boundedCounterFacets, gCounterFacets, pnCounterFacets } from './facets-counters'
+import {
+  causalLengthSetFacets,
+  dotSetFacets,
+  growOnlySetFacets,
+  lwwMapFacets,
+  mvMapFacets,
+  orMapFacets,
+  structFacets,
+} from './facets-keyed'
+import type { EditFacets } from './facets-shared'
+import {
+  flagFacets,
+  lwwRegisterFacets,
+  maxRegisterFacets,
+  minRegisterFacets,
+  mvRegisterFacets,
+  presenceFacets,
+  registerFacets,
+} from './facets-values'
+import { noFacets, reasonsOf } from './reasons'
+
+// Descriptors are told apart by their tags here, and each function knows its own.
+// biome-ignore lint/suspicious/noExplicitAny: see above
+const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditFacets<any> } = {
+  addWinsSet: dotSetFacets,
+  boundedCounter: boundedCounterFacets,
+  disableWinsFlag: flagFacets,
+  causalLengthSet: causalLengthSetFacets,
+  enableWinsFlag: flagFacets,
+  lwwMap: lwwMapFacets,
+  lwwRegister: lwwRegisterFacets,
+  maxRegister: maxRegisterFacets,
+  mvMap: mvMapFacets,
+  gCounter: gCounterFacets,
+  growOnlySet: growOnlySetFacets,
+  minRegister: minRegisterFacets,
+  mvRegister: mvRegisterFacets,
+  openStruct: structFacets,
+  orMap: orMapFacets,
+  pnCounter: pnCounterFacets,
+  register: registerFacets,
+  resettableCounter: pnCounterFacets,
+  presence: presenceFacets,
+  removeWinsSet: dotSetFacets,
+  struct: structFacets,
+}
+
+const builtIn: FacetsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
+  if (type.facetsFrom !== undefined) return type.facetsFrom(find)
+  const make = Object.hasOwn(makers, type.tag) ? makers[type.tag] : undefined
+  if (make === undefined) throw noFacets(type)
+  return { ...make(type, find), ...reasonsOf(type) }
+})
+
+const find: FacetsOf = type => type.facets ?? builtIn(type)
+
+/** Whether a type, and all its children, have facets. */
+export function hasFacets(type: AnyCrdt): boolean {
+  if (type.facets !== undefined) return true
+  const isKnown = type.facetsFrom !== undefined || Object.hasOwn(makers, type.tag)
+  return isKnown && type.children.every(([, child]) => hasFacets(child))
+}
+
+/**
+ * What a type can do besides: `reconcile`, `inverse`, `why`.
+ *
+ * @throws InvariantError `argument` when a type from outside brings no facets.
+ *
+ * @example
+ * ```ts
+ * import { change, lwwRegister, merge, replica } from 'meldkit'
+ * import { facetsOf } from 'meldkit/types'
+ *
+ * const Title = lwwRegister('')
+ * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('draft'))
+ * const [bob] = change(Title, replica(Title, 'bob'), title => title.set('final'))
+ * facetsOf(Title).why(merge(Title, alice, bob).state).losers // => [{ dot: '1@alice', value: 'draft', stamp: 1 }]
+ * ```
+ */
+export function facetsOf<T extends AnyCrdt>(type: T): Facets<State<T>> {
+  return find(type)
+}

@@ -1,0 +1,185 @@
+/**
+ * Explains the value of a type: the facets `why` and `part`.
+ *
+ * Every store has these, because `handle.why()` is synchronous. So this file imports no code of a particular type, and is
+ * separate from reconcile and undo (`facets.ts`), which a store loads on first use.
+ */
+import { InvariantError } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import { type Champ, champEntries, champGet } from '../core/collections/champ'
+import type { Scalar } from '../core/collections/key'
+import type { AnyCrdt, Contribution, Facets, FacetsOf } from './contract'
+import type { CounterRow, CounterState } from './counter-rows'
+import { contribution, type DotEntry, type DotFun, hasLive, latestEntry, liveEntries } from './dot-fun'
+import type { ProductState } from './product'
+import type { StandardSchema } from './schema'
+
+/** The facets that only read a state. */
+export type Reasons<State = unknown> = Pick<Facets<State>, 'why' | 'part'>
+
+/**
+ * Returns the reasons of a type.
+ *
+ * @throws InvariantError `argument` when a custom type has no facets.
+ */
+export function reasonsOf(type: AnyCrdt): Reasons {
+  return type.facets ?? derivedReasons(type)
+}
+
+const derivedReasons = /* @__PURE__ */ memoByIdentity(
+  // The reasons of a composite type use nothing but the reasons of its children.
+  (type: AnyCrdt): Reasons => type.facetsFrom?.(reasonsOf as FacetsOf) ?? builtInReasons(type),
+)
+
+function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; readonly cell?: AnyCrdt }): Reasons {
+  // A delete in a map writes `undefined`, which no schema rejects.
+  const isValid = ({ value }: DotEntry<unknown>): boolean =>
+    value === undefined || !(type.schema?.['~standard'].validate(value) as { issues?: unknown } | undefined)?.issues
+  switch (type.tag) {
+    case 'enableWinsFlag':
+    case 'disableWinsFlag':
+    case 'mvRegister':
+    case 'register':
+      return dotFunReasons(live => live.filter(isValid))
+    case 'lwwRegister':
+    case 'lwwMapCell':
+      return dotFunReasons(live => {
+        const winner = latestEntry(live.filter(isValid))
+        return winner === undefined ? [] : [winner]
+      })
+    case 'removeWinsSetCell':
+      return dotFunReasons(removesFirst)
+    case 'maxRegister':
+    case 'minRegister':
+      return dotFunReasons(live => live.filter(entry => entry.value === type.view(live)))
+    case 'presence':
+      return presenceReasons
+    case 'addWinsSet':
+    case 'removeWinsSet':
+    case 'lwwMap':
+    case 'mvMap':
+      return keyedReasons(type.cell as AnyCrdt)
+    case 'orMap':
+      return orMapReasons(type)
+    case 'struct':
+    case 'openStruct':
+      return structReasons(type)
+    case 'gCounter':
+    case 'pnCounter':
+    case 'resettableCounter':
+      return counterReasons(type)
+    case 'boundedCounter':
+    case 'causalLengthSet':
+    case 'growOnlySet':
+      // Their states do not record which write made the value.
+      return { why: () => ({ winners: [], losers: [] }) }
+  }
+  throw noFacets(type)
+}
+
+/** The error for a custom type without facets. */
+export function noFacets(type: AnyCrdt): InvariantError {
+  return new InvariantError(
+    'argument',
+    `The type ${type.tag} has no facets. Give its descriptor "facets" to use it so.`,
+  )
+}
+
+/** The reasons of a dot store. `winners` picks the live entries that make the view; the default is all of them. */
+export function dotFunReasons<Payload>(
+  winners: (live: DotFun<Payload>) => DotFun<Payload> = live => live,
+): Reasons<DotFun<Payload>> {
+  return {
+    why(state) {
+      const live = liveEntries(state)
+      const won = winners(live)
+      return { winners: won.map(contribution), losers: live.filter(entry => !won.includes(entry)).map(contribution) }
+    },
+  }
+}
+
+/** The reasons of a dot map. `find` returns what a path reaches under a key, or undefined if nothing shows there. */
+export function dotMapReasons<Key extends Scalar, Part>(
+  reasons: Reasons<Part>,
+  find: (part: Part) => readonly [type: AnyCrdt, state: unknown] | undefined,
+): Reasons<Champ<Key, Part>> {
+  return {
+    why(state) {
+      const winners: Contribution[] = []
+      const losers: Contribution[] = []
+      for (const [key, part] of champEntries(state)) {
+        const inside = reasons.why(part)
+        for (const winner of inside.winners) winners.push({ ...winner, key: winner.key ?? key })
+        for (const loser of inside.losers) losers.push({ ...loser, key: loser.key ?? key })
+      }
+      return { winners, losers }
+    },
+    part(state, step) {
+      const part = champGet(state, step as Key)
+      return part === undefined ? undefined : find(part)
+    },
+  }
+}
+
+/** The reasons of a product, from those of its children. */
+export function productReasons(children: readonly Reasons[]): Reasons<ProductState> {
+  return {
+    why(state) {
+      const parts = children.map((child, i) => child.why(state[i]))
+      return { winners: parts.flatMap(part => part.winners), losers: parts.flatMap(part => part.losers) }
+    },
+  }
+}
+
+/** The reasons of a set or map that has one `cell` under each key. */
+function keyedReasons(cell: AnyCrdt): Reasons {
+  return dotMapReasons(reasonsOf(cell), state => (cell.alive(state) ? [cell, state] : undefined))
+}
+
+function orMapReasons({ children }: AnyCrdt): Reasons {
+  const child = children[0]?.[1] as AnyCrdt
+  return dotMapReasons(productReasons([dotFunReasons(), reasonsOf(child)]), ([present, state]) =>
+    hasLive(present as DotFun<unknown>) || child.alive(state) ? [child, state] : undefined,
+  )
+}
+
+function structReasons({ children }: AnyCrdt): Reasons<ProductState> {
+  return {
+    ...productReasons(children.map(([, child]) => reasonsOf(child))),
+    part(state, step) {
+      const i = children.findIndex(([name]) => name === step)
+      return i < 0 ? undefined : [children[i]?.[1] as AnyCrdt, state[i]]
+    },
+  }
+}
+
+/** Each writer contributes what its row alone would show. */
+function counterReasons(type: AnyCrdt): Reasons<CounterState> {
+  return {
+    why({ ids, values }) {
+      const winners = ids.flatMap((id, i) => {
+        const row = values[i] as CounterRow
+        const alone = { ids: [id], values: [row] }
+        return type.alive(alone) ? [{ dot: `${row.at}@${id}`, value: type.view(alone) }] : []
+      })
+      return { winners, losers: [] }
+    },
+  }
+}
+
+/** One remove is enough to hide an element of a remove-wins set. */
+function removesFirst(live: DotFun<boolean>): DotFun<boolean> {
+  const removes = live.filter(entry => entry.value === false)
+  return removes.length > 0 ? removes : live
+}
+
+const presenceReasons: Reasons<DotFun<unknown>> = {
+  why(state) {
+    const live = liveEntries(state)
+    const of = (isNewest: boolean) =>
+      live
+        .filter((entry, i) => (live[i + 1]?.id !== entry.id) === isNewest)
+        .map(entry => ({ ...contribution(entry), key: entry.id }))
+    return { winners: of(true), losers: of(false) }
+  },
+}

@@ -1,0 +1,116 @@
+/**
+ * What the elements of a sequence hold, and how it is written: units of text, values, or replicated data.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import type { Reader, Writer } from '../../core/codec/format'
+import { packer } from '../../core/codec/pack'
+import { type Gap, type Seen, touchesOnlyNamed } from '../contract'
+import type { Editor } from './editor'
+import type { Content, Span } from './span'
+import type { Patch, Pending, SequenceState } from './state'
+
+/** One kind of content. */
+export interface ContentKind<C extends Content> {
+  /** How what elements hold is joined; null where it never changes. */
+  readonly rules: ElementRules<C> | null
+  /** Several contents as one. */
+  join(contents: readonly C[]): C
+  write(writer: Writer, content: C): void
+  /** Reads content of so many elements. */
+  read(reader: Reader, length: number): C
+}
+
+/** UTF-16 units. */
+export const textContent: ContentKind<string> = {
+  rules: null,
+  join: contents => contents.join(''),
+  write: (writer, content) => writer.text(content, packer),
+  read(reader, length) {
+    const text = reader.text(packer)
+    if (text.length !== length) reader.refuse(`text of ${length} units`, text.length)
+    return text
+  },
+}
+
+/** JSON values. */
+export const valueContent: ContentKind<readonly unknown[]> = {
+  rules: null,
+  join: contents => contents.flat(1),
+  write: (writer, content) => writer.list(content, value => writer.value(value)),
+  read(reader, length) {
+    const values = reader.list(() => reader.value())
+    if (values.length !== length) reader.refuse(`${length} values`, values.length)
+    return values
+  },
+}
+
+// What is joined within elements, for lists whose elements hold replicated data; texts and lists of values have no such rules.
+
+/** Collects patches while two versions are walked side by side. */
+export interface PatchCollector<C> {
+  /** Visits elements that the newer version has placed; `b` is null if the reader has not. */
+  placed(a: Span<C>, from: number, b: Span<C> | null, bFrom: number, length: number): void
+  /** Visits elements that only the reader has placed. */
+  unplaced(span: Span<C>, from: number, to: number): void
+  /** Returns all patches, ascending by dot. */
+  finish(): readonly Patch[]
+}
+
+/**
+ * The steps of join, since and compact that only lists of children need; `list-patches.ts` describes each. Shared code calls
+ * them through the rules, so that a program with only texts does not ship them.
+ */
+interface PatchSteps<C extends Content> {
+  joinEdits(
+    a: SequenceState<C>,
+    b: SequenceState<C>,
+    seenByA: Seen,
+    seenByB: Seen,
+    owner: object | null,
+  ): SequenceState<C> | null
+  joinPendingPatches(
+    editor: Editor<C>,
+    b: Pending<C>,
+    absentInA: CausalContext,
+    absentInB: CausalContext,
+    seenByA: Seen,
+    seenByB: Seen,
+  ): void
+  joinedFresh(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C>
+  joinedAbsent(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C> | null
+  patchPlaced(editor: Editor<C>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean
+  forgetPatches(editor: Editor<C>, span: Span<C>): void
+  replaceContent(editor: Editor<C>, span: Span<C>): void
+  mapElements(state: SequenceState<C>, change: (content: C) => C): SequenceState<C>
+  patchesSince(newer: SequenceState<C>, older: SequenceState<C>, gap: Gap): PatchCollector<C>
+}
+
+/** How changes of what elements hold are joined. */
+export interface ElementRules<C extends Content> extends PatchSteps<C> {
+  /** The content with a delta joined into one of its entries; the same when it adds nothing. */
+  patch(content: C, at: number, delta: unknown, seenByA: Seen, seenByB: Seen): C
+  /** The join of two deltas of one element. */
+  joinPatches(a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown
+  /** What `length` entries of `a` are with those of `b`; null where these add nothing. */
+  join(a: C, from: number, b: C, bFrom: number, length: number, seenByA: Seen, seenByB: Seen): C | null
+  /** What a reader lacks of one entry, which it holds as `older` or not at all; undefined for nothing. */
+  since(newer: C, at: number, older: C | null, olderAt: number, gap: Gap): unknown
+  /** The content of one element that holds a state. */
+  holding(state: unknown): C
+  /** So many entries that hold nothing. */
+  blank(length: number): C
+  /** The delta that removes what a delta for an element that is not placed wrote. */
+  clear(delta: unknown): unknown
+  /** What an entry holds of which nothing is known, and a delta that says nothing. */
+  readonly nothing: unknown
+  /** The content without what is kept only for changes concurrent with the dots of `horizon`. */
+  compact(content: C, horizon: CausalContext): C
+  /** The content without what is kept only for time travel. */
+  withoutHistory(content: C): C
+}
+
+/** Whether the absence of something on the other side may remove it from this one. */
+export function mayLose(seenByOther: Seen, seenBySide: Seen): boolean {
+  return !touchesOnlyNamed(seenByOther) || seenBySide.names === true
+}

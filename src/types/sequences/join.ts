@@ -1,0 +1,326 @@
+/**
+ * The join of two sequences: what either side has is there, what either side has deleted does not show.
+ *
+ * Most often one side is a delta of pending parts, which are placed one by one. Two trees are walked side by side, and what
+ * only the second has is placed in the first. A deletion is final, so elements need no causal join; only what a compaction
+ * has dropped is known by its absence.
+ */
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+  subtractRuns,
+} from '../../core/clock/causal-context'
+import { counterMax } from '../../core/clock/dot'
+import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../../core/clock/replica-map'
+import { joinVersions, type VersionVector } from '../../core/clock/version-vector'
+import { keepsShared, type Seen, touchesOnlyNamed } from '../contract'
+import { type ElementRules, mayLose } from './content'
+import {
+  addDeletion,
+  type Deletion,
+  deletionsWithin,
+  missingDeletions,
+  partOfDeletion,
+  withoutDeletions,
+} from './delete-log'
+import { dropElements } from './drop'
+import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
+import { partOfPiece, placePiece, seekPlace } from './integrate'
+import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
+import { findRun } from './run-index'
+import { type Content, makeSpan, partOf, type Span } from './span'
+import { isEmptyTree, treeOf } from './span-tree'
+import { emptyState, goneOf, isPlainlyOther, makePending, noWriterLog, type Piece, type SequenceState } from './state'
+import { dotsOfPieces, markAllDeleted, markRangeDeleted, within } from './tombstones'
+import { adopter, type PairVisitor, walkPair } from './walk'
+
+/** The join; `a` itself when `b` adds nothing. `rules` say what is joined within elements, if anything is. */
+export function joinSequences<C extends Content>(
+  a: SequenceState<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  owner: object | null,
+  rules: ElementRules<C> | null,
+): SequenceState<C> {
+  const looksIntoShared = rules !== null && !keepsShared(seenByA, seenByB)
+  if (a === b && a.pending.dropped.ids.length === 0 && !looksIntoShared) return a
+  const takesAll = rules === null || !mayLose(seenByA, seenByB)
+  if (a === emptyState() && b.pending.dropped.ids.length === 0 && takesAll) return b
+  if (isWithin(seenByB, seenByA)) return a
+  // What is written into deleted elements, or removed again, is seen and changes nothing: such a state may be equal.
+  if (isWithin(seenByA, seenByB) && isPlainlyOther(a, b)) return b
+  const edited = rules === null ? null : rules.joinEdits(a, b, seenByA, seenByB, owner)
+  if (edited !== null) return edited
+  const editor = edit(a, owner)
+  raiseFloor(editor, b.floor)
+  joinTrees(editor, a, b, seenByA, seenByB, rules)
+  joinParts(editor, b, seenByA, seenByB, rules)
+  return finish(editor)
+}
+
+/** Takes over the deletions and the pending parts of the second, and places what can be placed. */
+export function joinParts<C extends Content>(
+  editor: Editor<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  rules: ElementRules<C> | null,
+): void {
+  if (!isEmptyTree(editor.path.root)) indexPendingDeletes(editor)
+  joinDeletions(editor, b)
+  joinPending(editor, b, seenByA, seenByB, rules)
+  placePending(editor, rules)
+  forgetDropped(editor, b, seenByA, seenByB)
+}
+
+/** A state that was put together of parts without a tree, with everything in its place. */
+export function settled<C extends Content>(parts: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
+  const editor = edit<C>(emptyState(), null)
+  editor.floor = parts.floor
+  joinParts(editor, parts, emptyContext(), emptyContext(), rules)
+  return finish(editor)
+}
+
+/** Whether a side has seen all that the other one has, so that the other adds nothing; an empty context says nothing. */
+function isWithin(inner: Seen, outer: Seen): boolean {
+  if (countReplicas(inner) === 0 || countReplicas(outer) === 0 || inner.names === true || outer.names === true)
+    return false
+  return contextLeq(inner, outer)
+}
+
+/** Takes over that deletions up to some dots are not told one by one, and forgets those of its own. */
+export function raiseFloor<C extends Content>(editor: Editor<C>, to: VersionVector): void {
+  const floor = joinVersions(editor.floor, to)
+  if (floor === editor.floor) return
+  editor.floor = floor
+  eachReplica(floor, (counter, by) => {
+    const log = getOf(editor.writerLogs, by)?.deletes
+    if (log === undefined) return
+    for (const { id, from, length } of deletionsWithin(log, 1, counter))
+      markRangeDeleted(editor, id, from, from + length - 1, false)
+    openWriterLog(editor, by)
+    editor.deletes = withoutDeletions(log, counter)
+  })
+}
+
+function joinTrees<C extends Content>(
+  editor: Editor<C>,
+  a: SequenceState<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  rules: ElementRules<C> | null,
+): void {
+  const dropsFromB = removes(seenByA, editor)
+  const dropsFromA = removes(seenByB, editor)
+  const looksIntoShared = rules !== null && !keepsShared(seenByA, seenByB)
+  const losesFromA = rules !== null && mayLose(seenByB, seenByA)
+  const isShared = b.root === a.root && (isEmptyTree(a.root) || !looksIntoShared)
+  if (isShared || (isEmptyTree(b.root) && !dropsFromA && !losesFromA)) return
+  const joinsFresh = rules !== null && (a.pending.patches.length > 0 || mayLose(seenByA, seenByB))
+  if (isEmptyTree(a.root) && !dropsFromB && !joinsFresh && a.pending.dropped.ids.length === 0) {
+    takeTree(editor, b)
+    return
+  }
+  const fresh: Span<C>[] = []
+  const dead: Span<C>[] = []
+  const bare: Span<C>[] = []
+  const changed: Span<C>[] = []
+  const dropped: Span<C>[] = []
+  const visit: PairVisitor<C> = {
+    onlyA(span, from, to) {
+      if (dropsFromA) dropped.push(partOf(span, from, to))
+      const next = losesFromA ? rules.joinedAbsent(partOf(span, from, to), b.pending.patches, seenByA, seenByB) : null
+      if (next !== null) changed.push(next)
+    },
+    onlyB(span, from, to, run) {
+      const whole = partOf(span, from, to)
+      const part = joinsFresh ? rules.joinedFresh(whole, a.pending.patches, seenByA, seenByB) : whole
+      fresh.push(makeSpan(run, part.offset, part.length, part.isLive, part.content))
+    },
+    both(ours, from, theirs, bFrom, length) {
+      if (ours.isLive !== theirs.isLive && ours.isLive)
+        (theirs.content === null ? bare : dead).push(partOf(ours, from, from + length))
+      else if (!ours.isLive && !theirs.isLive && ours.content !== null && theirs.content === null)
+        bare.push(partOf(ours, from, from + length))
+      else if (ours.isLive && theirs.isLive && rules !== null && (ours.content !== theirs.content || looksIntoShared)) {
+        const content = rules.join(ours.content as C, from, theirs.content as C, bFrom, length, seenByA, seenByB)
+        if (content !== null) changed.push(makeSpan(ours.run, ours.offset + from, length, true, content))
+      }
+    },
+  }
+  walkPair(a, b, adopter(a.writerLogs), visit, !looksIntoShared)
+  const absent = dropsFromB ? joinContexts(settledDots(seenByA, a), a.pending.dropped) : a.pending.dropped
+  for (const span of fresh)
+    for (const part of absent.ids.length > 0 ? unseenParts(span, absent) : [span]) {
+      placeSpan(editor, part)
+      const first = part.run.start + part.offset
+      rules?.forgetPatches(editor, part)
+      applyPending(editor, part.run.id, first, first + part.length - 1, rules)
+    }
+  for (const span of changed) rules?.replaceContent(editor, span)
+  for (const span of dead) markSpanDeleted(editor, span, true)
+  for (const span of bare) markSpanDeleted(editor, span, false)
+  if (dropped.length > 0) {
+    const seen = dropped.reduce((all, span) => joinContexts(all, seenPart(span, seenByB)), emptyContext())
+    const dots = settledDots(seen, b)
+    if (countReplicas(dots) > 0) dropElements(editor, dots, seenByA, seenByB)
+  }
+}
+
+/** The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their parent. */
+function settledDots<C extends Content>(seen: CausalContext, { pending }: SequenceState<C>): CausalContext {
+  return subtractContexts(seen, dotsOfPieces(pending.pieces))
+}
+
+/** Takes the tree of the second as it is: there is nothing to compare it with. */
+function takeTree<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
+  const { owner, pieces, lost, dropped, patches } = editor.pending
+  editor.path.root = b.root
+  editor.pending = makePending(owner, pieces, b.pending.gone ?? emptyContext(), b.pending.lost, dropped, patches)
+  flush(editor)
+  editor.id = null
+  editor.writerLogs = joinReplicaMaps(editor.writerLogs, b.writerLogs, ({ deletes }, theirs) =>
+    deletes === noWriterLog().deletes ? theirs : { runs: theirs.runs, deletes },
+  )
+  const { floor } = editor
+  editor.floor = b.floor
+  raiseFloor(editor, floor)
+  markAllDeleted(editor, subtractContexts(goneOf(editor.start), lost), true)
+  markAllDeleted(editor, lost, false)
+}
+
+function markSpanDeleted<C extends Content>(editor: Editor<C>, { run, offset, length }: Span<C>, keeps: boolean): void {
+  markRangeDeleted(editor, run.id, run.start + offset, run.start + offset + length - 1, keeps)
+}
+
+/** Places a span whose run is of the family already. */
+function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
+  const { path } = editor
+  const { run } = span
+  if (findRun(runsOf(editor, run.id), run.start) !== run) addNewRun(editor, run)
+  if (isEmptyTree(path.root)) path.root = treeOf([span])
+  else putSpan(path, span, seekPlace(path, run, span.offset))
+}
+
+/** Takes over the deletions that only the second has, each with its effect. */
+function joinDeletions<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
+  everyDifferentReplica(b.writerLogs, editor.writerLogs, ({ deletes: theirs }, _, by) => {
+    if (theirs === noWriterLog().deletes) return true
+    openWriterLog(editor, by)
+    const ours = editor.deletes
+    if (theirs === ours) return true
+    const floor = getOf(editor.floor, by) ?? 0
+    for (const deletion of missingDeletions(ours, theirs)) {
+      const kept = deletion.counter > floor ? deletion : partOfDeletion(deletion, floor + 1, counterMax)
+      const forgotten = kept === deletion ? null : partOfDeletion(deletion, 1, floor)
+      if (forgotten !== null) markRangeDeleted(editor, forgotten.id, forgotten.from, endOf(forgotten), false)
+      if (kept === null) continue
+      markRangeDeleted(editor, kept.id, kept.from, endOf(kept), true)
+      openWriterLog(editor, by)
+      editor.deletes = addDeletion(editor.deletes, kept)
+    }
+    return true
+  })
+}
+
+function endOf({ from, length }: Deletion): number {
+  return from + length - 1
+}
+
+function joinPending<C extends Content>(
+  editor: Editor<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  rules: ElementRules<C> | null,
+): void {
+  const { pieces, lost, dropped } = b.pending
+  if (removes(seenByB, editor) && editor.pending.pieces.length > 0) {
+    const seen = settledDots(seenByB, b)
+    const left = editor.pending.pieces.flatMap(piece => [...unseenPieces(piece, seen)])
+    if (left.length !== editor.pending.pieces.length || left.some((piece, i) => piece !== editor.pending.pieces[i]))
+      withPending(editor, { owner: null, pieces: left })
+  }
+  const known = editor.pending.dropped
+  const absent = removes(seenByA, editor) ? joinContexts(seenByA, known) : known
+  if (rules !== null) {
+    const inB = joinContexts(known, removes(seenByB, editor) ? joinContexts(seenByB, dropped) : dropped)
+    rules.joinPendingPatches(editor, b.pending, joinContexts(absent, dropped), inB, seenByA, seenByB)
+  }
+  for (const piece of pieces)
+    for (const part of absent.ids.length > 0 ? unseenPieces(piece, absent) : [piece]) {
+      if (placePiece(editor, part)) applyPending(editor, part.id, part.counter, part.counter + part.length - 1, rules)
+      else addPiece(editor, part)
+    }
+  if (!isEmptyTree(editor.path.root)) indexPendingDeletes(editor)
+  markAllDeleted(editor, lost, false)
+  const drops = joinContexts(known, dropped)
+  if (drops.ids.length > 0 && (drops !== known || isEmptyTree(editor.start.root)))
+    dropElements(editor, drops, seenByA, seenByB)
+}
+
+// What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped it.
+
+/** Whether a side's absence may mean that a compaction dropped an element. */
+function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
+  return floor.ids.length > 0 && !touchesOnlyNamed(seen)
+}
+
+/** The parts of a span that a context does not hold. */
+function* unseenParts<C extends Content>(span: Span<C>, seen: CausalContext): IterableIterator<Span<C>> {
+  const first = span.run.start + span.offset
+  const runs = subtractRuns([first, first + span.length - 1], within(seen, span.run.id, first, first + span.length - 1))
+  for (let i = 0; i < runs.length; i += 2)
+    yield partOf(span, (runs[i] as number) - first, (runs[i + 1] as number) - first + 1)
+}
+
+/** The dots of a span that a context holds. */
+function seenPart<C>(span: Span<C>, seen: CausalContext): CausalContext {
+  const { id, start } = span.run
+  const first = start + span.offset
+  const runs = within(seen, id, first, first + span.length - 1)
+  return runs.length === 0 ? emptyContext() : { ids: [id], values: [runs] }
+}
+
+/** The parts of a piece that a context does not hold. */
+function* unseenPieces<C extends Content>(piece: Piece<C>, seen: CausalContext): IterableIterator<Piece<C>> {
+  const { id, counter, length } = piece
+  const runs = subtractRuns([counter, counter + length - 1], within(seen, id, counter, counter + length - 1))
+  for (let i = 0; i < runs.length; i += 2)
+    yield partOfPiece(piece, (runs[i] as number) - counter, (runs[i + 1] as number) - counter + 1)
+}
+
+/**
+ * Forgets what is known of elements that a compaction has dropped, once a side has seen them: then their absence says it.
+ * Gives the pending parts from the start back where nothing else has come of it.
+ */
+function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>, seenByA: Seen, seenByB: Seen): void {
+  const { start } = editor
+  if (editor.floor.ids.length === 0 || editor.pending === start.pending) {
+    if (editor.pending.dropped.ids.length === 0) return
+  }
+  const { gone, lost, dropped, pieces, patches } = editor.pending
+  const seen = [seenByA, seenByB].filter(side => !touchesOnlyNamed(side))
+  const all = joinContexts(joinContexts(start.pending.dropped, b.pending.dropped), dropped)
+  const known = subtractContexts(seen.reduce<CausalContext>(joinContexts, all), dotsOfPieces(pieces))
+  const next = {
+    gone: gone === null ? null : subtractContexts(gone, known),
+    lost: subtractContexts(lost, known),
+    dropped: subtractContexts(subtractContexts(dropped, seenByA), seenByB),
+  }
+  const old = start.pending
+  const isOld =
+    pieces === old.pieces &&
+    patches === old.patches &&
+    (next.gone === null || old.gone === null ? next.gone === old.gone : sameContexts(next.gone, old.gone)) &&
+    sameContexts(next.lost, old.lost) &&
+    sameContexts(next.dropped, old.dropped)
+  if (isOld) editor.pending = old
+  else if (next.gone !== gone || next.lost !== lost || next.dropped !== dropped) withPending(editor, next)
+}

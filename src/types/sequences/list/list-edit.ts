@@ -1,0 +1,103 @@
+/**
+ * Local edits that lists share: what index and count mean, what is inserted, what is deleted.
+ */
+
+import { InvariantError, show } from '../../../core/base/error'
+import type { Dot } from '../../../core/clock/dot'
+import { emptyReplicaMap, getOf } from '../../../core/clock/replica-map'
+import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
+import { deleteAt, edit, finish, insertAt } from '../editor'
+import { findRun } from '../run-index'
+import { spanLengthMax } from '../span'
+import { emptyTree, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { deleteDelta, insertDelta, makePending, makePiece, makeState, type SequenceState } from '../state'
+import type { Items } from './list-view'
+
+/** What a list remembers; opaque. */
+export type ListState = SequenceState<Items>
+
+/** Inserts elements that hold `items` at an index, which is in range; gives the counter of the first. O(log n) for each 64. */
+export function insertItems(scope: Scope<ListState>, index: number, items: Items): number {
+  const { length } = items
+  const counter = scope.take(length)
+  const { writer } = scope
+  const editor = edit(scope.peek(), scope.owner())
+  const insert = (from: number, part: Items) => insertAt(editor, writer, counter + from, index + from, part)
+  const first = insert(0, length > spanLengthMax ? items.slice(0, spanLengthMax) : items)
+  for (let from = spanLengthMax; from < length; from += spanLengthMax)
+    insert(from, items.slice(from, from + spanLengthMax))
+  const { parentId, parentCounter, side } = first
+  const piece = makePiece(writer, counter, length, parentId, parentCounter, side, items)
+  scope.emit(insertDelta(piece), finish(editor))
+  return counter
+}
+
+/** Deletes elements, which are there. O(ranges · log n). */
+export function deleteItems(scope: Scope<ListState>, index: number, count: number): void {
+  if (count === 0) return
+  const editor = edit(scope.peek(), scope.owner())
+  const ranges = deleteAt(editor, scope.writer, index, count, scope)
+  scope.emit(deleteDelta(scope.writer, ranges), finish(editor))
+}
+
+/** Refuses what is no index from 0 to `last`. */
+export function checkIndex(what: string, index: number, last: number): void {
+  if (Number.isInteger(index) && index >= 0 && index <= last) return
+  throw wrong(what, last < 0 ? 'an element, as the list is empty' : `an index from 0 to ${last}`, index)
+}
+
+/** Refuses what is no range of elements. */
+export function checkRange(what: string, index: number, count: number, length: number): void {
+  checkIndex(what, index, length)
+  if (!Number.isInteger(count) || count < 0 || index + count > length)
+    throw wrong(what, `a count from 0 to ${length - index}, as the list has ${length} elements`, count)
+}
+
+function wrong(what: string, expected: string, got: unknown): InvariantError {
+  return new InvariantError('argument', `List ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
+}
+
+// The elements of a list one by one: which dot is at an index, and the scope of what is held under a dot.
+
+/** The dot of the element that shows at an index. O(log n). */
+export function dotAt({ root }: ListState, index: number): Dot {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  const { run, offset } = spanAt(path)
+  return { id: run.id, counter: run.start + offset + path.within }
+}
+
+/** The path to an element that shows; undefined for others. O(log n · log depth). */
+function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Items> | undefined {
+  const writerLog = getOf(writerLogs, id)
+  const run = writerLog === undefined ? undefined : findRun(writerLog.runs, counter)
+  const path = pathIn(root, null)
+  if (run === undefined || !seekElement(path, run, counter - run.start)) return undefined
+  return spanAt(path).isLive ? path : undefined
+}
+
+/** Whether an element shows. */
+export function isShown(state: ListState, dot: Dot): boolean {
+  return pathTo(state, dot) !== undefined
+}
+
+/** The scope of the child under a dot. One that does not show holds nothing, and what is written to it is lost. */
+export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
+  return scopeAt(scope, { id, counter, bottom: bottom as unknown }, heldAt, patchAt)
+}
+
+interface ElementPlace extends Dot {
+  readonly bottom: unknown
+}
+
+function heldAt(state: ListState, at: ElementPlace): unknown {
+  const path = pathTo(state, at)
+  return path === undefined ? at.bottom : (spanAt(path).content as Items)[path.within]
+}
+
+const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
+
+function patchAt(delta: unknown, { id, counter }: ElementPlace): ListState {
+  const pending = makePending<Items>(null, [], nothing, nothing, nothing, [{ id, counter, delta }])
+  return makeState(emptyTree<Items>(), nothing, pending, nothing)
+}

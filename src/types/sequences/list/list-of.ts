@@ -1,0 +1,175 @@
+/**
+ * Lists of replicated children: each element is one, with a place of its own, and can be deleted with all that it holds.
+ */
+
+import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
+import type { ContentKind, ElementRules } from '../content'
+import { type PatchCodec, sequenceParts } from '../sequence-parts'
+import { checkIndex, checkRange, deleteItems, dotAt, elementScope, insertItems, type ListState } from './list-edit'
+import { listOfFacets } from './list-of-facets'
+import {
+  forgetPatches,
+  joinEdits,
+  joinedAbsent,
+  joinedFresh,
+  joinPendingPatches,
+  mapElements,
+  patchesSince,
+  patchPlaced,
+  replaceContent,
+} from './list-patches'
+import { type Items, viewOfChildren } from './list-view'
+
+/** The mutators of a list of replicated children. */
+export interface ListOfEdit<ChildEdit> {
+  /** How many elements there are now. */
+  readonly length: number
+  /** Inserts an empty child so that it gets an index, and gives its mutators. */
+  insert(index: number): ChildEdit
+  /** Inserts an empty child at the end, and gives its mutators. */
+  push(): ChildEdit
+  /** The mutators of the child that is at an index now; they stay with it when others come and go. */
+  at(index: number): ChildEdit
+  /** Deletes `count` elements, 1 if left out, from an index on. */
+  delete(index: number, count?: number): void
+  /** Deletes all elements. */
+  clear(): void
+}
+
+/** The descriptor type of {@link list} of replicated children. */
+export interface ListOf<Child extends AnyCrdt>
+  extends Crdt<ListState, readonly Value<Child>[], ListOfEdit<Edit<Child>>, 'causal'> {}
+
+/** The descriptor of lists of one child type. */
+export function listOfChildren<Child extends AnyCrdt>(child: Child): ListOf<Child> {
+  const view = viewOfChildren(child)
+  return {
+    ...sequenceParts(childContent(child), childPatches(child)),
+    tag: 'list',
+    version: 1,
+    kind: 'causal',
+    children: [['', child]],
+    view: state => view(state.root) as readonly Value<Child>[],
+    edit(scope) {
+      const open: { readonly __proto__: object } & Open = { __proto__: methods, scope, child }
+      return open as unknown as ListOfEdit<Edit<Child>>
+    },
+    facetsFrom: facetsOf => listOfFacets(child, view, facetsOf),
+  }
+}
+
+interface Open {
+  readonly scope: Scope<ListState>
+  readonly child: AnyCrdt
+}
+
+/** The mutators share their functions: they are made for every change. */
+const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
+  get length() {
+    return this.scope.peek().root.visible
+  },
+  insert(index) {
+    const { scope, child } = this
+    checkIndex('insert', index, this.length)
+    const counter = insertItems(scope, index, [child.bottom])
+    return child.edit(elementScope(scope, child, { id: scope.writer, counter })) as unknown
+  },
+  push() {
+    return this.insert(this.length)
+  },
+  at(index) {
+    const { scope, child } = this
+    checkIndex('at', index, this.length - 1)
+    return child.edit(elementScope(scope, child, dotAt(scope.peek(), index))) as unknown
+  },
+  delete(index, count = 1) {
+    checkRange('delete', index, count, this.length)
+    deleteItems(this.scope, index, count)
+  },
+  clear() {
+    deleteItems(this.scope, 0, this.length)
+  },
+}
+
+// What the elements of a list of replicated children hold, how it is joined, and how it is written.
+
+/** The content of elements that hold states of one type; an element that nothing is known of holds bottom. */
+function childContent(child: AnyCrdt): ContentKind<Items> {
+  return {
+    rules: rulesOf(child),
+    join: contents => contents.flat(1),
+    write: (writer, states) => writer.list(states, state => child.write(writer, state)),
+    read(reader, length) {
+      const states: Items = reader.list(() => child.read(reader) as unknown)
+      if (states.length !== length) reader.refuse(`${length} children`, states.length)
+      return states
+    },
+  }
+}
+
+/** How deltas of single children are written; a child that nothing is known of is not. */
+function childPatches(child: AnyCrdt): PatchCodec {
+  return {
+    write: (writer, delta) => child.write(writer, delta),
+    read(reader) {
+      const delta: unknown = child.read(reader)
+      return delta === child.bottom ? reader.refuse('a patch that says something', 0, 'non-canonical') : delta
+    },
+  }
+}
+
+function rulesOf(child: AnyCrdt): ElementRules<Items> {
+  const nothing: unknown = child.bottom
+  const join = (a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown =>
+    child.join(a, b, seenByA, seenByB, null) as unknown
+  const { withoutHistory } = child
+  return {
+    joinEdits,
+    joinPendingPatches,
+    joinedFresh,
+    joinedAbsent,
+    patchPlaced,
+    forgetPatches,
+    replaceContent,
+    mapElements,
+    patchesSince,
+    nothing,
+    patch(content, at, delta, seenByA, seenByB) {
+      const next = join(content[at], delta, seenByA, seenByB)
+      return next === content[at] ? content : withItem(content, at, next)
+    },
+    joinPatches: join,
+    join(a, from, b, bFrom, length, seenByA, seenByB) {
+      let isSame = true
+      const joined = Array.from({ length }, (_, i) => {
+        const next = join(a[from + i], b[bFrom + i], seenByA, seenByB)
+        isSame &&= next === a[from + i]
+        return next
+      })
+      return isSame ? null : joined
+    },
+    since(newer, at, older, olderAt, gap) {
+      const delta: unknown = child.since(newer[at], older === null ? nothing : older[olderAt], gap)
+      return delta === nothing ? undefined : delta
+    },
+    holding: state => [state],
+    clear: delta => (child.kind === 'causal' ? (child.clear(delta) as unknown) : nothing),
+    blank: length => Array.from({ length }, () => nothing),
+    compact: (content, horizon) => mapItems(content, state => child.compact(state, horizon) as unknown),
+    withoutHistory: content =>
+      withoutHistory === undefined ? content : mapItems(content, state => withoutHistory(state) as unknown),
+  }
+}
+
+/** The items with one of them replaced. */
+function withItem(items: Items, at: number, item: unknown): Items {
+  const copy = items.slice()
+  copy[at] = item
+  return copy
+}
+
+/** The items changed one by one; the same array when none is. */
+function mapItems(items: Items, change: (item: unknown) => unknown): Items {
+  const changed = items.map(change)
+  return changed.every((item, i) => item === items[i]) ? items : changed
+}

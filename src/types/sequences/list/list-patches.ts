@@ -1,0 +1,284 @@
+/**
+ * What elements hold, where that is replicated data: joined where they are placed, and kept where they are not.
+ *
+ * What a version says of an element that is not placed is a patch; none says nothing. So each version holds one state for each
+ * element, in its tree or beside it, and the states are joined pair by pair, like those under the keys of a map.
+ */
+
+import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../core/clock/causal-context'
+import { compareDots, type Dot } from '../../../core/clock/dot'
+import type { ReplicaId } from '../../../core/clock/replica-id'
+import { countReplicas } from '../../../core/clock/replica-map'
+import type { Gap, Seen } from '../../contract'
+import { type ElementRules, mayLose, type PatchCollector } from '../content'
+import { type Editor, edit, finish, flush, isFound, runsOf } from '../editor'
+import { isPlaced } from '../integrate'
+import { indexPendingDeletes, withPending } from '../pending'
+import { findRun } from '../run-index'
+import { type Content, makeSpan, type Span } from '../span'
+import { eachSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
+import { goneOf, type Patch, type Pending, type SequenceState } from '../state'
+import { dotsOfPieces } from '../tombstones'
+
+/** The patch of an element among patches that ascend. */
+function patchOf(patches: readonly Patch[], id: ReplicaId, counter: number): Patch | undefined {
+  let low = 0
+  let high = patches.length
+  const dot: Dot = { id, counter }
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (compareDots(patches[middle] as Patch, dot) < 0) low = middle + 1
+    else high = middle
+  }
+  const found = patches[low]
+  return found !== undefined && found.id === id && found.counter === counter ? found : undefined
+}
+
+/**
+ * The join with a delta of nothing but edits of elements that are placed, which is what most changes send; null for
+ * others. O(log n) for each.
+ */
+export function joinEdits<C extends Content>(
+  this: ElementRules<C>,
+  a: SequenceState<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  owner: object | null,
+): SequenceState<C> | null {
+  const { patches, pieces, lost, dropped } = b.pending
+  const isPlain =
+    patches.length > 0 && countReplicas(b.writerLogs) + pieces.length + lost.ids.length + dropped.ids.length === 0
+  if (!isPlain || !isEmptyTree(b.root) || b.floor.ids.length > 0 || mayLose(seenByB, seenByA)) return null
+  const editor = edit(a, owner)
+  for (const patch of patches) if (!isFound(editor, patch)) return null
+  for (const patch of patches) this.patchPlaced(editor, patch, seenByA, seenByB)
+  return finish(editor)
+}
+
+/**
+ * Joins the patches of two versions, those of the second into the elements that are placed as well. What the trees hold is
+ * joined already; pieces are not placed yet. What is not placed in a side that has seen it is dropped there, or a piece.
+ */
+export function joinPendingPatches<C extends Content>(
+  this: ElementRules<C>,
+  editor: Editor<C>,
+  { patches, pieces }: Pending<C>,
+  absentInA: CausalContext,
+  absentInB: CausalContext,
+  seenByA: Seen,
+  seenByB: Seen,
+): void {
+  const own = editor.pending.patches
+  if (patches.length === 0 && own.length === 0) return
+  const droppedByA = subtractContexts(absentInA, dotsOfPieces(editor.pending.pieces))
+  const droppedByB = subtractContexts(absentInB, dotsOfPieces(pieces))
+  const kept: Patch[] = []
+  const keep = ({ id, counter }: Dot, old: Patch | undefined, delta: unknown): void => {
+    if (delta === this.nothing) return
+    kept.push(old !== undefined && old.delta === delta ? old : { id, counter, delta })
+  }
+  flush(editor)
+  const gone = goneOf(editor)
+  const taken = new Set<Patch>()
+  for (const patch of patches) {
+    const { id, counter, delta } = patch
+    if (this.patchPlaced(editor, patch, seenByA, seenByB)) continue
+    if (hasSeen(gone, id, counter) || hasSeen(droppedByA, id, counter)) continue
+    const ours = patchOf(own, id, counter)
+    if (ours !== undefined) taken.add(ours)
+    const isNews = ours === undefined && !mayLose(seenByA, seenByB)
+    keep(patch, ours, isNews ? delta : this.joinPatches(ours?.delta ?? this.nothing, delta, seenByA, seenByB))
+  }
+  for (const ours of own) {
+    if (taken.has(ours) || hasSeen(droppedByB, ours.id, ours.counter)) continue
+    const stays = !mayLose(seenByB, seenByA)
+    keep(ours, ours, stays ? ours.delta : this.joinPatches(ours.delta, this.nothing, seenByA, seenByB))
+  }
+  kept.sort(compareDots)
+  if (kept.length === own.length && kept.every((patch, i) => patch === own[i])) return
+  if (kept.length > 0) indexPendingDeletes(editor)
+  // Where nothing is placed and nothing waits it follows from the deletions.
+  else if (isEmptyTree(editor.path.root)) withPending(editor, { gone: null })
+  withPending(editor, { patches: kept })
+}
+
+/** Forgets the patches of elements that were joined with them. */
+export function forgetPatches<C extends Content>(editor: Editor<C>, { run, offset, length }: Span<C>): void {
+  const { patches } = editor.pending
+  if (patches.length === 0) return
+  const first = run.start + offset
+  const left = patches.filter(({ id, counter }) => id !== run.id || counter < first || counter >= first + length)
+  if (left.length < patches.length) withPending(editor, { patches: left })
+}
+
+/** A part of a span that only the second version has placed, joined with what the first one knows of its elements. */
+export function joinedFresh<C extends Content>(
+  this: ElementRules<C>,
+  span: Span<C>,
+  patches: readonly Patch[],
+  seenByA: Seen,
+  seenByB: Seen,
+): Span<C> {
+  const { run, offset, length, isLive, content } = span
+  if (!isLive || content === null) return span
+  let next: C | null = null
+  for (let i = 0; i < length; i++) {
+    const ours = patchOf(patches, run.id, run.start + offset + i)
+    if (ours === undefined && !mayLose(seenByA, seenByB)) continue
+    const known = this.holding(ours === undefined ? this.nothing : ours.delta)
+    const one = this.join(known, 0, content, i, 1, seenByA, seenByB) ?? known
+    if ((one as readonly unknown[])[0] === (content as readonly unknown[])[i]) continue
+    next = (next ?? (content.slice() as C)) as C
+    ;(next as unknown[])[i] = (one as readonly unknown[])[0]
+  }
+  return next === null ? span : makeSpan(run, offset, length, isLive, next)
+}
+
+/** A part of a span that only the first version has placed, joined with an absence; null when that changes nothing. */
+export function joinedAbsent<C extends Content>(
+  this: ElementRules<C>,
+  span: Span<C>,
+  patches: readonly Patch[],
+  seenByA: Seen,
+  seenByB: Seen,
+): Span<C> | null {
+  const { run, offset, length, isLive } = span
+  let content = span.content
+  if (!isLive || content === null) return null
+  // What the second one says of an element is joined with its patch.
+  for (let i = 0; i < length; i++)
+    if (patchOf(patches, run.id, run.start + offset + i) === undefined)
+      content = this.patch(content, i, this.nothing, seenByA, seenByB)
+  return content === span.content ? null : makeSpan(run, offset, length, isLive, content)
+}
+
+/** Joins a patch into an element that is placed; false where it is not. Tombstones take none. */
+export function patchPlaced<C extends Content>(
+  this: ElementRules<C>,
+  editor: Editor<C>,
+  { id, counter, delta }: Patch,
+  seenByA: Seen,
+  seenByB: Seen,
+): boolean {
+  const { path } = editor
+  if (!isFound(editor, { id, counter })) return false
+  const span = spanAt(path)
+  if (!span.isLive || span.content === null) return true
+  const content = this.patch(span.content, path.within, delta, seenByA, seenByB)
+  if (content !== span.content) putContent(editor, content)
+  return true
+}
+
+/** Puts what elements hold now in the place of what they held. */
+export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<C>): void {
+  const { path } = editor
+  let from = 0
+  while (from < span.length && seekElement(path, span.run, span.offset + from)) {
+    const now = spanAt(path)
+    const { within: at } = path
+    const length = Math.min(span.length - from, now.length - at)
+    const old = now.content as readonly unknown[]
+    const fresh = (span.content as readonly unknown[]).slice(from, from + length)
+    putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
+    from += length
+  }
+}
+
+/** The state with what its elements hold changed; the same reference when nothing is. O(n). */
+export function mapElements<C extends Content>(state: SequenceState<C>, change: (content: C) => C): SequenceState<C> {
+  const changed: Span<C>[] = []
+  eachSpan(state.root, span => {
+    const { run, offset, length, isLive, content } = span
+    if (!isLive || content === null) return
+    const next = change(content)
+    if (next !== content) changed.push(makeSpan(run, offset, length, isLive, next))
+  })
+  if (changed.length === 0) return state
+  const editor = edit(state, null)
+  for (const span of changed) replaceContent(editor, span)
+  return finish(editor)
+}
+
+/** Puts other content into the span at the path. */
+function putContent<C extends Content>({ path }: Editor<C>, content: C): void {
+  const { run, offset, length, isLive } = spanAt(path)
+  splice(path, path.at[path.depth] as number, 1, makeSpan(run, offset, length, isLive, content), null, null, 0)
+}
+
+/** Collects what a reader of `older` lacks of the children of `newer`. */
+export function patchesSince<C extends Content>(
+  this: ElementRules<C>,
+  newer: SequenceState<C>,
+  older: SequenceState<C>,
+  gap: Gap,
+): PatchCollector<C> {
+  const patches: Patch[] = []
+  const goneThere = goneOf(older)
+  const placed = (a: Span<C>, from: number, b: Span<C> | null, bFrom: number, length: number): void => {
+    if (!a.isLive || a.content === null) return
+    for (let i = 0; i < length; i++) {
+      const counter = a.run.start + a.offset + from + i
+      if (b === null && hasSeen(goneThere, a.run.id, counter)) continue
+      const waits = b !== null ? undefined : patchOf(older.pending.patches, a.run.id, counter)
+      const known = b !== null ? b.content : waits === undefined ? null : this.holding(waits.delta)
+      const delta = this.since(a.content, from + i, known, b === null ? 0 : bFrom + i, gap)
+      if (delta !== undefined) patches.push({ id: a.run.id, counter, delta })
+    }
+  }
+  const gone = goneOf(newer)
+  const told = new Set<Patch>()
+  const unplaced = (span: Span<C>, from: number, to: number): void => {
+    if (!span.isLive || span.content === null) return
+    for (let i = from; i < to; i++) {
+      const { id } = span.run
+      const counter = span.run.start + span.offset + i
+      if (hasSeen(gone, id, counter)) continue
+      const found = patchOf(newer.pending.patches, id, counter)
+      if (found !== undefined) told.add(found)
+      const delta = this.since(this.holding(found?.delta ?? this.nothing), 0, span.content, i, gap)
+      if (delta !== undefined) patches.push({ id, counter, delta })
+    }
+  }
+
+  const finish = () => patches.concat(pendingPatches(newer, older, gap, this, told)).sort(compareDots)
+  return { placed, unplaced, finish }
+}
+
+function isHere<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
+  return isPlaced(editor, findRun(runsOf(editor, id), counter), counter)
+}
+
+/** The patches that the reader lacks of elements that neither version has placed; those in `told` are told already. */
+function pendingPatches<C extends Content>(
+  newer: SequenceState<C>,
+  older: SequenceState<C>,
+  gap: Gap,
+  rules: ElementRules<C>,
+  told: ReadonlySet<Patch>,
+): Patch[] {
+  const lacking: Patch[] = []
+  const compare = ({ id, counter }: Dot, ours: Patch | undefined, theirs: Patch | undefined): void => {
+    const held = (patch: Patch | undefined): C => rules.holding(patch === undefined ? rules.nothing : patch.delta)
+    const delta = rules.since(held(ours), 0, held(theirs), 0, gap)
+    if (delta !== undefined) lacking.push({ id, counter, delta })
+  }
+  if (newer.pending.patches.length > 0) {
+    const reader = edit(older, null)
+    const goneThere = goneOf(older)
+    for (const ours of newer.pending.patches) {
+      const { id, counter } = ours
+      // What the reader has deleted takes none.
+      if (told.has(ours) || hasSeen(goneThere, id, counter) || isHere(reader, ours)) continue
+      compare(ours, ours, patchOf(older.pending.patches, id, counter))
+    }
+  }
+  const gone = older.pending.patches.length === 0 ? emptyContext() : goneOf(newer)
+  const editor = edit(newer, null)
+  for (const theirs of older.pending.patches) {
+    const { id, counter } = theirs
+    if (patchOf(newer.pending.patches, id, counter) !== undefined || hasSeen(gone, id, counter)) continue
+    if (!isHere(editor, theirs)) compare(theirs, undefined, theirs)
+  }
+  return lacking
+}

@@ -1,0 +1,215 @@
+/**
+ * Undo and reasons of movable lists.
+ */
+
+import type { Dot } from '../../../core/clock/dot'
+import { champEach, champGet } from '../../../core/collections/champ'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Restored, Scope } from '../../contract'
+import { contribution, isLive } from '../../dot-fun'
+import { checkItem, reconcilePart, refuse } from '../../plain'
+import type { ProductState } from '../../product'
+import { longestIncreasing } from '../longest-increasing'
+import { deleteKeys, heldScope, insertBehindKey, type MovableScope, moveBehindKey } from './movable-edit'
+import {
+  elementsOf,
+  isAlive,
+  isSameDot,
+  keysInOrder,
+  type MovableListState,
+  type MovableParts,
+  placeOf,
+  positionOf,
+} from './movable-state'
+
+/** The facets of movable lists. */
+export function movableFacets(
+  parts: MovableParts,
+  view: ElementType['view'],
+  isPlain: boolean,
+  facetsOf: FacetsOf,
+): Facets<MovableListState> {
+  const facets: Facets<unknown> = facetsOf(parts.child)
+  return {
+    reconcile: (scope, next, keyOf) => reconcileMovable({ parts, view, facets, isPlain }, scope, next, keyOf),
+    inverse: (scope, before, after, restored) => restoreMovable(parts, facets, scope, before, after, restored),
+    why: state => whyMovable(facets, state),
+    part(state, step) {
+      const key = typeof step === 'number' ? keysInOrder(state)[step] : undefined
+      return key === undefined ? undefined : [parts.child, champGet(elementsOf(state), key)?.[2]]
+    },
+  }
+}
+
+/**
+ * Deletes what a change inserted, unless others have edited or moved it; brings back what it deleted, with what it held; and
+ * moves back what it moved. Each comes behind the element that stood on its left, or the nearest one that is still there.
+ * What somebody has moved since stays where it is.
+ */
+function restoreMovable(
+  parts: MovableParts,
+  facets: Facets<unknown>,
+  scope: Scope<MovableListState>,
+  before: MovableListState,
+  after: MovableListState,
+  restored: Restored,
+): void {
+  const of: MovableScope = { scope, parts }
+  const { bottom } = parts.element
+  const now = (key: string): ProductState => champGet(elementsOf(scope.peek()), key) ?? bottom
+  const inserted = new Map<string, ProductState>()
+  const returning = new Map<string, readonly [old: ProductState, next: ProductState]>()
+  eachDifference(elementsOf(before), elementsOf(after), (key, old = bottom, next = bottom) => {
+    if (isAlive(old)) returning.set(key, [old, next])
+    else if (isAlive(next) && isAlive(now(key))) inserted.set(key, next)
+  })
+  const isOurs = (key: string, made: ProductState): boolean => {
+    // What others have written into it or moved stays, and then so does the element.
+    facets.inverse(heldScope(of, key), parts.child.bottom, made[2], restored)
+    const [place, ...more] = positionOf(now(key)).filter(isLive)
+    return more.length === 0 && standsAs(place, placeOf(made), restored) && !parts.child.alive(now(key)[2])
+  }
+  deleteKeys(
+    of,
+    [...inserted].filter(([key, made]) => isOurs(key, made)).map(([key]) => key),
+  )
+  if (returning.size === 0) return
+  // From the start, so that who stood on the left of another one is back already.
+  const keys = keysInOrder(before)
+  keys.forEach((key, i) => {
+    const [old, next] = returning.get(key) ?? [bottom, bottom]
+    if (!isAlive(old)) return
+    const wasDeleted = !isAlive(next)
+    // Who brought it back since, or deleted it, decides.
+    if (wasDeleted === isAlive(now(key))) return
+    const place = placeOf(old) as Dot
+    const moved = placeOf(next) ?? place
+    if (wasDeleted || (!isSameDot(place, moved) && standsAs(placeOf(now(key)), moved, restored))) {
+      const left = keys.slice(0, i).findLast(other => isAlive(now(other)))
+      restored.note(nameOf(place), nameOf(moveBehindKey(of, key, left, wasDeleted)))
+    }
+    if (old[2] !== next[2]) facets.inverse(heldScope(of, key), old[2], next[2], restored)
+  })
+}
+
+/** Whether the place of now is the one that a change made, or one that an undo put in its stead. */
+function standsAs(now: Dot | undefined, made: Dot | undefined, restored: Restored): boolean {
+  return now !== undefined && made !== undefined && isSameDot(nameOf(now), restored.find(nameOf(made)))
+}
+
+/** What a place is called among restored dots: an insertion writes a place and a value by one dot, which must not be mixed up. */
+function nameOf({ id, counter }: Dot): Dot {
+  return { id, counter: -counter }
+}
+
+/** The latest move of each element that shows and what it holds; moves that lost, and what deletions did not see. */
+function whyMovable(facets: Facets<unknown>, state: MovableListState): Explanation {
+  const winners: Contribution[] = []
+  const losers: Contribution[] = []
+  champEach(elementsOf(state), (element, key) => {
+    const place = placeOf(element)
+    for (const entry of positionOf(element))
+      if (isLive(entry)) (entry === place ? winners : losers).push({ ...contribution(entry), key })
+    const held = facets.why(element[2])
+    for (const write of held.winners) (isAlive(element) ? winners : losers).push({ ...write, key })
+    for (const write of held.losers) losers.push({ ...write, key })
+  })
+  return { winners, losers }
+}
+
+// Plain next values of movable lists: what stays is matched, by key or by identity, and of that as little as can be is moved.
+
+/** What is known of the elements. */
+export interface ElementType {
+  readonly parts: MovableParts
+  readonly view: (state: MovableListState) => readonly unknown[]
+  /** The facets of what an element holds. */
+  readonly facets: Facets<unknown>
+  /** Whether that is a plain value: those are told apart by content. */
+  readonly isPlain: boolean
+}
+
+/** Edits the list so that its view becomes `next`. O(n log n). */
+function reconcileMovable(
+  { parts, view, facets, isPlain }: ElementType,
+  scope: Scope<MovableListState>,
+  next: unknown,
+  keyOf: KeyOf,
+): void {
+  if (!Array.isArray(next)) refuse('an array', next)
+  const state = scope.read()
+  const now = view(state)
+  if (next === now) return
+  const keys = keysInOrder(state)
+  const origins = keyOf.origins?.(now, next as readonly unknown[])
+  const wanted = [...(next as readonly unknown[])]
+  const nameOf = nameBy(isPlain, keyOf)
+  const matches = matched(
+    now.map(nameOf),
+    wanted.map((item, i) => nameOf(origins?.[i] ?? (isPlain ? checkItem(item, i, keyOf) : item))),
+  )
+  const of: MovableScope = { scope, parts }
+  const staying = new Set(matches)
+  deleteKeys(
+    of,
+    keys.filter((_, i) => !staying.has(i)),
+  )
+  arrange(of, keys, matches).forEach((key, i) => {
+    const [item, old] = [wanted[i], matches[i] as number]
+    if (old < 0 || now[old] !== item) reconcilePart(keyOf, i, () => facets.reconcile(heldScope(of, key), item, keyOf))
+  })
+}
+
+/** What an item is called: by its key, else a value by its content, and a child by the object that its view is. */
+function nameBy(isPlain: boolean, keyOf: KeyOf): (item: unknown) => Name {
+  return item => {
+    const key = typeof item === 'object' && item !== null ? keyOf(item) : undefined
+    if (key !== undefined) return { isKey: true, name: `key ${JSON.stringify(key)}` }
+    return { isKey: false, name: isPlain ? JSON.stringify(item) : item }
+  }
+}
+
+interface Name {
+  readonly isKey: boolean
+  readonly name: unknown
+}
+
+/** For each wanted item the index of the old one that it goes on from, or -1. O(n). */
+function matched(old: readonly Name[], names: readonly Name[]): readonly number[] {
+  const places = new Map<unknown, number[]>()
+  // From the end, so that the first of equal ones is taken first.
+  for (let i = old.length - 1; i >= 0; i--) {
+    const { name } = old[i] as Name
+    const known = places.get(name)
+    if (known === undefined) places.set(name, [i])
+    else known.push(i)
+  }
+  const matches = names.map(({ name }) => places.get(name)?.pop() ?? -1)
+  const taken = new Set(matches)
+  // What has no key and stands behind what stood before it is the same, edited.
+  matches.forEach((match, i) => {
+    if (match >= 0 || names[i]?.isKey) return
+    const next = i === 0 ? 0 : (matches[i - 1] as number) + 1
+    if ((i > 0 && next === 0) || next >= old.length || taken.has(next) || old[next]?.isKey) return
+    matches[i] = next
+    taken.add(next)
+  })
+  return matches
+}
+
+/** Inserts and moves so that elements come in the order of the matches; gives their keys. */
+function arrange(of: MovableScope, keys: readonly string[], matches: readonly number[]): readonly string[] {
+  const old = matches.filter(match => match >= 0)
+  const stays = longestIncreasing(old)
+  let met = 0
+  let left: string | undefined
+  return matches.map(match => {
+    const before = left
+    if (match < 0) [left] = insertBehindKey(of, before, 1, () => of.parts.child.bottom)
+    else {
+      left = keys[match] as string
+      if (!stays.has(met++)) moveBehindKey(of, left, before, false)
+    }
+    return left as string
+  })
+}

@@ -1,0 +1,165 @@
+/**
+ * Ranges of marks by element: the anchors of a range of indices, and the order of anchors.
+ *
+ * Source: Litt, Lim, Kleppmann & van Hardenberg, "Peritext" (CSCW 2022), section 3.2: what grows ends before the next
+ * element, what does not ends behind its last one, and no mark grows at its start. An unmark ends where a mark would begin: of
+ * what does not grow it reaches out to its neighbours on both sides.
+ */
+import type { Dot } from '../../../core/clock/dot'
+import { getOf } from '../../../core/clock/replica-map'
+import type { DotEntry } from '../../dot-fun'
+import { comparePositions, type Run } from '../run'
+import { findRun } from '../run-index'
+import type { Span } from '../span'
+import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import type { TextState } from '../text/text'
+import { type Anchor, anchorAt, type MarkOp, type MarkRule, type MarkRules } from './mark-op'
+import { type AnchorRef, type MarkIndex, refsWithin } from './mark-walk'
+
+/** Where a range begins and ends. */
+export interface MarkRange {
+  readonly start: Anchor | null
+  readonly end: Anchor | null
+}
+
+/** The range of the elements that show at indices `from … to - 1`, at least one. O(log n). */
+export function rangeOf(state: TextState, from: number, to: number, rule: MarkRule, isUnmark: boolean): MarkRange {
+  const { visible } = state.root
+  const isSticky = rule.grows === 'none' || rule.overlaps === true
+  const next = (): Anchor | null => (to < visible ? anchorAt(elementAt(state, to), false) : null)
+  if (!isSticky) return { start: anchorAt(elementAt(state, from), false), end: next() }
+  if (!isUnmark)
+    return { start: anchorAt(elementAt(state, from), false), end: anchorAt(elementAt(state, to - 1), true) }
+  return { start: from > 0 ? anchorAt(elementAt(state, from - 1), true) : null, end: next() }
+}
+
+/** The dot of the element that shows at an index. O(log n). */
+export function elementAt({ root }: TextState, index: number): Dot {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  const { run, offset } = spanAt(path)
+  return { id: run.id, counter: run.start + offset + path.within }
+}
+
+/** An element by its place in the Fugue tree. */
+export interface Located {
+  readonly run: Run
+  readonly offset: number
+}
+
+/** Where an element is, tombstones included; undefined when it is not placed. O(log n). */
+export function locate(state: TextState, { id, counter }: Dot): Located | undefined {
+  const runs = getOf(state.writerLogs, id)?.runs
+  const run = runs && findRun(runs, counter)
+  if (run === undefined || !seekElement(pathIn(state.root, null), run, counter - run.start)) return undefined
+  return { run, offset: counter - run.start }
+}
+
+/** Whether an operation covers an element. O(log n). */
+export function covers(state: TextState, { value }: DotEntry<MarkOp>, element: Located): boolean {
+  const { start, end } = value as MarkOp
+  const from = start && order(state, start, element)
+  const to = end && order(state, end, element)
+  return from !== undefined && to !== undefined && (from === null || from < 0) && (to === null || to > 0)
+}
+
+/** Whether the range of one operation lies within that of another; not where anchors are missing. O(log n). */
+function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
+  const from = compareAnchors(state, outer.start, inner.start, -1)
+  const to = compareAnchors(state, inner.end, outer.end, 1)
+  return from !== undefined && to !== undefined && from <= 0 && to <= 0
+}
+
+/** Negative when an anchor stands before an element; undefined when its own is not placed. */
+function order(state: TextState, anchor: Anchor, element: Located): number | undefined {
+  const at = locate(state, anchor)
+  if (at === undefined) return undefined
+  return comparePositions(at.run, at.offset, element.run, element.offset) || (anchor.isAfter ? 1 : -1)
+}
+
+/** Null is the edge of the text that `edge` says: -1 its start, 1 its end. */
+function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
+  const [x, y] = [a && locate(state, a), b && locate(state, b)]
+  if (x === undefined || y === undefined) return undefined
+  if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
+  return comparePositions(x.run, x.offset, y.run, y.offset) || Number(a?.isAfter) - Number(b?.isAfter)
+}
+
+// Where text goes that is typed at the visible end of a mark whose last elements are deleted.
+//
+// The mark ends at a tombstone. Right behind the left neighbour, as usual, the text would be within the mark, and a link would
+// grow; so it goes behind that tombstone. Source: "Peritext" (CSCW 2022), section 4.2. We differ in asking whether it
+// matters: an operation counts only if it reaches the text that shows, and none that came later covers all of it. So what
+// hangs on a tombstone never hangs on one that a compaction drops.
+
+/** The tombstone behind which text inserted at an index, not the first, belongs; undefined where it makes no difference. */
+export function edgeBefore(state: TextState, index: number, marks: MarkIndex, rules: MarkRules): Located | undefined {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index - 1)
+  const left = spanAt(path)
+  const neighbour = { run: left.run, offset: left.offset + path.within }
+  const found: (readonly [AnchorRef, Span<string>])[] = []
+  let next = stepOn(path)
+  for (; next !== undefined && !next.isLive; next = stepOn(path)) {
+    const first = next.run.start + next.offset
+    for (const ref of refsWithin(marks, next.run.id, first, first + next.length - 1))
+      if (ref.isAfter) found.push([ref, next])
+  }
+  const right = next && { run: next.run, offset: next.offset }
+  for (const [ref, { run }] of found.reverse()) {
+    const entry = marks.ops[ref.op] as DotEntry<MarkOp>
+    const shown = ref.isStart ? right : neighbour
+    if (shown !== undefined && covers(state, entry, shown) && !isSuperseded(state, ref.op, marks, rules))
+      return { run, offset: ref.counter - run.start }
+  }
+  return undefined
+}
+
+/** Whether the element behind the one at an index is a tombstone. O(log n). */
+export function isBeforeTombstone(state: TextState, index: number): boolean {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index)
+  if (path.within < spanAt(path).length - 1) return false
+  return stepOn(path)?.isLive === false
+}
+
+/** The element behind the one at an index, tombstones included. O(log n). */
+export function elementBehind(state: TextState, index: number): Dot | undefined {
+  const path = pathIn(state.root, null)
+  seekIndex(path, index)
+  const { run, offset, length } = spanAt(path)
+  if (path.within < length - 1) return { id: run.id, counter: run.start + offset + path.within + 1 }
+  const next = stepOn(path)
+  return next && { id: next.run.id, counter: next.run.start + next.offset }
+}
+
+/** Whether a later operation of a name covers all that an operation does: then that one never counts again. O(m log n). */
+function isSuperseded(state: TextState, op: number, { ops }: MarkIndex, rules: MarkRules): boolean {
+  const inner = (ops[op] as DotEntry<MarkOp>).value as MarkOp
+  if (rules[inner.name]?.overlaps === true) return false
+  return ops
+    .slice(op + 1)
+    .some(({ value }) => value?.name === inner.name && isWithinRange(state, inner, value as MarkOp))
+}
+
+/** Moves a path to the next span, and gives it. */
+function stepOn<C>(path: Path<C>): Span<C> | undefined {
+  const { nodes, at } = path
+  let level = path.depth
+  at[level] = (at[level] as number) + 1
+  if ((at[level] as number) < (nodes[level] as Node<C>).spans.length) return spanAt(path)
+  for (level--; level >= 0; level--) {
+    at[level] = (at[level] as number) + 1
+    const kid = (nodes[level] as Node<C>).kids[at[level] as number]
+    if (kid === undefined) continue
+    let node = kid
+    for (; node.height > 0; node = node.kids[0] as Node<C>) {
+      nodes[++level] = node
+      at[level] = 0
+    }
+    nodes[++level] = node
+    at[level] = 0
+    return spanAt(path)
+  }
+  return undefined
+}

@@ -1,0 +1,197 @@
+/**
+ * What a reader of one version lacks of another, as a delta; and what a compaction may drop.
+ *
+ * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots.
+ */
+import {
+  addRange,
+  type CausalContext,
+  contextLeq,
+  eachDotRange,
+  emptyContext,
+  joinContexts,
+  rangeContext,
+  subtractContexts,
+  subtractRuns,
+} from '../../core/clock/causal-context'
+import { compareDots } from '../../core/clock/dot'
+import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
+import { joinVersions } from '../../core/clock/version-vector'
+import type { Gap } from '../contract'
+import { deletedUpTo } from './compact'
+import type { ElementRules } from './content'
+import { type Deletion, deleteLogOf, deletionsWithin } from './delete-log'
+import { edit } from './editor'
+import { partOfPiece } from './integrate'
+import { settled } from './join'
+import { eachRange } from './pending'
+import { type Run, right, rootRun } from './run'
+import { type Content, partOf, type Span } from './span'
+import { emptyTree, spanAt } from './span-tree'
+import {
+  emptyState,
+  makePending,
+  makePiece,
+  makeState,
+  noWriterLog,
+  type Piece,
+  type SequenceState,
+  type WriterLog,
+} from './state'
+import { dotsOfPieces, eachPart, within } from './tombstones'
+import { adopter, walkPair } from './walk'
+
+/** The part of `newer` that a reader who holds `older` lacks. O(d log n) for what they share. */
+export function sequenceSince<C extends Content>(
+  newer: SequenceState<C>,
+  older: SequenceState<C>,
+  gap: Gap,
+  rules: ElementRules<C> | null,
+): SequenceState<C> {
+  const { claimed, resend } = gap
+  if (newer === older && !resend) return emptyState()
+  // Who claims all that there is sends all that there is; what elements hold may tell removals that then are seen.
+  if (
+    rules === null &&
+    older === emptyState() &&
+    countReplicas(gap.seenByNewer) > 0 &&
+    contextLeq(gap.seenByNewer, claimed)
+  )
+    return newer
+  const isRaised = joinVersions(older.floor, newer.floor) !== older.floor
+  const emptied = isRaised ? deletedUpTo(older, newer.floor) : emptyContext()
+  const pieces: Piece<C>[] = []
+  let lost = emptyContext()
+  let dropped = emptyContext()
+  const lose = (span: Span<C>, from: number, to: number): void => {
+    const first = span.run.start + span.offset
+    lost = addRange(lost, span.run.id, first + from, first + to - 1)
+  }
+  /** Tells the claimed elements of a part of the newer version. */
+  const tell = (span: Span<C>, from: number, to: number): void => {
+    const first = span.run.start + span.offset
+    eachRange(within(claimed, span.run.id, first + from, first + to - 1), (low, high) => {
+      pieces.push(pieceOf(partOf(span, low - first, high - first + 1), rules))
+      if (!span.isLive && span.content === null) lose(span, low - first, high - first + 1)
+    })
+  }
+  const children = rules?.patchesSince(newer, older, gap)
+  walkPair(
+    newer,
+    older,
+    adopter(newer.writerLogs),
+    {
+      onlyA(span, from, to) {
+        tell(span, from, to)
+        // What the reader holds pending it may show.
+        if (!span.isLive && span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
+        children?.placed(span, from, null, 0, to - from)
+      },
+      onlyB(span, from, to) {
+        const first = span.run.start + span.offset
+        const runs = within(gap.seenByNewer, span.run.id, first + from, first + to - 1)
+        eachRange(runs, (low, high) => {
+          dropped = addRange(dropped, span.run.id, low, high)
+        })
+        children?.unplaced(span, from, to)
+      },
+      both(a, from, b, bFrom, length) {
+        if (resend) tell(a, from, from + length)
+        if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
+          // A raised floor empties elements by itself, but only those whose deletion the reader has.
+          const first = a.run.start + a.offset
+          const [low, high] = [first + from, first + from + length - 1]
+          const left = subtractRuns([low, high], within(emptied, a.run.id, low, high))
+          eachRange(left, (start, end) => lose(a, start - first, end - first + 1))
+        }
+        if (b.isLive) children?.placed(a, from, b, bFrom, length)
+      },
+    },
+    !resend,
+  )
+  for (const piece of newer.pending.pieces)
+    eachRange(within(claimed, piece.id, piece.counter, piece.counter + piece.length - 1), (low, high) =>
+      pieces.push(partOfPiece(piece, low - piece.counter, high - piece.counter + 1)),
+    )
+  const patches = children?.finish() ?? []
+  const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
+  lost = joinContexts(lost, unknownLost)
+  // What waits for its parent at the reader is not in its tree.
+  if (newer.floor.ids.length > 0) {
+    const editor = edit(newer, null)
+    for (const { id, counter, length } of older.pending.pieces)
+      eachRange(within(gap.seenByNewer, id, counter, counter + length - 1), (low, high) =>
+        eachPart(
+          editor,
+          id,
+          low,
+          high,
+          () => undefined,
+          (from, to) => {
+            dropped = addRange(dropped, id, from, to)
+          },
+        ),
+      )
+  }
+  // What is pending there has no place, and is not dropped.
+  dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
+  const unknownDropped = unknownTo(older, subtractContexts(newer.pending.dropped, older.pending.dropped), gap, false)
+  dropped = joinContexts(dropped, unknownDropped)
+  // What the delta claims and does not have is dropped by that.
+  dropped = subtractContexts(dropped, claimed)
+  const floor = isRaised ? newer.floor : emptyReplicaMap<number>()
+  pieces.sort(compareDots)
+  const pending = makePending(null, pieces, null, lost, dropped, patches)
+  return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor), rules)
+}
+
+/** Those of some removed elements that the reader still holds, or may come to hold; `isBare` leaves out its bare tombstones. */
+function unknownTo<C extends Content>(
+  older: SequenceState<C>,
+  removed: CausalContext,
+  { seenByOlder }: Gap,
+  isBare: boolean,
+): CausalContext {
+  if (countReplicas(removed) === 0) return removed
+  const editor = edit(older, null)
+  const { path } = editor
+  const seen = subtractContexts(seenByOlder, dotsOfPieces(older.pending.pieces))
+  let left = emptyContext()
+  eachDotRange(removed, (id, low, high) =>
+    eachPart(
+      editor,
+      id,
+      low,
+      high,
+      length => {
+        const { run, offset, isLive, content } = spanAt(path)
+        const from = run.start + offset + path.within
+        if (!isBare || isLive || content !== null) left = addRange(left, id, from, from + length - 1)
+      },
+      (from, to) => {
+        left = joinContexts(left, subtractContexts(rangeContext(id, from, to), seen))
+      },
+    ),
+  )
+  return left
+}
+
+/** The piece of a span of placed elements; what replicated data they hold is told apart. */
+export function pieceOf<C extends Content>(span: Span<C>, rules: ElementRules<C> | null): Piece<C> {
+  const { run, offset, length } = span
+  const content = rules === null ? span.content : rules.blank(length)
+  if (offset > 0) return makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content)
+  const parent = run.parent as Run
+  const parentCounter = parent === rootRun ? 0 : parent.start + run.parentOffset
+  return makePiece(run.id, run.start, length, parent.id, parentCounter, run.side, content)
+}
+
+/** The deletions of a state whose dots are in a context. */
+function deletionsIn<C extends Content>(state: SequenceState<C>, dots: CausalContext): ReplicaMap<WriterLog> {
+  return mapReplicas(dots, (runs, by) => {
+    const { deletes } = getOf(state.writerLogs, by) ?? noWriterLog()
+    const found: Deletion[] = []
+    eachRange(runs, (low, high) => found.push(...deletionsWithin(deletes, low, high)))
+    return found.length === 0 ? undefined : { runs: noWriterLog().runs, deletes: deleteLogOf(found) }
+  })
+}

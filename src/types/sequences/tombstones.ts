@@ -1,0 +1,125 @@
+/**
+ * Deletes by element: tombstones where the elements are placed, a note where they are not.
+ */
+import {
+  addRange,
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  eachDotRange,
+  emptyContext,
+  type Runs,
+  runReaching,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
+import { type Editor, markDeleted, runsOf } from './editor'
+import { findRun, nextStart } from './run-index'
+import { type Content, continues, joined, makeSpan, partOf } from './span'
+import { isEmptyTree, type Path, seekElement, spanAfter, spanAt, spanBefore, splice } from './span-tree'
+import { makePending, type Piece } from './state'
+
+/** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
+export function markRangeDeleted<C extends Content>(
+  editor: Editor<C>,
+  id: ReplicaId,
+  from: number,
+  to: number,
+  keeps: boolean,
+): void {
+  const { path } = editor
+  eachPart(
+    editor,
+    id,
+    from,
+    to,
+    length => {
+      const span = spanAt(path)
+      if (span.isLive) markDeleted(path, path.within, length, keeps)
+      else if (span.content !== null && !keeps) empty(path, path.within, length)
+    },
+    (first, last) => noteGone(editor, id, first, last, keeps),
+  )
+}
+
+/**
+ * Goes through the elements `from … to` of a writer: `placed` is called with the path at each part that is placed in one
+ * span, `absent` with the two ends of what is not.
+ */
+export function eachPart<C extends Content>(
+  editor: Editor<C>,
+  id: ReplicaId,
+  from: number,
+  to: number,
+  placed: (length: number) => void,
+  absent: (from: number, to: number) => void,
+): void {
+  const { path } = editor
+  for (let counter = from; counter <= to; ) {
+    const runs = runsOf(editor, id)
+    const run = findRun(runs, counter)
+    if (run === undefined || !seekElement(path, run, counter - run.start)) {
+      const next = Math.min(to + 1, nextStart(runs, counter))
+      absent(counter, next - 1)
+      counter = next
+      continue
+    }
+    const length = Math.min(to - counter + 1, spanAt(path).length - path.within)
+    counter += length
+    placed(length)
+  }
+}
+
+/** Deletes all elements of a context. */
+export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
+  eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
+}
+
+/** Drops what tombstones hold. */
+function empty<C extends Content>(path: Path<C>, from: number, length: number): void {
+  const span = spanAt(path)
+  const at = path.at[path.depth] as number
+  let bare = makeSpan<C>(span.run, span.offset + from, length, false, null)
+  const before = from > 0 ? partOf(span, 0, from) : null
+  const after = from + length < span.length ? partOf(span, from + length, span.length) : null
+  const previous = before === null ? spanBefore(path) : undefined
+  const next = after === null ? spanAfter(path) : undefined
+  const joinsPrevious = previous !== undefined && continues(previous, bare)
+  const joinsNext = next !== undefined && continues(bare, next)
+  if (joinsPrevious) bare = joined(previous, bare)
+  if (joinsNext) bare = joined(bare, next)
+  const start = joinsPrevious ? at - 1 : at
+  const drop = 1 + (joinsPrevious ? 1 : 0) + (joinsNext ? 1 : 0)
+  if (before === null) splice(path, start, drop, bare, after, null, 0)
+  else splice(path, start, drop, before, bare, after, 0)
+}
+
+function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {
+  const { owner, pieces, gone, lost, dropped, patches } = editor.pending
+  const isUnplaced = gone === null && isEmptyTree(editor.path.root)
+  const next = isUnplaced ? null : addRange(gone ?? emptyContext(), id, from, to)
+  const nextLost = keeps ? lost : addRange(lost, id, from, to)
+  const left = patches.filter(patch => patch.id !== id || patch.counter < from || patch.counter > to)
+  if (next === gone && nextLost === lost && left.length === patches.length) return
+  editor.pending = makePending(owner, pieces, next, nextLost, dropped, left.length === patches.length ? patches : left)
+}
+
+/** The dots of pieces. */
+export function dotsOfPieces(pieces: readonly Pick<Piece<unknown>, 'id' | 'counter' | 'length'>[]): CausalContext {
+  let dots: CollectedDots
+  for (const { id, counter, length } of pieces) dots = collectDot(dots, id, counter, counter + length - 1)
+  return contextOfDots(dots)
+}
+
+/** The runs of dots of one writer in a context, within a range. */
+export function within(context: CausalContext, id: ReplicaId, from: number, to: number): Runs {
+  const runs: number[] = []
+  const all = getOf(context, id) ?? runs
+  for (let i = runReaching(all, from); i < all.length && (all[i] as number) <= to; i += 2) {
+    const low = Math.max(from, all[i] as number)
+    const high = Math.min(to, all[i + 1] as number)
+    if (low <= high) runs.push(low, high)
+  }
+  return runs
+}

@@ -1,0 +1,27 @@
+/**
+ * The wire identity of a type: what two programs must agree on to read each other's bytes.
+ */
+import { memoByIdentity } from '../core/base/memo'
+import { hashKey } from '../core/collections/key'
+import type { AnyCrdt } from './contract'
+
+/**
+ * The wire identity of a descriptor: tags, versions and children, such as `struct1(likes:pnCounter1)`. What is open says
+ * nothing of its children.
+ */
+export const shapeOf: (type: AnyCrdt) => string = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): string => {
+  const named = `${type.tag}${type.version}`
+  if (type.isOpen === true || type.children.length === 0) return named
+  const children = type.children.map(([name, child]) => (name === '' ? '' : `${name}:`) + shapeOf(child))
+  return `${named}(${children.join(',')})`
+})
+
+/** The number that stands for the type in messages. */
+export function fingerprintOf(type: AnyCrdt): number {
+  return hashKey(shapeOf(type), 0) >>> 0
+}
+
+/** Whether a type is a record: then all its children are there, whatever is written. */
+export function isStruct(type: AnyCrdt): boolean {
+  return type.tag === 'struct' || type.tag === 'openStruct'
+}
