@@ -129,8 +129,9 @@ class OpenContext implements OwnedContext {
   change(of: DataClass, recipe: (edit: never) => unknown): OperationId | undefined {
     this.assertOpen()
     const guarded = guard(this.rights.guarded(recipe))
-    const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now: this.clock.wallMs() }
-    const operation = operationOf(this.supervisor.current().shell.request(request), guarded.thrown())
+    const now = this.clock.wallMs()
+    const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now }
+    const operation = operationOf(this.supervisor.current().shell.request(request, now), guarded.thrown())
     this.watchers.tellSync()
     return operation
   }

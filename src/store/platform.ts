@@ -60,8 +60,11 @@ export const systemRandom: () => () => number = /* @__PURE__ */ once(() => {
 
 /** Calls `run` after what is under way, before the event loop goes on. */
 export function soon(run: () => void): void {
-  queueMicrotask(run)
+  // In Node, `queueMicrotask` takes several times as long.
+  void resolved.then(run)
 }
+
+const resolved = /* @__PURE__ */ Promise.resolve()
 
 /** Calls `run` after the event loop has had a turn: input, painting and timers come first. */
 export function afterTurn(run: () => void): void {

@@ -67,7 +67,7 @@ export interface Shell {
   /** Throws what the node does not start with; nothing was written then. */
   readonly start: (start: ShellStart, disk: Disk) => void
   /** Asks for what is answered at once, as changes are. Throws what the recipe throws. */
-  readonly request: (request: NodeRequest) => Outcome<NodeReply> | undefined
+  readonly request: (request: NodeRequest, wallMs?: number) => Outcome<NodeReply> | undefined
   /** Asks for what is answered later, through `replied`. */
   readonly ask: (operation: OperationId, request: NodeRequest, isRetry: boolean) => void
   /** Takes something in after what came before it. */
@@ -135,9 +135,9 @@ class NodeShell implements Shell {
     this.schedule()
   }
 
-  request(request: NodeRequest): Outcome<NodeReply> | undefined {
+  request(request: NodeRequest, wallMs: number = this.options.clock.wallMs()): Outcome<NodeReply> | undefined {
     const { clock, random } = this.options
-    const [wallMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()]
+    const monotonicMs = clock.monotonicMs()
     const effects = this.step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
     this.schedule()
     for (const effect of effects) if (effect.kind === 'reply' && effect.operation === atOnce) return effect.outcome

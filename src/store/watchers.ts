@@ -80,8 +80,8 @@ class StoreWatchers implements Watchers {
 
   tell(): void {
     if (this.groups === undefined) return
-    for (const group of this.groups) group.isToldSync = false
-    tell([...this.groups], this.onError)
+    if (this.hasHadSync) for (const group of this.groups) group.isToldSync = false
+    tell(this.groups, this.onError)
   }
 
   tellSync(): void {
@@ -121,7 +121,7 @@ function tellSync(groups: FewSet<Group>, onError: (error: unknown) => void): voi
   tell(changed, onError)
 }
 
-function tell(groups: readonly Pick<Group, 'read' | 'listening'>[], onError: (error: unknown) => void): void {
+function tell(groups: Iterable<Pick<Group, 'read' | 'listening'>>, onError: (error: unknown) => void): void {
   // All values are those of one moment: what a listener changes is told after this batch.
   const told: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
   for (const { read, listening } of groups) {

@@ -280,7 +280,8 @@ export function keepOwn(
   // Not when what came from outside is joined: no change of this writer has seen that.
   if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
     context.past = seen
-  tell(context, settings, { kind: 'made', replica: next, delta, from })
+  const { wallMs, monotonicMs, random } = context.moment
+  hear(context, settings, { kind: 'made', replica: next, delta, from, wallMs, monotonicMs, random })
   keep(context, settings, delta, undefined)
 }
 
