@@ -3,7 +3,7 @@
  *
  * An engine has one or more of three capabilities, each an interface of its own, so that asking one for more than it can give does
  * not compile. Engines know keys and bytes only. Left out: what a store keeps in them (`guarantees/strong/engine.ts`, `guarantees/eventual/engine.ts`,
- * `engine-cache.ts`), and the proof that an engine keeps its word (`engineLaws` in `meldkit/laws`).
+ * `guarantees/weak/engine.ts`), and the proof that an engine keeps its word (`engineLaws` in `meldkit/laws`).
  *
  * What holds for all of them: an engine is made without waiting, and connects when it is first asked or before, again and again. It
  * never throws or rejects because of the network. It serves one store, which closes it; a client that was given to it ready made is

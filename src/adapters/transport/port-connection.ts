@@ -31,7 +31,7 @@ export interface PortWay {
   readonly isOpen: () => boolean
 }
 
-/** Each time that so many bytes were taken, the other side is told. `store/back-pressure.ts` relies on it. */
+/** Each time that so many bytes were taken, the other side is told. `store/connections/outbound-queue.ts` relies on it. */
 const confirmBytes = 64 * 1024
 
 const reasonLengthMax = 200

@@ -1,7 +1,7 @@
 /**
  * The nodes of the persistent B+tree: how one is made, split, merged and measured.
  *
- * Internal to `b-tree*.ts`, and to cursors of `sequence/` that walk nodes themselves. All nodes but the root have 8 to 32
+ * Internal to `b-tree*.ts`, and to cursors of `types/sequences/` that walk nodes themselves. All nodes but the root have 8 to 32
  * items or kids, all leaves the same depth; the shape depends on the history, so equal content may have unequal shapes.
  * Left out: finding the place to change, see `b-tree-splice.ts`.
  */

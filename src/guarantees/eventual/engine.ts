@@ -4,7 +4,7 @@
  * One message is under way at a time, and the next one has all that is here by then and not in the stream. So a message holds whatever
  * its sender had seen, or the stream has that before it: every beginning of the stream is causally closed, whoever wrote it, and it
  * does no harm when a message comes twice. Left out: what is lacking (`engine-stream.ts`), what becomes of what comes
- * (`engine-receive.ts`), who makes snapshots (`engine-snapshot.ts`), messages larger than the engine takes (`engine-chunks.ts`).
+ * (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`), messages larger than the engine takes (`engine-chunks.ts`).
  */
 import { InvariantError } from '../../core/base/error'
 import { DecodeError } from '../../core/codec/decode-error'

@@ -1,7 +1,7 @@
 /**
  * Weak data of a node: a slot for each writer's name and datum, told to whoever is there, forgotten when it is not heard again.
  *
- * Best effort: no dots, no disk, no acknowledgement. Left out: what is shown of the slots (`weak-view.ts`).
+ * Best effort: no dots, no disk, no acknowledgement. Left out: what is shown of the slots (`state.ts`).
  */
 
 import type { OperationId } from '../../core/base/operation-id'

@@ -83,7 +83,7 @@ const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, bri
 
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
-/** A message to one peer that is so long says everything: it may be held back after it was encoded, as `store/repeats.ts` does. */
+/** A message to one peer that is so long says everything: it may be held back after it was encoded, as `store/connections/outbound-queue.ts` does. */
 const longBytes = 1024
 
 /** Makes the codec of a connection. `isShort`: whether the other end knows the short forms, and bytes among values. */

@@ -87,7 +87,7 @@ export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array 
   })
 }
 
-/** The same for a peer of an earlier release. Deltas say by themselves that they need a newer program (`crdt/open-struct.ts`). */
+/** The same for a peer of an earlier release. Deltas say by themselves that they need a newer program (`types/struct.ts`). */
 export function encodeForEarlier(message: NodeMessage, codecs: Codecs): Uint8Array {
   // They do not split fragments: the first piece stands for the whole.
   if ('sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
