@@ -44,7 +44,7 @@ function isBuilt() {
     'tsconfig.build.json',
     'tsup.config.ts',
     'scripts/statements.mjs',
-    'scripts/chunks.mjs',
+    'scripts/lazy-modules.mjs',
     'scripts/link.mjs',
     'scripts/build.mjs',
     'scripts/entries.mjs',

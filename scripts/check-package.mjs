@@ -34,6 +34,11 @@ run('the command', [join(installed, 'dist', 'cli.js'), '--version'])
 console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
+// A lazy module with an import can deadlock a top-level `await open(…)`: see scripts/lazy-modules.mjs.
+for (const file of readdirSync(join(installed, 'dist', 'lazy')))
+  if (/^import\b|\bimport\(/m.test(readFileSync(join(installed, 'dist', 'lazy', file), 'utf8')))
+    throw new Error(`dist/lazy/${file} imports another module.`)
+
 const { linksOf } = await importTs('test/support/markdown.ts')
 const pages = readdirSync(installed, { recursive: true }).filter(path => path.endsWith('.md'))
 const broken = pages.flatMap(page =>

@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 92_000, esbuild: 95_500 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 113_000, esbuild: 117_000 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 92_000, esbuild: 93_500 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 113_000, esbuild: 115_500 } },
 ]
 
 const sourceOf = ({ type, add }) => `

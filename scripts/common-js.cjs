@@ -41,7 +41,6 @@ function asCommonJs(code) {
     .replace(/^import \* as (\w+) from (".*");$/gm, 'const $1 = require($2);')
     .replace(/^import (\w+) from (".*");$/gm, 'const { default: $1 } = require($2);')
     .replace(/\bimport\(("\.[^"]*")\)/g, 'Promise.resolve($1).then(require)')
-    .replace(/^export \* from (".*");$/gm, 'Object.assign(exports, require($1));')
     .replace(/^import (".*");$/gm, 'require($1);')
     .replace(
       /^export (\{[^}]*\});$/gm,

@@ -1,47 +1,64 @@
-// Makes the ES modules of dist/: writes each group of statements (scripts/chunks.mjs) as a file, with the imports and exports that it
-// needs. scripts/common-js.cjs relies on the form of these lines.
+// Makes the ES modules of dist/. Statements that the same entry points need share a file, with the imports and exports that it needs.
+// scripts/common-js.cjs relies on the form of these lines.
 
 import { posix } from 'node:path'
-import { chunksOf } from './chunks.mjs'
-import { command, distName, entries, moved } from './entries.mjs'
-import { compile, parse } from './statements.mjs'
-
-const main = entries.meldkit
-const store = entries['meldkit/store']
+import { command, distName, entries } from './entries.mjs'
+import { lazyModules } from './lazy-modules.mjs'
+import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
   const { code, lazy } = await compile()
-  const { statements, declared, exportsOf } = parse(code)
-  const exportedBy = source => [...exportsOf.get(source).values()].map(name => declared.get(name))
-  // `meldkit` re-exports these entry points as a whole.
-  for (const entry of moved) for (const name of exportsOf.get(entries[entry]).keys()) exportsOf.get(main).delete(name)
-  for (const [name, local] of Object.values(entries).flatMap(source => [...exportsOf.get(source)]))
+  const program = parse(code)
+  const { statements, declared, exportsOf } = program
+  const sources = Object.values(entries)
+  for (const [name, local] of sources.flatMap(source => [...exportsOf.get(source)]))
     keepName(declared.get(local), local, name)
-  const program = statements.filter(({ source }) => source === command)
-  const chunks = chunksOf(statements, {
-    entries: [...Object.values(entries).map(exportedBy), program],
-    lazy: lazy.map(exportedBy),
-    common: [main, store].flatMap(exportedBy),
-    open: declared.get(exportsOf.get(store).get('open')),
-  })
+  const roots = [
+    ...sources.map(source => [...exportsOf.get(source).values()].map(name => declared.get(name))),
+    statements.filter(({ source }) => source === command),
+  ]
+  const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
+  const later = lazyModules(lazy, program, open, reach(roots.flat()))
+  for (const statement of statements) linkImports(statement, later, declared)
 
   const files = new Map()
-  const modules = new Map()
-  const addModule = (source, name) => modules.set(source, addFile(files, name, { exports: exportsOf.get(source) }))
-  for (const [name, source] of Object.entries(entries)) addModule(source, distName(name))
-  for (const source of lazy) addModule(source, sharedName(source))
+  for (const [name, source] of Object.entries(entries))
+    addFile(files, distName(name), { exports: exportsOf.get(source) })
   const homes = new Map()
-  for (const chunk of chunks) {
-    const { source } = chunk.statements.at(-1)
-    const file = addFile(files, source === command ? 'cli' : sharedName(source), chunk)
-    for (const name of chunk.statements.flatMap(({ names }) => names)) homes.set(name, file)
+  for (const chunk of chunksOf(statements, roots)) {
+    const { source } = chunk.at(-1)
+    const file = addFile(files, source === command ? 'cli' : `shared/${shortName(source)}`, { statements: chunk })
+    for (const name of chunk.flatMap(({ names }) => names)) homes.set(name, file)
   }
-  modules.get(main).stars.push(...moved.map(entry => modules.get(entries[entry]).path))
-  for (const source of [main, store]) exportIndirectly(modules.get(source), homes, files)
-
   for (const file of files.values()) file.imports = connect(file, homes, declared)
-  return new Map([...files].map(([path, file]) => [path, print(file, modules)]))
+  return new Map([
+    ...[...files].map(([path, file]) => [path, print(file)]),
+    ...[...later].map(([source, { text }]) => [lazyPath(source), text]),
+  ])
+}
+
+/** Groups the statements by the roots that need them, so the groups form no cycles. */
+function chunksOf(statements, roots) {
+  const reached = roots.map(reach)
+  const chunks = new Map()
+  for (const statement of statements) {
+    const key = reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
+    if (!chunks.has(key)) chunks.set(key, [])
+    chunks.get(key).push(statement)
+  }
+  chunks.delete('')
+  return chunks.values()
+}
+
+/** Makes each `import()` of a source call the function of that module. */
+function linkImports(statement, later, declared) {
+  statement.text = statement.text.replace(/\bimport\("(src\/[^"]*)"\)/g, (_, source) => {
+    const { parameters } = later.get(source)
+    statement.uses.push(...parameters)
+    statement.needs.push(...parameters.map(name => declared.get(name)))
+    return `import("../${lazyPath(source)}").then(($) => $.link(${parameters.join(', ')}))`
+  })
 }
 
 /** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
@@ -51,29 +68,15 @@ function keepName(statement, local, name) {
   statement.text = `var ${local} = /* @__PURE__ */ (() => ({ ${name}: ${unnamed} }).${name})();`
 }
 
-const sharedName = source => `shared/${source.replace(/\.ts$/, '').split('/').slice(-2).join('-')}`
+const shortName = source => source.replace(/\.ts$/, '').split('/').slice(-2).join('-')
+const lazyPath = source => `lazy/${shortName(source)}.js`
 
-/** Adds a file, with a number after its name if that is taken. `exports` maps public names to local ones; `stars` are re-exported paths. */
+/** Adds a file, with a number after its name if that is taken. `exports` maps public names to local ones. */
 function addFile(files, name, content) {
   let path = `${name}.js`
   for (let i = 2; files.has(path); i++) path = `${name}-${i}.js`
-  files.set(path, { path, statements: [], exports: new Map(), stars: [], ...content })
+  files.set(path, { path, statements: [], exports: new Map(), ...content })
   return files.get(path)
-}
-
-/**
- * Leaves only `export *` in an entry point. Once an application imports a name that a file lists, esbuild loads all lazy code that this
- * file exports. So the names of each lazy chunk are listed in a file of their own, and all other names in one more.
- */
-function exportIndirectly(entry, homes, files) {
-  const lists = new Map()
-  for (const [name, local] of entry.exports) {
-    const key = homes.get(local).isLazy ? homes.get(local) : entry
-    if (!lists.has(key)) lists.set(key, addFile(files, 'shared/exports'))
-    lists.get(key).exports.set(name, local)
-  }
-  entry.exports.clear()
-  entry.stars.push(...[...lists.values()].map(({ path }) => path))
 }
 
 /** Returns the import lines of a file, and makes the other files export what it imports. */
@@ -92,17 +95,9 @@ function connect(file, homes, declared) {
   return lines
 }
 
-function print(file, modules) {
-  const body = file.statements.map(({ source, text }, i) => {
-    const code = text.replace(
-      /\bimport\("(src\/[^"]*)"\)/g,
-      (_, lazy) => `import(${specifier(file, modules.get(lazy).path)})`,
-    )
-    return source === file.statements[i - 1]?.source ? code : `\n// ${source}\n${code}`
-  })
-  const stars = file.stars.map(path => `export * from ${specifier(file, path)};`)
-  const names = [...file.exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  return [...file.imports, ...body, ...stars, `export { ${names.sort().join(', ')} };\n`].join('\n')
+function print({ imports, statements, exports }) {
+  const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
+  return [...imports, textOfAll(statements), `export { ${names.sort().join(', ')} };\n`].join('\n')
 }
 
 const specifier = (file, path) => `"${posix.relative(posix.dirname(file.path), path).replace(/^(?!\.)/, './')}"`

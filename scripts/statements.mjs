@@ -113,3 +113,17 @@ function isComputed(node) {
     /Call|New|Member|Binary|Spread|Template/.test(node.type) || node.computed || Object.values(node).some(isComputed)
   )
 }
+
+/** Returns the statements with all that they need. */
+export function reach(statements) {
+  const reached = new Set(statements)
+  for (const { needs } of reached) for (const needed of needs) reached.add(needed)
+  return reached
+}
+
+/** Returns the code of some statements, with the path of each source above its first one. */
+export function textOfAll(statements) {
+  return statements
+    .map(({ source, text }, i) => (source === statements[i - 1]?.source ? text : `\n// ${source}\n${text}`))
+    .join('\n')
+}
