@@ -64,8 +64,9 @@ function linkImports(statement, later, declared) {
 /** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
 function keepName(statement, local, name) {
   if (local === name || !statement.text.startsWith(`function ${local}(`)) return
-  const unnamed = statement.text.replace(` ${local}`, '')
-  statement.text = `var ${local} = /* @__PURE__ */ (() => ({ ${name}: ${unnamed} }).${name})();`
+  if (statement.uses.includes(name))
+    throw new Error(`The public function ${name} uses something else of that name. Rename that.`)
+  statement.text = `var ${local} = ${statement.text.replace(` ${local}`, ` ${name}`)};`
 }
 
 const shortName = source => source.replace(/\.ts$/, '').split('/').slice(-2).join('-')
