@@ -23,7 +23,7 @@ export interface Weaker {
   readonly mayStall: boolean
 }
 
-const clients = (of: Policy, as: Exclude<Guarantee, 'weak' | 'strong'>, checker: string, finds: string): Weaker => {
+const clients = (of: Policy, as: Guarantee & keyof typeof judges, checker: string, finds: string): Weaker => {
   const name = `${of} data judged as ${as}`
   const judge = judges[as]
   const scenario = clientCluster(name, { of, judge, faults: [...usualFaults, 'join'] })

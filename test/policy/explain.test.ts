@@ -11,7 +11,6 @@ import {
   explain,
   explainText,
   type Guaranteed,
-  type guarantees,
   lwwRegister,
   pnCounter,
   presence,
@@ -32,7 +31,7 @@ const data = {
   bounded: bounded(lwwRegister(0), { staleness: '5s' }),
   quorum: quorum(register(0)),
   strong: strong(register(0)),
-} satisfies { readonly [Name in keyof typeof guarantees]: Guaranteed }
+}
 
 const three: Topology = { members: ['fra', 'ams', 'nyc'], latency: 20, disk: 1, up: 0.9 }
 const of = (datum: Guaranteed, topology: Partial<Topology> = {}): Explained =>

@@ -7,6 +7,8 @@ import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { runtimes } from '../../src/guarantees/runtimes'
 import type { Schema } from '../../src/guarantees/schema'
+import type { Links } from '../../src/store/connections/links'
+import { links } from '../../src/store/connections/links'
 import { features } from '../../src/store/features'
 import type { Lazy } from '../../src/store/lazy'
 import { lazy } from '../../src/store/lazy'
@@ -177,3 +179,18 @@ test.each(['recovers', 'closes'])(
     expect(count()).toBe(0)
   },
 )
+
+test('a malformed message of a part that must be loaded first ends its connection', async () => {
+  const [loads, on, refused] = [unloaded(pause), hubOf(), [] as string[]]
+  await opened(cart(), { ...on('ann'), onRefused: (_, reason) => refused.push(reason) })
+  // The number of a weak message, and nothing after it.
+  const connected = () => void bob.send('ann', new Uint8Array([1, 32 + 19]))
+  const bob: Links = links({
+    self: { protocol: 1, store: 'meldkit', name: 'bob', life: 1, credentials: '' },
+    events: { connected, message() {}, disconnected() {} },
+    timers: { after: () => () => {}, soon: setImmediate },
+  })
+  onTestFinished(await on.transport('bob').start({ ...bob, random: () => 0 }))
+  await until(() => refused.length > 0)
+  expect([loads, refused[0]]).toEqual([['weak'], expect.stringContaining('input was refused')])
+})

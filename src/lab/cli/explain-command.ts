@@ -37,9 +37,9 @@ export async function explainCommand(args: readonly string[], shell: Shell): Pro
   return exitCode.ok
 }
 
-/** One datum of each guarantee. */
+/** One field of each guarantee that the planner has a model of. */
 function usual(): Data {
-  const data = {
+  return {
     weak: weak(presence<string>()),
     eventual: eventual(pnCounter()),
     causal: causal(pnCounter()),
@@ -47,8 +47,7 @@ function usual(): Data {
     bounded: bounded(pnCounter(), { staleness: '5s' }),
     quorum: quorum(register(0)),
     strong: strong(register(0)),
-  } satisfies { readonly [Name in keyof typeof guarantees]: Guaranteed }
-  return data
+  }
 }
 
 /** The declarations that a module exports, alone or in schemas, by name. */
