@@ -36,6 +36,16 @@ async function silentServer(greeting: string, answer: (received: string) => stri
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, held: () => sockets.size }
 }
 
+async function silentNats() {
+  const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
+  let all = ''
+  const server = await silentServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
+    all += received
+    return received.includes('PING') ? 'PONG\r\n' : ''
+  })
+  return { ...server, count: (command: RegExp) => all.match(command)?.length ?? 0 }
+}
+
 const postgres = (state: 'silent' | 'full') => async (): Promise<Silent> => {
   const pool = new FakePool(state)
   return {
@@ -63,16 +73,11 @@ const kinds: Record<string, (time: VirtualTime) => Promise<Silent>> = {
     return { engines, held }
   },
   async NATS({ until, wait }) {
-    const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
-    let requests = 0
-    const { address, held } = await silentServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
-      if (received.includes('PUB')) requests++
-      return received.includes('PING') ? 'PONG\r\n' : ''
-    })
+    const { address, held, count } = await silentNats()
     const [strong, relay] = [natsStrong({ servers: [address] }), natsRelay({ servers: [address] })]
     // The first call connects.
     const first = [strong.read(['x'], { deadlineMs: 1 }), relay.loadSnapshot('x', { deadlineMs: 1 })]
-    await until(() => requests >= 2)
+    await until(() => count(/^PUB/gm) >= 2)
     await wait(Promise.all(first))
     return { engines: [strong, relay], held }
   },
@@ -151,3 +156,16 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
     }),
   )
 })
+
+test(
+  'NATS is subscribed to the news of a stream for as long as that is followed',
+  inVirtualTime(async ({ until }) => {
+    const { address, count } = await silentNats()
+    const relay = natsRelay({ servers: [address] })
+    const end = await relay.follow('x', undefined, { message() {}, gap() {}, connected() {} })
+    await until(() => count(/^SUB meldkit-news/gm) === 1)
+    end()
+    await until(() => count(/^UNSUB/gm) === 1)
+    await relay.close()
+  }),
+)

@@ -157,6 +157,23 @@ describe('useDatum', () => {
     expect(text()).toBe('"tea"')
   })
 
+  test('does so with a source that notifies only after a batch', async () => {
+    const source = { value: 'tea', subscribe: () => () => {} }
+    let again = () => {}
+    const { node } = watching(() => {
+      const [times, set] = useState(0)
+      again = () => set(times + 1)
+      return useDatum(source)
+    })
+    const { text } = await show(node)
+    await doing(() => {
+      source.value = 'coffee'
+      flushSync(() => again())
+      source.value = 'tea'
+    })
+    expect(text()).toBe('"tea"')
+  })
+
   test('follows another handle when it is given one', async () => {
     const [shop, other] = [await openShop(), await openShop('page-2')]
     other.likes.change(likes => likes.increment(7))

@@ -34,6 +34,14 @@ describe.skipIf(!isHere)('Redis keeps the laws of engines', () => {
   const url = () => `redis://${network.addresses[0]}`
   const [cache, relay] = [() => redisCache(url()), () => redisRelay(url())]
   for (const { name, run } of engineLaws({ cache, relay, faults, patienceMs: 30_000 })) test(name, run)
+
+  test('a cache keeps its value when the next one is too large', async () => {
+    const [engine, deadline] = [cache(), { deadlineMs: 30_000 }]
+    for (const bytes of [1, engine.valueBytesMax + 1])
+      await engine.update('large', () => new Uint8Array(bytes), 60_000, deadline)
+    expect((await engine.get('large', deadline))?.length).toBe(1)
+    await engine.close()
+  })
 })
 
 describe.skipIf(!isHere)('stores over a stream of Redis', () => {

@@ -189,3 +189,17 @@ test('a bounded field has a timer only while it has listeners', async () => {
   expect([store.price.value.kind, timers.size]).toEqual(['fresh', 0])
   await store.close()
 })
+
+test('after the wall clock was set back, fields of both classes stay stale while no member answers', async () => {
+  const { hub, open } = world('a', 'b')
+  const { clock, pass } = ownTime()
+  let backMs = 0
+  await open('a', { clock })
+  const b = await open('b', { clock: { ...clock, wallMs: () => clock.wallMs() - backMs } })
+  await pass(100)
+  expect([b.price.value.kind, b.banner.value.kind]).toEqual(['fresh', 'fresh'])
+  backMs = 3_600_000
+  hub.cut('a', 'b')
+  await pass(1)
+  expect([b.price.value.kind, b.banner.value.kind]).toEqual(['tooStale', 'tooStale'])
+})

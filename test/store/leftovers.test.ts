@@ -209,3 +209,24 @@ test.each<[string, (store: FullStore) => (listener: () => void) => () => void]>(
     end()
   }),
 )
+
+test(
+  'a connection that ends while authorize decides stays ended',
+  withStores(async ({ open, hub, pass }) => {
+    const answers: ((isAllowed: boolean) => void)[] = []
+    const send = vi.fn()
+    const watched: Transport = {
+      label: 'watched',
+      start: host =>
+        hub.transport('a').start({ ...host, connected: made => host.connected({ ...made, isIncoming: true, send }) }),
+    }
+    await open('a', { peers: [watched], authorize: () => new Promise(resolve => answers.push(resolve)) })
+    await open('b')
+    await pass(10)
+    hub.cut('a', 'b')
+    await pass(10)
+    answers[0]!(true)
+    await pass(10)
+    expect(send).not.toHaveBeenCalled()
+  }),
+)

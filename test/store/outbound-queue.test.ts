@@ -39,6 +39,8 @@ test('a connection never buffers more than 2 MiB, and gets everything in order',
   const next = Array.from({ length: 17 }, frame)
   for (const each of next) queue.push([each])
   expect(queue.isOver(16 * mebi)).toBe(true)
+  pass(100)
+  expect(sent.length).toBe(12)
   pass(1000)
   expect(sent.length).toBe(57)
   expect(sent.every((each, i) => each === [...frames, ...next][i])).toBe(true)

@@ -2,6 +2,7 @@
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { StoreOptions, Transport } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test, vi } from 'vitest'
 import { members, onEngine, type Stores, withStores } from './virtual-stores'
 
@@ -279,5 +280,23 @@ test(
     await wait(stock.read())
     await pass(3000)
     expect(await wait(stock.update(n => n + 1, { deadline: 50 }))).toMatchObject({ value: 1 })
+  }),
+)
+
+test(
+  'a client on a slow line gets a longer turn, and is not starved by fast ones',
+  withStores(async ({ open, hub, wait, pass }) => {
+    const slowLine = inProcessHub({ delayMs: 80 })
+    await open('a', { members: ['a'], peers: [hub.transport('a'), slowLine.transport('a')] })
+    const [fast, slow] = [await open('fast'), await open('slow', { peers: [slowLine.transport('slow')] })]
+    const rival = await open('rival')
+    await pass(1000)
+    const compete = () => Promise.all([fast, rival].map(({ stock }) => stock.update(n => n + 1)))
+    // The member learns that turns are short.
+    for (let i = 0; i < 20; i++) await wait(compete())
+    const ended = vi.fn()
+    void slow.stock.update(n => n + 1, { deadline: 1000 }).then(ended)
+    while (ended.mock.calls.length === 0) await wait(compete()).then(() => pass(20))
+    expect(ended.mock.lastCall).toMatchObject([{ kind: 'ok' }])
   }),
 )

@@ -138,7 +138,7 @@ test.each<readonly [string, Pair]>([...tabs, ['in-process', inProcess]])(
     const { ours, theirs } = await connected(time, make())
     const { connection } = ours.seen[0]!
     for (let i = 0; i < 3; i++) {
-      connection.send(new Uint8Array(70_000))
+      for (const bytes of [30_000, 40_000]) connection.send(new Uint8Array(bytes))
       expect(connection.bufferedBytes()).toBe(70_000)
       await time.pass(0)
     }
