@@ -5,6 +5,7 @@ import type { MemoryEngine } from 'meldkit/engine/memory'
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect } from 'vitest'
+import { features } from '../../src/store/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { localFields } from './support'
 
@@ -63,6 +64,8 @@ export type Stores = ReturnType<typeof storesIn>
 /** Wraps the body of a test. Afterwards it closes all stores, and checks that they keep no process alive and fall silent. */
 export const withStores = <Args extends unknown[]>(body: (stores: Stores, ...args: Args) => Promise<void>) =>
   inVirtualTime<Args>(async (time, ...args) => {
+    // An import takes real time, during which virtual time would run ahead.
+    await Promise.all(Object.values(features).map(({ load }) => load()))
     const stores = storesIn(time)
     await body(stores, ...args)
     await stores.closeAll()
