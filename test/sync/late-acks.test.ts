@@ -1,6 +1,6 @@
 // When clients acknowledge what their server sends.
 
-import { pnCounter } from 'meldkit'
+import { pnCounter, versionOf } from 'meldkit'
 import { expect, test } from 'vitest'
 import { network } from './support/by-hand'
 
@@ -28,4 +28,15 @@ test('clients that have heard the same acknowledge it at different times', () =>
   const between = ackedAt.slice(1).map((ms, i) => ms - (ackedAt[i] as number))
   expect(Math.min(...between)).toBeGreaterThan(50)
   expect(ackedAt[0]).toBeGreaterThanOrEqual(750)
+})
+
+test('a member acknowledges what it has saved while the handshakes were under way', () => {
+  const net = network(pnCounter(), ['ann', 'bob'], 'arrival', { isReliable: true })
+  net.change('ann', edit => edit.increment(1))
+  net.step('ann', { kind: 'connected', peer: 'bob' })
+  net.step('bob', { kind: 'connected', peer: 'ann' })
+  net.saved('ann')
+  net.advance(20)
+  net.pass(20)
+  expect(net.state('bob').peers.get('ann')?.saved).toEqual(versionOf(net.replica('ann').seen))
 })
