@@ -2,13 +2,14 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { Redis } from 'ioredis'
 import { memcached } from 'meldkit/engine/memcached'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { natsRelay, natsStrong } from 'meldkit/engine/nats'
 import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { redisCache, redisRelay, redisStrong } from 'meldkit/engine/redis'
 import type { CacheEngine, RelayEngine, StrongEngine } from 'meldkit/store'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { FakePool } from './fake-pool'
 
@@ -20,8 +21,8 @@ interface Silent {
   readonly held: () => number
 }
 
-/** A server that completes the handshake of a protocol, and answers nothing else. */
-async function silentServer(greeting: string, answer: (received: string) => string) {
+/** A server that sends a greeting, and then what `answer` returns. */
+async function fakeServer(greeting: string, answer: (received: string) => string) {
   const sockets = new Set<Socket>()
   const server = createServer(socket => {
     sockets.add(socket)
@@ -39,7 +40,7 @@ async function silentServer(greeting: string, answer: (received: string) => stri
 async function silentNats() {
   const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
   let all = ''
-  const server = await silentServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
+  const server = await fakeServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
     all += received
     return received.includes('PING') ? 'PONG\r\n' : ''
   })
@@ -66,7 +67,7 @@ const kinds: Record<string, (time: VirtualTime) => Promise<Silent>> = {
   PostgreSQL: postgres('silent'),
   'PostgreSQL with a full pool': postgres('full'),
   async Redis({ until }) {
-    const { address, held } = await silentServer('', () => '')
+    const { address, held } = await fakeServer('', () => '')
     const url = `redis://${address}`
     const engines = [redisStrong({ a: url, b: url, c: url }), redisRelay(url), redisCache(url)]
     await until(() => held() === 5)
@@ -82,7 +83,7 @@ const kinds: Record<string, (time: VirtualTime) => Promise<Silent>> = {
     return { engines: [strong, relay], held }
   },
   async memcached() {
-    const { address, held } = await silentServer('', () => '')
+    const { address, held } = await fakeServer('', () => '')
     return { engines: [memcached({ servers: [address] })], held }
   },
 }
@@ -167,5 +168,22 @@ test(
     end()
     await until(() => count(/^UNSUB/gm) === 1)
     await relay.close()
+  }),
+)
+
+test(
+  'a call that has waited for a connection to Redis leaves no listener',
+  inVirtualTime(async () => {
+    const reply = (command: string) => (/^info/im.test(command) ? '$9\r\nloading:0\r\n' : '+OK\r\n')
+    const { address } = await fakeServer('', received => received.split(/^\*/m).slice(1).map(reply).join(''))
+    const on = vi.spyOn(Redis.prototype, 'on')
+    onTestFinished(() => on.mockRestore())
+    const cache = redisCache(`redis://${address}`)
+    const client = on.mock.contexts[0] as Redis
+    const listeners = () => ['ready', 'close'].map(event => client.listenerCount(event))
+    const before = listeners()
+    expect(await cache.get('x', { deadlineMs: 1000 })).toBeDefined()
+    expect(listeners()).toEqual(before)
+    await cache.close()
   }),
 )

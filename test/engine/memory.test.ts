@@ -2,7 +2,8 @@
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { engineLaws } from 'meldkit/laws'
-import { describe, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { inVirtualTime } from '../support/virtual-time'
 
 describe.each([
   ['the engine in memory', 0],
@@ -16,3 +17,23 @@ describe.each([
   // Each law has an engine of its own, since it cuts the network, and waits most of the time.
   for (const [at, { name }] of laws().entries()) test.concurrent(name, () => laws()[at]?.run())
 })
+
+test.each([
+  ['request', 4, '0'],
+  ['answer', 6, '1'],
+])(
+  'a cut loses the %s that is under way',
+  inVirtualTime(async ({ pass, wait }, _, ms, revision) => {
+    const server = memoryEngine({ delayMs: 10 })
+    const [engine, deadline] = [server.strong(), { deadlineMs: 100 }]
+    const writing = engine.compareAndSet([{ key: 'x', revision: '0', value: Uint8Array.of(1) }], deadline)
+    await pass(ms)
+    server.cut()
+    await pass(10)
+    server.heal()
+    expect([await writing, await wait(engine.read(['x'], deadline))]).toMatchObject([
+      { kind: 'unknown' },
+      { value: [{ revision }] },
+    ])
+  }),
+)

@@ -189,3 +189,39 @@ test(
     expect(await wait(Promise.all([b.stock.read(), b.votes.read()]))).toMatchObject([{ value: 1 }, { value: 1 }])
   }),
 )
+
+test(
+  'a server that restarts under another name replaces the permissions that it gave',
+  withStores(async ({ open, hub, pass, wait }) => {
+    const client = await open('client')
+    for (const [name, write] of [
+      ['first', ['cart']],
+      ['second', ['likes']],
+    ] as const) {
+      const server = await open(name, { peers: [hub.transport('server')], authorize: () => ({ write }) })
+      await pass(100)
+      expect(['cart', 'likes'].filter(field => !client.status().readOnly.includes(field))).toEqual(write)
+      await wait(server.close())
+    }
+  }),
+)
+
+test(
+  'a client that loses a field tells its neighbour, which still gets that field from the server',
+  withStores(async ({ open, hub, pass }) => {
+    for (const name of ['limited', 'full']) hub.cut('server', name)
+    const server = await open('server', { authorize: (_, { name }) => name === 'full' || { read: ['likes'] } })
+    server.cart.change(cart => cart.add('milk'))
+    server.likes.change(likes => likes.increment())
+    const [limited, full] = [await open('limited'), await open('full')]
+    for (const name of ['limited', 'full']) {
+      await pass(3000)
+      hub.heal('server', name)
+    }
+    await pass(3000)
+    expect([limited, full].map(({ likes, cart }) => [likes.value, cart.value.size])).toEqual([
+      [1, 0],
+      [1, 1],
+    ])
+  }),
+)

@@ -300,3 +300,25 @@ test(
     expect(ended.mock.lastCall).toMatchObject([{ kind: 'ok' }])
   }),
 )
+
+test(
+  'a client is given the value that another member wrote, and needs no second attempt',
+  withStores(async ({ open, openMembers, wait, pass }) => {
+    const [, b] = await openMembers()
+    const { stock } = await open('client')
+    await pass(100)
+    const given = new Set<number>()
+    for (let round = 0; round < 3; round++) {
+      // At first the client takes itself for the only writer.
+      given.clear()
+      await wait(
+        stock.update(n => {
+          given.add(n)
+          return n + 1
+        }),
+      )
+      await wait(b.stock.update(n => n + 10))
+    }
+    expect([...given]).toEqual([22])
+  }),
+)

@@ -72,6 +72,32 @@ describe('a peer that has nothing', () => {
     expect(net.notes('alice')).toContain('sent again')
   })
 
+  /** Starts a transfer, and holds back the messages of one kind. */
+  function heldBack(kind: Letter['message']['kind']) {
+    const net = network(Board, [], 'causal')
+    net.start('alice', full, ['alice', 'bob'])
+    net.start('bob', undefined, ['alice', 'bob'])
+    const held: Letter[] = []
+    net.run(letter => letter.message.kind === kind && held.push(letter) > 0)
+    return { net, first: held[0] as Letter }
+  }
+
+  test('refuses a fragment that it has no memory for', () => {
+    const { net, first } = heldBack('fragment')
+    const room = { bytes: 100, option: 'limits.storeBytesMax' }
+    const effects = net.step('bob', { kind: 'message', from: 'alice', message: first.message, room })
+    expect(JSON.stringify(effects)).toContain('at most 100 bytes of memory')
+  })
+
+  test('does not advance a transfer with the progress of another one', () => {
+    const { net, first } = heldBack('had')
+    const before = net.state('alice')
+    net.deliver({ ...first, message: { ...first.message, upTo: 99 } as Letter['message'] })
+    expect(net.state('alice') === before).toBe(true)
+    net.deliver(first)
+    expect(net.state('alice') === before).toBe(false)
+  })
+
   test('and has made changes of its own meanwhile', () => {
     const [busy] = change(Board, replica(Board, 'carol'), ({ todos, likes }) => {
       todos.set('todo-1', 'mine')

@@ -3,6 +3,7 @@
 import { EventEmitter } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
 import { eventual, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 import { type WebSocketServerOptions, webSocketServer } from 'meldkit/transport/websocket-server'
@@ -310,6 +311,19 @@ describe('warnings', () => {
     stops.push(await webSocketServer({ server: http }).start(host))
     http.emit('listening')
     expect(told().length).toBe(1)
+  })
+
+  test('one warning does not make a server repeat another', async () => {
+    const told = warnings()
+    const http = httpAt('::')
+    const server = webSocketServer({ server: http, connectionsMax: 0 })
+    for (let i = 0; i < 2; i++) {
+      const stop = await server.start(recordingHost('server').host)
+      const socket = new PassThrough()
+      http.emit('upgrade', { socket, headers: { cookie: 'session=1', origin: 'https://other.example' } }, socket)
+      await stop()
+    }
+    expect(told()).toHaveLength(2)
   })
 
   test('cookies from pages of other sites are told of once, unless origins are checked', async () => {
