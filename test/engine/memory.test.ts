@@ -37,3 +37,13 @@ test.each([
     ])
   }),
 )
+
+test('lose empties the registers and the cache', async () => {
+  const server = memoryEngine()
+  const [strong, cache, value, deadline] = [server.strong(), server.cache(), Uint8Array.of(1), { deadlineMs: 30_000 }]
+  await strong.compareAndSet([{ key: 'x', revision: '0', value }], deadline)
+  await cache.update('x', () => value, 60_000, deadline)
+  server.lose()
+  expect(await strong.read(['x'], deadline)).toMatchObject({ value: [{ revision: '0' }] })
+  expect(await cache.get('x', deadline)).toBeUndefined()
+})

@@ -118,6 +118,13 @@ test('a server retires its visitors two minutes after the last one, also those i
   visit(300, 600)
   net.run(130_000)
   expect(shown()).toEqual([1, 600])
+  // Each edition replaces the one before on disk.
+  expect([...net.disk('server').keys()].filter(key => key.startsWith('eventual/whole/'))).toHaveLength(1)
+  // A peer that is no client brings all writers back, and may return: retiring pauses.
+  for (const kind of ['connected', 'disconnected'] as const) net.happen('server', { kind, peer: 'other' })
+  visit(600, 601)
+  net.run(300_000)
+  expect(shown()[0]).toBeGreaterThan(600)
 })
 
 test('messages that are lost, crashes, and disks that forget', () => {

@@ -3,9 +3,11 @@
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/base/operation-id'
 import { ok, unknown } from '../../src/index'
+import { withBlobs } from '../../src/node/blobs'
 import type { EngineCopies } from '../../src/store/engine-adapter'
 import { copyReader } from '../../src/store/engine-copies'
 import { runUpdate } from '../../src/store/engine-operation'
+import { assembly, cut, decodePart } from '../../src/store/engine-parts'
 import { bytesOfRegister, changed, registerOf } from '../../src/store/engine-registers'
 import { systemClock } from '../../src/store/platform'
 import { waiters } from '../../src/store/waiters'
@@ -64,4 +66,15 @@ test('a copy that is read with a token also has what this store has seen', async
   reader.moved()
   await reader.read('k', { token: 'theirs' })
   expect(reads).toEqual([['ours', 'theirs']])
+})
+
+test.each(['complete', 'abandoned'])('snapshots carry the parts of a long message until it is %s', how => {
+  const { take, write } = assembly()
+  const [first, second] = cut('ann', 1, new Uint8Array(2000), 1512).map(decodePart)
+  const empty = withBlobs(write)
+  take(first!)
+  expect(withBlobs(write)).not.toEqual(empty)
+  if (how === 'complete') take(second!)
+  else for (let number = 1; number <= 10_001; number++) take({ ...first!, from: 'bob', number, count: 1 })
+  expect(withBlobs(write)).toEqual(empty)
 })

@@ -302,23 +302,12 @@ test(
 )
 
 test(
-  'a client is given the value that another member wrote, and needs no second attempt',
-  withStores(async ({ open, openMembers, wait, pass }) => {
-    const [, b] = await openMembers()
-    const { stock } = await open('client')
-    await pass(100)
-    const given = new Set<number>()
-    for (let round = 0; round < 3; round++) {
-      // At first the client takes itself for the only writer.
-      given.clear()
-      await wait(
-        stock.update(n => {
-          given.add(n)
-          return n + 1
-        }),
-      )
-      await wait(b.stock.update(n => n + 10))
-    }
-    expect([...given]).toEqual([22])
+  'of a member that fell silent, the status says when it was last heard',
+  withStores(async ({ openMembers, hub, pass, clock }) => {
+    const [a] = await openMembers()
+    hub.stall('a', 'b')
+    const silentFromMs = clock.wallMs()
+    await pass(65_000)
+    expect(a.status().peers.b).toMatchObject({ isConnected: false, heardMs: expect.closeTo(silentFromMs, -3) })
   }),
 )

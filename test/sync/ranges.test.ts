@@ -135,6 +135,13 @@ describe('stories', () => {
     expect(same(Tags, theirs as Delta<typeof Tags>, three)).toBe(true)
   })
 
+  test('a version with a few entries gets a large one in several answers', () => {
+    const [[few], [many]] = [twoBoards(3), twoBoards(3000)]
+    const { theirs, rounds } = findOut(Board, few, many)
+    expect(same(Board, theirs as Board, many)).toBe(true)
+    expect(rounds).toBeGreaterThan(1)
+  })
+
   test('an answer out of another version than the first is noticed', () => {
     const [alice, bob] = twoBoards(3000)
     const [older] = change(Board, bob, ({ todos }) => todos.set('todo-5', 'x'))
