@@ -2,13 +2,14 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { Redis } from 'ioredis'
 import { memcached } from 'meldkit/engine/memcached'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { natsRelay, natsStrong } from 'meldkit/engine/nats'
 import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { redisCache, redisRelay, redisStrong } from 'meldkit/engine/redis'
 import type { CacheEngine, RelayEngine, StrongEngine } from 'meldkit/store'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { FakePool } from './fake-pool'
 
@@ -20,8 +21,8 @@ interface Silent {
   readonly held: () => number
 }
 
-/** A server that completes the handshake of a protocol, and answers nothing else. */
-async function silentServer(greeting: string, answer: (received: string) => string) {
+/** A server that sends a greeting, and then what `answer` returns. */
+async function fakeServer(greeting: string, answer: (received: string) => string) {
   const sockets = new Set<Socket>()
   const server = createServer(socket => {
     sockets.add(socket)
@@ -34,6 +35,16 @@ async function silentServer(greeting: string, answer: (received: string) => stri
     server.close()
   })
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, held: () => sockets.size }
+}
+
+async function silentNats() {
+  const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
+  let all = ''
+  const server = await fakeServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
+    all += received
+    return received.includes('PING') ? 'PONG\r\n' : ''
+  })
+  return { ...server, count: (command: RegExp) => all.match(command)?.length ?? 0 }
 }
 
 const postgres = (state: 'silent' | 'full') => async (): Promise<Silent> => {
@@ -56,28 +67,23 @@ const kinds: Record<string, (time: VirtualTime) => Promise<Silent>> = {
   PostgreSQL: postgres('silent'),
   'PostgreSQL with a full pool': postgres('full'),
   async Redis({ until }) {
-    const { address, held } = await silentServer('', () => '')
+    const { address, held } = await fakeServer('', () => '')
     const url = `redis://${address}`
     const engines = [redisStrong({ a: url, b: url, c: url }), redisRelay(url), redisCache(url)]
     await until(() => held() === 5)
     return { engines, held }
   },
   async NATS({ until, wait }) {
-    const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
-    let requests = 0
-    const { address, held } = await silentServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
-      if (received.includes('PUB')) requests++
-      return received.includes('PING') ? 'PONG\r\n' : ''
-    })
+    const { address, held, count } = await silentNats()
     const [strong, relay] = [natsStrong({ servers: [address] }), natsRelay({ servers: [address] })]
     // The first call connects.
     const first = [strong.read(['x'], { deadlineMs: 1 }), relay.loadSnapshot('x', { deadlineMs: 1 })]
-    await until(() => requests >= 2)
+    await until(() => count(/^PUB/gm) >= 2)
     await wait(Promise.all(first))
     return { engines: [strong, relay], held }
   },
   async memcached() {
-    const { address, held } = await silentServer('', () => '')
+    const { address, held } = await fakeServer('', () => '')
     return { engines: [memcached({ servers: [address] })], held }
   },
 }
@@ -151,3 +157,33 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
     }),
   )
 })
+
+test(
+  'NATS is subscribed to the news of a stream for as long as that is followed',
+  inVirtualTime(async ({ until }) => {
+    const { address, count } = await silentNats()
+    const relay = natsRelay({ servers: [address] })
+    const end = await relay.follow('x', undefined, { message() {}, gap() {}, connected() {} })
+    await until(() => count(/^SUB meldkit-news/gm) === 1)
+    end()
+    await until(() => count(/^UNSUB/gm) === 1)
+    await relay.close()
+  }),
+)
+
+test(
+  'a call that has waited for a connection to Redis leaves no listener',
+  inVirtualTime(async () => {
+    const reply = (command: string) => (/^info/im.test(command) ? '$9\r\nloading:0\r\n' : '+OK\r\n')
+    const { address } = await fakeServer('', received => received.split(/^\*/m).slice(1).map(reply).join(''))
+    const on = vi.spyOn(Redis.prototype, 'on')
+    onTestFinished(() => on.mockRestore())
+    const cache = redisCache(`redis://${address}`)
+    const client = on.mock.contexts[0] as Redis
+    const listeners = () => ['ready', 'close'].map(event => client.listenerCount(event))
+    const before = listeners()
+    expect(await cache.get('x', { deadlineMs: 1000 })).toBeDefined()
+    expect(listeners()).toEqual(before)
+    await cache.close()
+  }),
+)
