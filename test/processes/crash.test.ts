@@ -97,7 +97,8 @@ test('a writer that splits its batches is found out', patience, async () => {
 test('a second process is told who is in the way and what to do, and may come in when the first was killed', async () => {
   const database = join(folder, 'held')
   const child = spawn(process.execPath, [program, database], { stdio: ['ignore', 'pipe', 'inherit'] })
-  await new Promise<void>(resolve => child.stdout.once('data', () => resolve()))
+  // Its first line only says that it is open; a number says that a batch is written.
+  await new Promise<void>(resolve => child.stdout.on('data', data => /\d/.test(String(data)) && resolve()))
   const opened = classicLevelStorage(database).open()
   await expect(opened).rejects.toMatchObject({ code: 'locked' })
   await expect(opened).rejects.toThrow(/held by another process.*End that one/)
