@@ -15,7 +15,7 @@ import type { RequestEvent } from '../../node/node-event'
 import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { Groups } from '../../node/replicated/partial-state'
-import { hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
+import { fieldsIn, hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
 import type { OperationEffect, OperationEvent } from '../../quorum/operation'
 import { runEffects } from '../../quorum/operation'
 
@@ -137,7 +137,7 @@ export function isHiddenAsk(
   return true
 }
 
-const namesIn = (groups: Groups, key: string): string => (groups[key] ?? [key]).join(', ')
+const namesIn = (groups: Groups, key: string): string => fieldsIn(groups, key).join(', ')
 
 /** Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another epoch never counts. */
 export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {

@@ -100,7 +100,7 @@ export type Groups = { readonly [key: string]: readonly string[] }
 
 /** Whether a register holds a field of a list. Its data are read and changed together. */
 export function holdsHidden(groups: Groups, key: string, hidden: readonly string[]): boolean {
-  return hidden.length > 0 && (groups[key] ?? [key]).some(name => hidden.includes(name))
+  return hidden.length > 0 && fieldsIn(groups, key).some(name => hidden.includes(name))
 }
 
 /** The state with some parts changed. */
@@ -121,4 +121,9 @@ export function roleOf({ peer, sync, edition }: Retake<AnyCrdt>): PeerRole | und
 export function roleAt(node: OfNode, of: DataClass, peer: string): PeerRole | undefined {
   const { retake } = node[of]
   return retake?.peer === peer ? roleOf(retake) : syncWith(node, of, peer).peers.get(peer)?.role
+}
+
+/** The fields that are stored under a key. */
+export function fieldsIn(groups: Groups, key: string): readonly string[] {
+  return (Object.hasOwn(groups, key) ? groups[key] : undefined) ?? [key]
 }
