@@ -23,6 +23,7 @@ const toDeclarations = [
   ...toCodec,
   'types',
   'types/sequences',
+  'types/versions',
   'replica',
   'replica/views',
   'quorum',
@@ -46,9 +47,21 @@ export const folders: Readonly<Record<string, Folder>> = {
       ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
     ],
   },
+  'types/versions': {
+    holds: 'reading the bytes of other schema versions',
+    mayImport: [...toCodec, 'types', 'types/sequences'],
+  },
   replica: {
     holds: 'the verbs on replicas',
-    mayImport: [...toContract, 'types/facets', 'types/reasons', 'types/shape', 'types/sequences'],
+    mayImport: [
+      ...toContract,
+      'types/facets',
+      'types/reasons',
+      'types/shape',
+      'types/named-fields',
+      'types/sequences',
+      'types/versions',
+    ],
     packages: { immer: 'replica/draft' },
   },
   'replica/views': {

@@ -34,7 +34,12 @@ export type PeerEvent =
       /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
       readonly denied?: readonly string[]
     }
-  | { readonly kind: 'disconnected'; readonly peer: string }
+  | {
+      readonly kind: 'disconnected'
+      readonly peer: string
+      /** True if the connection stays, and `connected` follows with other permissions. */
+      readonly isRenewed?: boolean
+    }
   /** The connection to a peer takes less than it is sent, or has caught up. */
   | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
 

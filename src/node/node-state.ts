@@ -11,6 +11,7 @@ import type { Members } from './members'
 import type { DataClass, NodeMessage } from './node-message'
 import type { ClassState } from './replicated/class-state'
 import type { PartialState } from './replicated/partial-state'
+import type { SchemaState } from './schema/state'
 import type { SteadyClock } from './steady-clock'
 import type { SyncOptions } from './sync/sync'
 
@@ -61,6 +62,7 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly past: CausalContext
   /** What is shared with peers that do not get all fields. */
   readonly partial: PartialState
+  readonly schema: SchemaState | undefined
   /** What becomes of the writers between two starts; undefined where each start has new ones. */
   readonly handover: Handover | undefined
   readonly members: Members

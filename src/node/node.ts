@@ -34,6 +34,8 @@ import { loadMembers } from './wire/members-codec'
 
 /** The code of a node besides the kernel. Its functions may throw while a module is not loaded; the caller then repeats the step. */
 export interface NodeCode extends ReplicatedCode {
+  /** Tracks the versions of the schema. Without it, only bytes of the own version are read. */
+  readonly schema?: Part
   /** The parts that run from the start, after the replicated one. */
   readonly parts: readonly Part[]
   /** A member also votes on fields that its own schema lacks, so other parts are added on first use. */
@@ -57,7 +59,7 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
 export function node(options: NodeOptions, code: NodeCode): (self: Self) => NodeMachine {
   const settings = { ...settingsOf(options, code.sync), rebase: code.rebase, sync: code.sync }
   const { findPart } = code
-  const first: readonly Part[] = [replicatedPart(settings), ...code.parts]
+  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicatedPart(settings), ...code.parts]
   const withAdded = memoByIdentity((added: readonly string[]) => [
     ...first,
     ...added.flatMap(name => findPart(name) ?? []),
@@ -109,7 +111,7 @@ function dispatch(context: StepContext, event: NodeEvent): void {
 
 function tellOfPeer(context: StepContext, part: Part, event: PeerEvent): void {
   if (event.kind === 'connected') part.connected?.(context, event)
-  else if (event.kind === 'disconnected') part.disconnected?.(context, event.peer)
+  else if (event.kind === 'disconnected') part.disconnected?.(context, event.peer, event.isRenewed === true)
   else part.pressed?.(context, event.peer, event.isSlow)
 }
 
@@ -158,6 +160,7 @@ function emptyNode(settings: ReplicatedSettings): NodeState {
     causal: emptyClass(settings.causal),
     past: emptyContext(),
     partial: emptyPartial(),
+    schema: undefined,
     handover: undefined,
     members: nobody,
     isRemoved: false,
@@ -180,17 +183,17 @@ function beginStep(
   parts: readonly Part[],
   findPart: StepContext['findPart'],
 ): StepContext {
-  const { life, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
+  const { life, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
   return withPartStates(context, state, parts)
 }
 
 function stateOf(context: StepContext): NodeState {
-  const { self, moment, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
+  const { self, moment, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
   const aheadMs = moment.wallMs - moment.monotonicMs
-  const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
   return withPartStates(state, context, context.parts)
 }
 

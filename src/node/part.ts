@@ -40,7 +40,7 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   /** All writes up to this token are on disk. */
   saved?(context: StepContext & State, token: number): void
   connected?(context: StepContext & State, event: Extract<PeerEvent, { kind: 'connected' }>): void
-  disconnected?(context: StepContext & State, peer: string): void
+  disconnected?(context: StepContext & State, peer: string, isRenewed: boolean): void
   /** A connection has become slow, or has caught up. */
   pressed?(context: StepContext & State, peer: string, isSlow: boolean): void
   /** A sync message has arrived from a peer, which may have restarted. */

@@ -5,6 +5,7 @@
  * bytes do not say who holds them. The layout after the frame: whether it names its dots; per writer its id, its
  * runs of dots and its marks; then the state. docs/internals/codec.md has it with an example.
  */
+
 import { InvariantError } from '../core/base/error'
 import { type CausalContext, subtractContexts } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
@@ -14,7 +15,7 @@ import { type ByteWriter, byteWriter, quickWriter } from '../core/codec/byte-wri
 import { seal, unseal } from '../core/codec/envelope'
 import type { Ahead, Limits, Reader, Writer } from '../core/codec/format'
 import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
-import type { AnyCrdt, State } from '../types/contract'
+import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, retain } from './chain'
 import { type Delta, makeDelta } from './replica'
@@ -38,16 +39,18 @@ export function encode<T extends AnyCrdt>(
   delta: Delta<T>,
   { history = true }: EncodeOptions = {},
 ): Uint8Array {
-  return encodeWith(byteWriter(), type, history ? delta : withoutHistory(type, delta))
+  return encodeWith(byteWriter, type, history ? delta : withoutHistory(type, delta))
 }
 
 /** The same with little packing, where nothing else happens meanwhile. */
 export function encodeQuickly<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array {
-  return encodeWith(quickWriter(), type, delta)
+  return encodeWith(quickWriter, type, delta)
 }
 
-function encodeWith<T extends AnyCrdt>(writer: ByteWriter, type: T, delta: Delta<T>): Uint8Array {
+function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, delta: Delta<T>): Uint8Array {
+  const writer = newWriter()
   writeDelta(type, writer, delta)
+  if (writer.needsForm) return encodeWith(newWriter, writer.needsForm(type as never) as T, delta)
   return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
 }
 
@@ -75,7 +78,17 @@ function withoutHistory<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
  * @throws DecodeError `limit` when they exceed a limit.
  */
 export function decode<T extends AnyCrdt>(type: T, bytes: Uint8Array, limits: Limits = {}): Delta<T> {
-  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => readDelta(type, reader))
+  return unseal(
+    bytes,
+    fingerprintOf(type),
+    shapeOf(type),
+    limits,
+    reader => readDelta(type, reader),
+    fingerprint => {
+      const other = (limits.schemas as Schemas | undefined)?.().typeReader(type, fingerprint)
+      return other && (reader => readDelta(other as T, reader))
+    },
+  )
 }
 
 interface Past {
@@ -162,4 +175,9 @@ function readPast(reader: Reader, id: ReplicaId): Past {
     reader.refuse('a mark at the end of each run, and no idle ones', marks.length)
   }
   return { runs, marks }
+}
+
+/** Throws if a writer that has no named form has met carried fields. */
+export function refuseCarried({ needsForm }: Writer): void {
+  if (needsForm) throw new InvariantError('schema', 'This data has fields of another schema version. Use encode().')
 }

@@ -1,6 +1,7 @@
 /**
  * Replicas and deltas as canonical JSON: the content of their bytes (`encode.ts`) in a form that people can read.
  */
+
 import { DecodeError } from '../core/codec/decode-error'
 import type { Limits } from '../core/codec/format'
 import { holdsBytes, withBytes, withoutBytes } from '../core/codec/json-bytes'
@@ -8,7 +9,7 @@ import { jsonReader } from '../core/codec/json-reader'
 import { jsonWriter } from '../core/codec/json-writer'
 import type { AnyCrdt } from '../types/contract'
 import { shapeOf } from '../types/shape'
-import { readDelta, writeDelta } from './encode'
+import { readDelta, refuseCarried, writeDelta } from './encode'
 import type { Delta } from './replica'
 
 /**
@@ -26,6 +27,7 @@ import type { Delta } from './replica'
 export function toJson<T extends AnyCrdt>(type: T, delta: Delta<T>): DeltaJson {
   const writer = jsonWriter()
   writeDelta(type, writer, delta)
+  refuseCarried(writer)
   const [names, writers, state] = writer.done() as [0 | 1, CanonicalJson, CanonicalJson]
   if (!holdsBytes(state)) return { type: shapeOf(type), names, writers, state }
   return { type: shapeOf(type), names: names === 0 ? 2 : 3, writers, state: withoutBytes(state) as CanonicalJson }

@@ -5,6 +5,7 @@
  * once; the next change of a writer says only how many dots it takes and what it does, since its place in the chain of
  * that writer follows. Left out: loss and order, which the connection has to keep, and checksums, which it has as well.
  */
+
 import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../core/clock/replica-map'
 import { byteReader } from '../core/codec/byte-reader'
@@ -14,7 +15,7 @@ import { type Limits, sizeMaxDefault } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
-import { readDelta, writeDelta } from './encode'
+import { readDelta, refuseCarried, writeDelta } from './encode'
 import { type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'
 import type { Delta } from './replica'
 
@@ -83,6 +84,7 @@ export function encodeNext<T extends AnyCrdt>(
     writer.uint(stream.ids.indexOf(next.id) + 1)
     writeNextChange(type, writer, next, delta.state)
   }
+  refuseCarried(writer)
   return [writer.copy(), after(stream, writer.ids(), delta, writer.buffer())]
 }
 

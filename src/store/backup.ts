@@ -4,6 +4,7 @@
 
 import type { NodeState } from '../node/node-state'
 import { recordKey } from '../node/replicated/disk'
+import { schemaRecord } from '../node/schema/part'
 import { encodePartial, partialRecord } from '../node/wire/partial-codec'
 import { encode } from '../replica/encode'
 import { deltaOf } from '../replica/replica'
@@ -16,6 +17,7 @@ export async function backup(plan: Plan, state: NodeState, into: Storage): Promi
   const records = (['eventual', 'causal'] as const).map(of => {
     return { key: recordKey(of, 1), value: encode(plan[of], deltaOf(state[of].sync.replica)) }
   })
+  if (state.schema !== undefined) records.unshift(schemaRecord(1, state.schema.own.text))
   // Who opens the copy must know what it lacks.
   const { partial } = state
   if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })

@@ -3,8 +3,10 @@
  *
  * Format: `MX`, version, the length of the first part (4 bytes), then the canonical bytes of the eventual and of the causal
  * data, each in a frame of its own with a checksum. Version 2, of a store that cannot read some fields, has the length of the second
- * part, too, and behind it which fields these are. Left out: strong data, since only a majority can say what they are.
+ * part, too, and behind it which fields these are. A part with a `struct` is in the named form (`types/named-fields.ts`).
+ * Left out: strong data, since only a majority can say what they are.
  */
+
 import { invariant } from '../core/base/error'
 import { joinContexts } from '../core/clock/causal-context'
 import { countReplicas } from '../core/clock/replica-map'
@@ -14,23 +16,34 @@ import type { DataClass } from '../node/node-message'
 import { heldLimits, type StoreLimits } from '../node/node-state'
 import { offerAgain } from '../node/replicated/class-data'
 import { joinProblem } from '../node/replicated/memory-limits'
+import { schemasOf } from '../node/schema/state'
 import { encodePartial, readRecord } from '../node/wire/partial-codec'
 import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
+import { namedForm } from '../types/named-fields'
 import type { StoreContext } from './context'
+import { containsType } from './plan'
 
 const header = [0x4d, 0x58]
 /** With the version and the length of the first part. */
 const headerSize = 7
 
+/** Options of `store.export`. */
+export interface ExportOptions {
+  /** Names the fields of structs, so that any version of the schema can import it. Default true; the first release of Meldkit needs false. */
+  readonly fieldNames?: boolean
+}
+
 /** The bytes of all data of a store. Equal content gives equal bytes. */
-export function exported(context: StoreContext): Uint8Array {
+export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
   const { eventual, causal, partial } = context.state()
-  const first = encode(context.plan.eventual, eventual.sync.replica)
-  const second = encode(context.plan.causal, causal.sync.replica)
+  const formOf = (type: AnyCrdt): AnyCrdt =>
+    options?.fieldNames !== false && containsType(type, 'struct') ? namedForm(type) : type
+  const first = encode(formOf(context.plan.eventual), eventual.sync.replica)
+  const second = encode(formOf(context.plan.causal), causal.sync.replica)
   if (partial.lacks.length === 0) return joined([...header, 1], [first.length], [first, second])
   const third = encodePartial(partial)
   return joined([...header, 2], [first.length, second.length], [first, second, third])
@@ -59,8 +72,9 @@ export function imported(context: StoreContext, bytes: Uint8Array, limits: Store
   const { plan } = context
   const { lacks: without = [] } = readRecord(third)
   checkFields(context, without)
-  const eventual: Delta<AnyCrdt> = decode(plan.eventual, first, limits)
-  const causal: Delta<AnyCrdt> = decode(plan.causal, second, limits)
+  const within = { ...limits, schemas: schemasOf(context.state()) }
+  const eventual: Delta<AnyCrdt> = decode(plan.eventual, first, within)
+  const causal: Delta<AnyCrdt> = decode(plan.causal, second, within)
   // A fork in the second part, and what does not fit, is found before the first is joined.
   const { chains, seen } = context.state().causal.sync.replica
   if (how === 'join') {

@@ -17,6 +17,7 @@ export type { IncomingChange } from '../node/change-filter'
 // What a store is opened with, of its node
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
+export type { SchemaStatus } from '../node/schema/status'
 // What transports and storages offer
 export {
   type CloseCode,
@@ -65,6 +66,7 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
+export type { ExportOptions } from './exported'
 export type { FirstSync } from './first-sync'
 // What a store tells of its work
 export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'

@@ -12,6 +12,7 @@ import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { ReplicatedCode } from '../node/rebase/rebase'
+import { schemaPart } from '../node/schema/part'
 import { messageBytesDefault } from '../node/sync/item-size'
 import type { Codecs } from '../node/wire/wire'
 import { linkLimits } from './connections/link-limits'
@@ -20,6 +21,7 @@ import { hasSame } from './make-plan'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { fieldsWith, keysOf } from './plan'
+import { versionsOf } from './versions'
 
 /** What a node is made with besides the plan and the change filter. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
@@ -59,7 +61,9 @@ export function nodeMaker(
 
 function makerOf(plan: Plan, how: NodeLimits, changeFilter: ChangeFilter | undefined): NodeMaker {
   const options = nodeOptions(plan, how, changeFilter)
-  const made = new Map<string, Part>()
+  const { description, translator } = versionsOf(plan)
+  const schema = schemaPart(description, translator, how.isVolatile)
+  const made = new Map<string, Part>([[schema.name, schema]])
   function findPart(name: string): Part | undefined {
     const known = made.get(name)
     if (known !== undefined) return known
@@ -70,7 +74,7 @@ function makerOf(plan: Plan, how: NodeLimits, changeFilter: ChangeFilter | undef
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
   const parts = [membershipPart(options.sync?.isReliable === true, changeFilter), ...own]
-  return { node: node(options, { ...replicatedCode, parts, findPart }), codecs: name => findPart(name)?.codec }
+  return { node: node(options, { ...replicatedCode, schema, parts, findPart }), codecs: name => findPart(name)?.codec }
 }
 
 const replicatedCode: ReplicatedCode = {

@@ -9,6 +9,7 @@ import type { Outcome } from '../core/base/outcome'
 import { runtimes } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { NodeReply, NodeRequest } from '../node/node-event'
+import { schemaStatus } from '../node/schema/status'
 import type { CheckedSchema } from './checked-schema'
 import type { Permissions } from './connections/grant'
 import { type Refusals, type RefusalsHost, refusals, rejections } from './connections/refusals'
@@ -22,13 +23,14 @@ import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
 import type { Plan } from './plan'
 import { fieldsWith } from './plan'
-import { type Clock, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
+import { type Clock, isDownloaded, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
 import { type Report, report } from './report'
 import { type Rights, rightsOf } from './rights'
 import type { StoreStatus } from './status'
 import type { ChangedValues, Store } from './store'
 import { type Supervisor, type SupervisorHost, supervisor } from './supervisor'
 import { storeOf, type VerbParts } from './verbs'
+import { prefetchTranslator, versionsOf } from './versions'
 import { type Waiters, waiters } from './waiters'
 import { watchers } from './watchers'
 
@@ -87,6 +89,7 @@ export async function open<const S>(
   const parts = new OpenStore(plan, options, onError)
   await parts.supervisor.begin()
   parts.engines.begin()
+  if (options.peers?.length || options.engine) prefetchTranslator(parts.clock)
   const store = storeOf(parts)
   return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
 }
@@ -98,6 +101,8 @@ function codeFor(
 ): readonly Lazy<unknown>[] {
   return [
     ...guarantees.map(name => runtimes[name].code),
+    // Where code costs no download, so that `import` never waits.
+    ...(isDownloaded() ? [] : [features.translator]),
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),
@@ -240,6 +245,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       heardMs: peer => supervisor.current().heardMs(peer),
       refused: () => refusals.now(),
       readOnly: () => rights.readOnly(),
+      schema: () => schemaStatus(context.state(), plan, versionsOf(plan).usedTranslator()),
       engines: engines.status,
       isInStream: () => engines.relay?.isEqual() ?? false,
     })

@@ -101,3 +101,8 @@ export function quietly(onError: (error: unknown) => void): (error: unknown) => 
     }
   }
 }
+
+/** Returns true in pages and their workers, where code comes over the network. */
+export function isDownloaded(): boolean {
+  return 'document' in here || 'importScripts' in here
+}

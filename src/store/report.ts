@@ -3,10 +3,12 @@
  *
  * Left out: telling anybody (`watchers.ts`). Nothing is computed before somebody asks for the first time.
  */
+
 import { contextLeq, countDots } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { ClassState } from '../node/replicated/class-state'
+import type { SchemaStatus } from '../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
 import type { AnyCrdt } from '../types/contract'
 import type { StructState } from '../types/struct'
@@ -35,6 +37,7 @@ export interface ReportSource {
   /** The connections that are refused now, with the reason. */
   readonly refused: () => StoreStatus['refused']
   readonly readOnly: () => readonly string[]
+  readonly schema: () => SchemaStatus
   readonly engines: () => EnginesStatus
   /** Whether a stream in an engine has all that is here, and the other way round. */
   readonly isInStream: () => boolean
@@ -136,6 +139,7 @@ function statusOf(
     peers: peersOf(source, peers, state, said),
     refused: source.refused(),
     readOnly: source.readOnly(),
+    schema: source.schema(),
     engines: source.engines(),
     data: Object.fromEntries(data),
     damaged,

@@ -1,6 +1,7 @@
 /**
  * What a store can say about itself: whether it is saved, whether it is synced, who is there, who needs an upgrade.
  */
+import type { SchemaStatus } from '../node/schema/status'
 import type { FirstSync } from './first-sync'
 
 /** The state of a store, for people. The same reference until something of it changes. */
@@ -22,6 +23,8 @@ export interface StoreStatus {
   /** The fields that this store cannot change now, since its servers let it only read them. The same reference until it changes. */
   readonly readOnly: readonly string[]
   readonly data: { readonly [name: string]: DatumStatus }
+  /** The peers with other versions of the schema, and the data that is kept for them. */
+  readonly schema: SchemaStatus
   /** The engines that were given, and whether they answer. */
   readonly engines: EnginesStatus
   /** Records that were found damaged when the store was opened; what they held comes back from others, if they have it. */

@@ -20,6 +20,7 @@ import type { AnyCrdt, Edit, Value } from '../types/contract'
 import type { Register } from '../types/register'
 import type { Storage } from './adapter'
 import type { Permissions } from './connections/grant'
+import type { ExportOptions } from './exported'
 import type { AskOptions, ReachedOptions, Receipt } from './receipt'
 import type { StoreStatus } from './status'
 import type { Subscribe } from './watchers'
@@ -90,7 +91,7 @@ export interface StoreVerbs<S> {
   readonly synced: (options?: ReachedOptions) => Promise<Outcome<StoreStatus>>
   readonly members: StoreMembers
   /** The canonical bytes of all eventual and causal data. Strong data are not in them: only a majority can say what those are. */
-  readonly export: () => Uint8Array
+  readonly export: (() => Uint8Array) & ((options: ExportOptions) => Uint8Array)
   /** Joins what another store, or an earlier life of this one, has exported. Nothing is joined if it throws. */
   readonly import: (bytes: Uint8Array) => void
   /**

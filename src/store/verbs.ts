@@ -16,11 +16,12 @@ import type { StoreLimits } from '../node/node-state'
 import type { StructState } from '../types/struct'
 import { sentence } from './connections/refusals'
 import type { StoreContext } from './context'
+import type { ExportOptions } from './exported'
 import { exported, imported } from './exported'
 import { features } from './features'
 import type { FirstSync } from './first-sync'
 import type { Lazy } from './lazy'
-import { withCode } from './lazy'
+import { NotLoadedError, withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
 import type { Plan } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
@@ -39,6 +40,7 @@ export interface VerbParts {
   readonly permit: StoreVerbs<Schema>['permit']
   readonly close: () => Promise<void>
   readonly limits: StoreLimits
+  readonly onError: (error: unknown) => void
   /** Reads the value of the store, once somebody has asked for it. */
   read: (() => { readonly [name: string]: never }) | undefined
 }
@@ -102,16 +104,10 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
   members: ({ context }) => membersOf(context),
   export:
     ({ context }) =>
-    () =>
-      exported(context),
-  import:
-    ({ context, limits }) =>
-    bytes =>
-      imported(context, bytes, limits, 'join'),
-  offer:
-    ({ context, limits }) =>
-    bytes =>
-      imported(context, bytes, limits, 'offer'),
+    (options?: ExportOptions) =>
+      exported(context, options),
+  import: parts => bytes => importWithCode(parts, bytes, 'join'),
+  offer: parts => bytes => importWithCode(parts, bytes, 'offer'),
   backup:
     ({ context }) =>
     async into => {
@@ -125,6 +121,17 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     parts.permit(peer, permissions)
   },
   close: parts => () => parts.close(),
+}
+
+/** A page may have to download the code for unknown fields first. Then the import follows, and its errors go to `onError`. */
+function importWithCode({ context, limits, onError }: VerbParts, bytes: Uint8Array, how: 'join' | 'offer'): void {
+  try {
+    imported(context, bytes, limits, how)
+  } catch (error) {
+    if (!(error instanceof NotLoadedError)) throw error
+    const copy = new Uint8Array(bytes)
+    withCode(() => imported(context, copy, limits, how)).catch(onError)
+  }
 }
 
 /** Changes fields of a class. Of a refused value the error names the fields that had been used until then. */

@@ -100,6 +100,30 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   readonly facetsFrom?: (facetsOf: FacetsOf) => Facets<State>
 }
 
+/** Called only when a decoder meets the bytes of another version of the program. @internal */
+export type Schemas = () => VersionReader
+
+/** Reads the bytes of other versions. Its functions may throw while code is not loaded. @internal */
+export interface VersionReader {
+  /** Reads the named form after its mark. */
+  readNamed(type: AnyCrdt, reader: Reader): unknown
+  /**
+   * Finds out how to read positional bytes of a type with this identity (28 bits of its fingerprint). Without `own` they are read into a
+   * carried type. Returns undefined if the identity is unknown, or does not fit `own`.
+   */
+  fieldReader(own: AnyCrdt | undefined, identity: number): FieldReader | undefined
+  /** The same for a whole message, in either form. */
+  typeReader(own: AnyCrdt, fingerprint: number): Pick<AnyCrdt, 'read'> | undefined
+  /** Returns the first known layout as a type, which hashes changes as their writer did. */
+  writerType(): AnyCrdt | undefined
+}
+
+/** @internal */
+export interface FieldReader {
+  readonly type: AnyCrdt
+  read(reader: Reader): unknown
+}
+
 /** Splits a state into parts whose join is the state again. @internal */
 export interface Cutting {
   /** Returns the length of a state, where a map entry counts as 1. */

@@ -4,9 +4,13 @@
 
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import { isWellFormed } from '../core/clock/replica-id'
 import type { Reader } from '../core/codec/format'
+import type { CarriedField } from './carried'
+import { carriedField, carryingParts, withCarried } from './carried'
+import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
+import { isFieldName } from './layout'
+import { namedMark, writeByName } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, shapeOf } from './shape'
 
@@ -34,7 +38,7 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
  * Under concurrency: each field keeps the rule of its own type; one change may edit several fields and is seen as a whole.
  *
  * State: the children's states as an array, ascending by field name. The view is a frozen plain object with the fields in
- * that order; parts that did not change stay `===`. A field cannot be absent, and the set of fields is part of the wire identity.
+ * that order; parts that did not change stay `===`. In a store, later versions may add and remove fields; `decode` needs the same fields.
  * Cost: O(fields) a change, plus the children's.
  *
  * @param fields descriptors by name. The struct is of kind `causal`, and may live in an `orMap`, if all of them are.
@@ -56,7 +60,17 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
  * @see Almeida, Shoker & Baquero (JPDC 2018), section 4: products of lattices.
  */
 export function struct<const F extends Fields>(fields: F): Struct<F> {
-  return { ...structParts(fields), tag: 'struct', version: 1 }
+  const parts = structParts(fields)
+  const type: Struct<F> = {
+    ...parts,
+    tag: 'struct',
+    version: 1,
+    write(writer, state) {
+      if (!writeByName(type, writer, state)) parts.write(writer, state)
+    },
+    read: reader => reader.readRecord?.(type as never) ?? parts.read(reader),
+  }
+  return type
 }
 
 /** All of a record's descriptor but its identity: with its codec, that of {@link struct}. */
@@ -64,14 +78,14 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
   const names = Object.keys(fields).sort()
   for (const name of names) {
     invariant(
-      isWellFormed(name) && name !== '__proto__',
+      isFieldName(name),
       'argument',
       () => `A struct's field names must be well-formed and not "__proto__", got ${show(name)}.`,
     )
     checkType(name, fields[name] as AnyCrdt)
   }
   const children = names.map(name => fields[name] as AnyCrdt)
-  const parts = productParts(children)
+  const parts = carryingParts(productParts(children))
   return {
     ...parts,
     kind: (children.every(child => child.kind === 'causal') ? 'causal' : 'lattice') as StructKind<F>,
@@ -112,11 +126,6 @@ function editOf(
   }
 }
 
-// A record whose fields may become more in later programs: each field says on the wire which it is.
-//
-// It is a struct in all but its identity and its bytes. Left out: renaming a field, and giving one another type; a new field
-// does both.
-
 /**
  * Stands before the fields where one of them holds bytes among its values: a key as in `value-writer.ts`, of a field that no
  * program has. Earlier releases cannot read bytes; they take it for a field that only a newer program knows, and wait.
@@ -135,7 +144,7 @@ export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructVa
  * State: the children's states as in a struct; written as `[[name, type, state], …]` ascending by name, without fields that
  * hold nothing, where the type is a number that stands for the {@link shapeOf} of the field. So programs with different
  * fields read each other as long as nobody writes a field that the other does not know, and equal content has equal bytes
- * in all of them. What holds an unknown field is refused as a whole with the code `upgrade`: a part of a change is not a change.
+ * in all of them. `decode` refuses an unknown field with the code `upgrade`. A store keeps it, also in a plain `struct`.
  * Cost: O(fields) a change, plus the children's; 4 bytes and the name for each field that holds something.
  *
  * @param fields descriptors by name. It is of kind `causal`, and may live in an `orMap`, if all of them are.
@@ -161,14 +170,13 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
   const parts = structParts(fields)
   const { bottom, children } = parts
   const known = children.map(([, child]) => identityOf(child))
-  const place = new Map(children.map(([name], i) => [name, i]))
-
-  return {
+  const type: OpenStruct<F> = {
     ...parts,
     tag: 'openStruct',
     version: 1,
     isOpen: true,
     write(writer, state) {
+      if (writeByName(type, writer, state)) return
       let previous: string | undefined
       let count = 0
       for (let i = 0; i < children.length; i++) if (state[i] !== bottom[i]) count++
@@ -187,32 +195,64 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
       writer.end()
       writer.markBytes?.(start, bytesMark)
     },
-    read(reader) {
-      const state = bottom.slice()
-      const start = reader.offset?.() ?? 0
-      let isMarked = false
-      let previous: string | undefined
-      reader.list(() =>
-        reader.tuple(() => {
-          let name = reader.key(previous) as string
-          if (name === bytesField && previous === undefined) {
-            isMarked = true
-            name = reader.key(previous) as string
-          }
-          const i = place.get(name) ?? refuseUnknown(reader, name)
-          const [, child] = children[i] as (typeof children)[number]
-          refuseOther(reader, name, child, known[i] as number)
-          reader.memory?.field(name)
-          state[i] = child.read(reader)
-          if (state[i] === child.bottom) reader.refuse('a field that holds something', name, 'non-canonical')
-          previous = name
-        }),
-      )
-      if ((reader.takeBytes?.(start) ?? false) !== isMarked)
-        reader.refuse('a mark where values hold bytes, and only there', isMarked, 'non-canonical')
-      return previous === undefined ? bottom : state
-    },
+    read: reader => reader.readRecord?.(type as never) ?? readOpen(type, reader),
   }
+  return type
+}
+
+const slotsOf = /* @__PURE__ */ memoByIdentity(({ children }: AnyCrdt) => {
+  return new Map(children.map(([name, type], at) => [name, { at, type, identity: identityOf(type) }]))
+})
+
+/** Returns the position and type of a declared field. */
+export function declaredField(
+  record: AnyCrdt,
+  name: string,
+): { readonly at: number; readonly type: AnyCrdt } | undefined {
+  return slotsOf(record).get(name)
+}
+
+/** Reads what an `openStruct` wrote, as a state of any record. */
+export function readOpen(record: AnyCrdt, reader: Reader): StructState {
+  const slots = slotsOf(record)
+  const schemas = reader.schemas as Schemas | undefined
+  const state = (record.bottom as StructState).slice()
+  const carried: CarriedField[] = []
+  const start = reader.offset?.() ?? 0
+  let named: StructState | undefined
+  let isMarked = false
+  let previous: string | undefined
+  const readField = (): void => {
+    let name = reader.key(previous)
+    if (name === namedMark && previous === undefined && schemas !== undefined) {
+      named = schemas().readNamed(record, reader) as StructState
+      return
+    }
+    if (name === bytesField && previous === undefined) {
+      isMarked = true
+      name = reader.key(previous)
+    }
+    if (typeof name !== 'string') reader.refuse('the name of a field', name)
+    const own = slots.get(name)
+    if (own === undefined && (schemas === undefined || !isFieldName(name))) refuseUnknown(reader, name)
+    const identity = reader.uint()
+    const other =
+      identity === own?.identity
+        ? undefined
+        : (schemas?.().fieldReader(own?.type, identity) ?? refuseOther(reader, name, own?.type, identity))
+    const { type } = (other ?? own) as Pick<FieldReader, 'type'>
+    reader.memory?.field(name)
+    const part: unknown = (other ?? type).read(reader)
+    if (part === type.bottom) reader.refuse('a field that holds something', name, 'non-canonical')
+    if (own === undefined) carried.push(carriedField({ name, type }, part))
+    else state[own.at] = part
+    previous = name
+  }
+  const { length } = reader.list(() => reader.tuple(readField))
+  if (named !== undefined && length > 1) reader.refuse('nothing after the named form', length)
+  if ((reader.takeBytes?.(start) ?? false) !== isMarked)
+    reader.refuse('a mark where values hold bytes, and only there', isMarked, 'non-canonical')
+  return named ?? (length === 0 || carried.length > 0 ? withCarried(record, state, carried) : state)
 }
 
 /** The number that stands for a child's type: 28 bits, which take 4 bytes. */
@@ -220,13 +260,12 @@ function identityOf(child: AnyCrdt): number {
   return fingerprintOf(child) >>> 4
 }
 
-function refuseUnknown(reader: Reader, name: unknown): never {
-  if (typeof name !== 'string') return reader.refuse('the name of a field', name)
+/** Throws for a field whose type this program cannot rebuild. */
+export function refuseUnknown(reader: Reader, name: string): never {
   return reader.refuse('fields that this program knows (a newer one wrote this: upgrade)', name, 'upgrade')
 }
 
-function refuseOther(reader: Reader, name: string, child: AnyCrdt, known: number): void {
-  const came = reader.uint()
-  if (came === known) return
-  reader.refuse(`the field "${name}" to be of the type ${shapeOf(child)} (${known})`, came, 'type')
+function refuseOther(reader: Reader, name: string, child: AnyCrdt | undefined, came: number): never {
+  if (child === undefined) refuseUnknown(reader, name)
+  return reader.refuse(`the field "${name}" to be of the type ${shapeOf(child)} (${identityOf(child)})`, came, 'type')
 }

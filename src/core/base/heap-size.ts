@@ -59,12 +59,12 @@ function sizeOfObject(of: Fields): number {
 }
 
 /** Whether it is a node of a persistent tree. Users' values and single writes are plain objects, also those of another realm. */
-function hasClass(of: object): boolean {
+export function hasClass(of: object): boolean {
   const prototype = Object.getPrototypeOf(of) as object | null
   return prototype !== null && Object.getPrototypeOf(prototype) !== null
 }
 
 /** Whether a property leads to a neighbour, or to what is counted elsewhere: the runs of sequences. */
-function isLink(name: string): boolean {
+export function isLink(name: string): boolean {
   return name === 'run' || name === 'parent' || name === 'jump'
 }

@@ -305,7 +305,11 @@ function emptyReader(failAs?: Fail): ReusableReader {
     return entries as Entry[]
   }
 
-  const reader: ReusableReader & { stampMax: number; memory: MemoryLimits['memory'] } = {
+  const reader: ReusableReader & {
+    stampMax: number
+    memory: MemoryLimits['memory']
+    schemas: MemoryLimits['schemas']
+  } = {
     begin(next = nothing, start = 0, stop = 0, within = noLimits, of = noIds) {
       bytes = next
       at = start
@@ -325,6 +329,8 @@ function emptyReader(failAs?: Fail): ReusableReader {
       knownIds = ahead = packed = undefined
       reader.stampMax = limits.stampMax ?? stampMax
       reader.memory = limits.memory
+      reader.schemas = limits.schemas
+      reader.readRecord = undefined
     },
     uint,
     after: last => last + uint(),
@@ -355,6 +361,8 @@ function emptyReader(failAs?: Fail): ReusableReader {
     },
     stampMax,
     memory: undefined,
+    schemas: undefined,
+    readRecord: undefined,
     ahead: () => contextOfDots(ahead),
     hasSeen: (of, counter) => inRuns(seenOf(of), counter),
     refuse: (expected, got, code = 'malformed') => fail(code, expected, got),

@@ -27,13 +27,14 @@ export function seal(body: Uint8Array, fingerprint: number, hasBytes = false): U
   return bytes
 }
 
-/** Checks the frame, reads the body with `read`, and refuses what is left over. Throws `DecodeError`. */
+/** Checks the frame, reads the body with `read`, and refuses what is left over. `readOther` may accept another type. Throws `DecodeError`. */
 export function unseal<Body>(
   bytes: Uint8Array,
   fingerprint: number,
   shape: string,
   limits: Limits,
   read: (reader: ByteReader) => Body,
+  readOther?: (fingerprint: number) => typeof read | undefined,
 ): Body {
   if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
@@ -48,10 +49,11 @@ export function unseal<Body>(
   // Of another type is only what is whole: a damaged fingerprint is damage.
   const [sum, told] = [checksum(bytes, headerSize, bytes.length, came), uint32At(bytes, 6)]
   if (told !== sum) throw new DecodeError('checksum', 6, `the checksum ${sum}`, told)
-  if (came !== fingerprint)
+  const readBody = came === fingerprint ? read : readOther?.(came)
+  if (readBody === undefined)
     throw new DecodeError('type', 2, `data of the type ${shape} (fingerprint ${fingerprint})`, came)
   return lend(bytes, headerSize, bytes.length, limits, [], reader => {
-    const body = read(reader)
+    const body = readBody(reader)
     if (reader.takeBytes(0) !== (version === bytesVersion))
       throw new DecodeError('non-canonical', 1, 'the format version of what the body holds', version)
     if (reader.offset() < bytes.length)

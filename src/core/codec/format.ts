@@ -13,6 +13,10 @@ import type { DecodeCode } from './decode-error'
 export interface Writer {
   /** Whether maps may come in hash order, which is canonical as well, and need not be sorted by key. */
   readonly anyOrder?: boolean
+  /** The fields written so far, while records are written by name (`types/named-fields.ts`). @internal */
+  fieldIndex?: Map<string, number> | undefined
+  /** Set if the output cannot be read back. Returns the descriptor to write it again with. @internal */
+  needsForm?: ((type: never) => unknown) | undefined
   /** A safe integer of at least 0. */
   uint(n: number): void
   /** An integer of at least `last`: as the difference in bytes, as itself in JSON. */
@@ -112,6 +116,10 @@ export interface Reader {
   unfold(elements: number): void
   /** @internal */
   readonly memory?: Memory | undefined
+  /** See `Limits`. @internal */
+  readonly schemas?: Limits['schemas']
+  /** Reads records in place of their own `read`, while the bytes are those of another version. @internal */
+  readRecord?: ((record: never) => readonly unknown[]) | undefined
   /** Throws the `DecodeError` for what was just read. */
   refuse(expected: string, got: unknown, code?: DecodeCode): never
 }
@@ -137,6 +145,8 @@ export interface Limits {
   readonly depthMax?: number
   /** The largest clock stamp accepted; set it from a wall clock to refuse writers from the future. Default the largest of all. */
   readonly stampMax?: number
+  /** The `Schemas` of `types/contract.ts`: reads the bytes of other versions of the program. @internal */
+  readonly schemas?: (() => object) | undefined
 }
 
 /** Limits, and what counts the memory that is taken: a node does so for bytes of peers. */

@@ -17,6 +17,7 @@ import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
+import { schemasOf } from '../schema/state'
 import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from '../sync/sync'
 import type { ClassState, Retired } from './class-state'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
@@ -55,7 +56,7 @@ export function startClass(
   damaged: readonly string[],
 ): void {
   const { of, type } = settings
-  const loaded = load(type, of, records, damaged)
+  const loaded = load(type, of, records, damaged, schemasOf(context))
   const writer = writerIn(context, of, context.life)
   const own = replica(type, writer, withoutFields(type, loaded.version, context.partial.lacks))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk

@@ -1,7 +1,7 @@
 /**
  * What of a class of data is found on disk at the start: joined, or kept for a newer program, or left out as damaged.
  */
-import { invariant } from '../../core/base/error'
+import { invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isWhole } from '../../core/codec/envelope'
@@ -9,7 +9,7 @@ import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './class-state'
 import { emptyDisk, recordKey, recordOf } from './disk'
@@ -36,6 +36,7 @@ export interface Loaded<T extends AnyCrdt> {
 /** While records are read. */
 interface Loading<T extends AnyCrdt> {
   version: Delta<T>
+  readonly schemas: Schemas | undefined
   readonly found: DiskRecord<T>[]
   readonly damaged: string[]
   readonly kept: number[]
@@ -43,7 +44,7 @@ interface Loading<T extends AnyCrdt> {
 }
 
 /**
- * Reads and joins all records of a class, but for those of a newer schema, which stay as they are.
+ * Reads and joins all records of a class, but for those of a newer format, which stay as they are.
  *
  * Each key is written once and then deleted. So of a torn write nothing is there, and a record that is there although it is called torn
  * was being deleted: it is whole.
@@ -58,6 +59,7 @@ export function load<T extends AnyCrdt>(
   of: DataClass,
   records: ReadonlyMap<string, Uint8Array>,
   torn: readonly string[],
+  schemas?: Schemas,
 ): Loaded<T> {
   const keys = [...records.keys(), ...torn]
   if (keys.length === 0) return nothingFor(type) as Loaded<T>
@@ -67,7 +69,7 @@ export function load<T extends AnyCrdt>(
   const start = wholes.findLast(number => isReadable(type, keyOf(number), records)) ?? 0
   const numbers = all.filter(number => number >= start)
   const marked = numbersOf(markKey(of, ''), keys)
-  const loading: Loading<T> = { version: emptyDelta(type), found: [], damaged: [], kept: [], useless: [] }
+  const loading: Loading<T> = { version: emptyDelta(type), schemas, found: [], damaged: [], kept: [], useless: [] }
   const first = numbers.filter(number => !marked.includes(number))
   const last = numbers.filter(number => marked.includes(number))
   for (const some of [first, last]) readAll(type, of, some, keyOf, records, loading)
@@ -116,7 +118,7 @@ function readAll<T extends AnyCrdt>(
     else if (bytes === undefined) damaged.push(key)
     else if (isCausal && damaged.length > 0) useless.push(key)
     else {
-      const delta = read(type, key, bytes)
+      const delta = read(type, key, bytes, loading.schemas)
       if (delta === 'damaged') damaged.push(key)
       else if (delta === 'kept') kept.push(number)
       else {
@@ -148,14 +150,23 @@ export function numbersOf(prefix: string, keys: readonly string[]): readonly num
 /** What was taken in is read again, however large it has become: limits are for what comes from others. */
 export const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
 
-function read<T extends AnyCrdt>(type: T, key: string, bytes: Uint8Array): Delta<T> | 'damaged' | 'kept' {
+function read<T extends AnyCrdt>(
+  type: T,
+  key: string,
+  bytes: Uint8Array,
+  schemas?: Schemas,
+): Delta<T> | 'damaged' | 'kept' {
   try {
-    return decode(type, bytes, noLimits)
+    return decode(type, bytes, { ...noLimits, schemas })
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
     const { code, message } = error
     invariant(code !== 'type', 'schema', () => {
-      return `The record ${key} on disk is of another type. ${message} Open it with the schema that wrote it, or give a changed datum a new name.`
+      return `The record ${key} on disk is of another type. ${message} Declare the change with evolve(previousSchema, …) of meldkit/schema, or give the changed field a new name. Nothing was written.`
+    })
+    // Without this record, the other fields in it would show as empty.
+    invariant(code !== 'upgrade' || schemas === undefined, 'schema', () => {
+      return `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. Keep it in the schema, or remove it with evolve(previousSchema, …) and removed() of meldkit/schema. Nothing was written.`
     })
     // What is whole was written so. Even if a mistake of this program is why it cannot be read, a later one can.
     return code === 'version' || isWhole(bytes) ? 'kept' : 'damaged'

@@ -17,6 +17,8 @@ import type { ClassMessage, DataClass, ReplicatedMessage } from '../node-message
 import { classes } from '../node-message'
 import type { Gained, Part, StepContext, Taken } from '../part'
 import type { Replicated } from '../rebase/rebase'
+import { refuseMovedFields } from '../schema/moved-fields'
+import { schemasOf } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
 import type { MachineName } from './class-data'
@@ -88,6 +90,7 @@ function start(context: StepContext, settings: Replicated, event: NodeStart): vo
     restoreForMembers(context, settings, of)
     loadAside(context, settings[of], records)
   }
+  refuseMovedFields(context, { eventual: settings.eventual.type, causal: settings.causal.type }, event)
   findWriters(context, event)
 }
 
@@ -208,7 +211,8 @@ function receiveSync(
   const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type) : noMemory
   const time = hasData ? timeSpan(context.clock, context.moment) : undefined
   const { wallMs, monotonicMs, random } = context.moment
-  const told = { kind: 'message', from, message, elsewhere, room, time, wallMs, monotonicMs, random } as const
+  const schemas = hasData ? schemasOf(context, from) : undefined
+  const told = { kind: 'message', from, message, elsewhere, room, schemas, time, wallMs, monotonicMs, random } as const
   if (copy === undefined) hear(context, part, told)
   else settings.rebase().tellCopy(context, settings, copy, told)
 }

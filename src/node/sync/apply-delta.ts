@@ -1,6 +1,7 @@
 /**
  * Applies a peer's delta: decodes it, filters it and joins it with the replica. Nothing changes if a check fails.
  */
+
 import { contextsDisjoint, highestOf } from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
@@ -9,7 +10,7 @@ import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, type Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { type Brief, deltaOfBrief } from './brief'
+import { type Brief, deltaOfBrief, withWritersHash } from './brief'
 import { type Filtered, filterChange } from './change-filter'
 import { limitsOf } from './decode-limit'
 import type { Context } from './extensions'
@@ -39,10 +40,23 @@ export function applyBytes<T extends AnyCrdt>(
   bytes: Uint8Array,
   brief?: Brief,
 ): Applied<T> {
+  const { type, room, schemas } = context
+  let isTranslated = false
+  const noting =
+    schemas &&
+    (() => {
+      isTranslated = true
+      return schemas()
+    })
+  const limits = limitsOf({ limits: context.limits, room, schemas: noting })
   return catchInvalid(() => {
-    if (brief === undefined || bytes.length > 0)
-      return applyDelta(context, state, decode(context.type, bytes, limitsOf(context)), { from, life, bytes })
-    const delta = deltaOfBrief(context.type, state.replica, brief, limitsOf(context))
+    if (brief === undefined || bytes.length > 0) {
+      const whole = decode(type, bytes, limits)
+      return applyDelta(context, state, whole, { from, life, bytes, isTranslated })
+    }
+    let delta = deltaOfBrief(type, state.replica, brief, limits)
+    if (isTranslated && delta !== undefined && 'state' in delta)
+      delta = withWritersHash(delta, state.replica, brief, limitsOf(context))
     if (delta === undefined) return { kind: 'later', note: 'change before it is missing' } as const
     return 'state' in delta
       ? applyDelta(context, state, delta, { from, life, bytes: undefined })
@@ -95,6 +109,8 @@ export interface Source {
   readonly from: string
   readonly life: SyncSession
   readonly bytes: Uint8Array | undefined
+  /** True for bytes of another schema. They are neither saved nor forwarded: only this connection describes them. */
+  readonly isTranslated?: boolean
 }
 
 /** Stores the merged replica, and adds what was new to the outbox. */
@@ -103,12 +119,12 @@ function recordJoin<T extends AnyCrdt>(
   state: SyncState<T>,
   merged: Replica<T>,
   delta: Delta<T>,
-  { from, life, bytes }: Source,
+  { from, life, bytes, isTranslated }: Source,
 ): Extract<Applied<T>, { kind: 'joined' }> {
   const before = state.replica
   const isWhole = delta.names || contextsDisjoint(delta.seen, before.seen) || isVague(type, delta, bytes)
   const added = isWhole ? delta : newsFor(type, merged, before)
-  const entry = { delta: added, bytes: isWhole ? bytes : undefined, from, life }
+  const entry = { delta: added, bytes: isWhole && !isTranslated ? bytes : undefined, from, life }
   const pushed = outboxPush(type, state.outbox, entry, before.seen)
   // Long bytes are kept for other peers: a client of one server has none.
   const outbox = state.peers.size > 1 ? pushed : { ...pushed, known: state.outbox.known }

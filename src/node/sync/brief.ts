@@ -3,6 +3,7 @@
  *
  * A peer without that change cannot decode it. It does not acknowledge, and the retry carries the full encoding.
  */
+
 import { hasSeen } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
@@ -12,7 +13,8 @@ import type { Limits } from '../../core/codec/format'
 import type { Mark } from '../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
 import type { Delta } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import { makeDelta } from '../../replica/replica'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 
 /** A change without the id of its writer, which stands beside it: a connection names it once. */
 export interface Brief {
@@ -32,7 +34,7 @@ export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined
   writer.uint(before.counter)
   writer.uint(checkOf(before))
   writeNextChange(type, writer, next, delta.state)
-  return { writer: id, bytes: writer.copy() }
+  return writer.needsForm ? undefined : { writer: id, bytes: writer.copy() }
 }
 
 /**
@@ -60,6 +62,19 @@ export function deltaOfBrief<T extends AnyCrdt>(
     if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
     return delta
   })
+}
+
+/** Corrects the hash of a brief change from another schema, by reading it once more with the sender's types. */
+export function withWritersHash<T extends AnyCrdt>(
+  delta: Delta<T>,
+  replica: Delta<T>,
+  brief: Brief,
+  limits: Limits,
+): Delta<T> | undefined {
+  const type = (limits.schemas as Schemas)().writerType()
+  if (type === undefined) return undefined
+  const { chains } = deltaOfBrief<AnyCrdt>(type, replica, brief, { ...limits, schemas: undefined }) as Delta<AnyCrdt>
+  return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, delta.stamp, delta.state)
 }
 
 /** Where the state begins in the bytes of a brief change: behind four numbers, which are others each time. */

@@ -1,10 +1,12 @@
 /**
  * Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is allocated.
  */
+
 import { show } from '../../core/base/error'
 import { withPrototype } from '../../core/base/prototype'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits, Memory, MemoryLimits } from '../../core/codec/format'
+import type { Schemas } from '../../types/contract'
 
 /** Memory that is left. */
 export interface Room {
@@ -16,13 +18,14 @@ export interface Room {
 interface Limited {
   readonly limits: Limits
   readonly room?: Room | undefined
+  readonly schemas?: Schemas | undefined
 }
 
 /** The limits for one message. */
-export function limitsOf({ limits, room }: Limited): MemoryLimits {
-  if (room === undefined) return limits
+export function limitsOf({ limits, room, schemas }: Limited): MemoryLimits {
+  if (room === undefined && schemas === undefined) return limits
   const { sizeMax, depthMax, stampMax } = limits
-  return { sizeMax, depthMax, stampMax, memory: memoryIn(room) } as MemoryLimits
+  return { sizeMax, depthMax, stampMax, schemas, memory: room && memoryIn(room) } as MemoryLimits
 }
 
 function memoryIn({ bytes, option }: Room): Memory {

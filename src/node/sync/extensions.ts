@@ -5,8 +5,9 @@
  * Only two kinds of step ask for a missing module: the `batch` timer, and a message of that module, before anything of it is applied.
  * Other steps check `isLoaded` and leave the sending to the `batch` timer.
  */
+
 import type { Moment } from '../../core/base/protocol'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { Room } from './decode-limit'
 import type { Span } from './rejection'
 import type { OutStream, SharedStream } from './stream'
@@ -97,6 +98,8 @@ export interface Context<T extends AnyCrdt> extends Required<Omit<SyncOptions<T>
   readonly elsewhere: number
   /** The memory left for the message. */
   readonly room: Room | undefined
+  /** Reads the message, if its sender has another schema. */
+  readonly schemas: Schemas | undefined
   /** The current time, if the stamps of the message are checked. */
   readonly now: Span | undefined
 }

@@ -1,6 +1,7 @@
 /**
  * The sync machine: its defaults, one step for each kind of event, and the timer for retries and heartbeats.
  */
+
 import { emptyContext, versionOf } from '../../core/clock/causal-context'
 import { matrixClock } from '../../core/clock/matrix-clock'
 import { replicaIdParts } from '../../core/clock/replica-id'
@@ -8,7 +9,7 @@ import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
 import { joinVersions } from '../../core/clock/version-vector'
 import { orderedMap } from '../../core/collections/ordered-map'
 import { deltaOf, replica } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import { announceSaved, sendDueAcks } from './acks'
 import type { Room } from './decode-limit'
 import type { Context, SyncExtensions, Times } from './extensions'
@@ -70,14 +71,15 @@ export function syncMachine<T extends AnyCrdt>(
 
 /** Returns the context for a step. The fields are written out, so that all contexts share a hidden class. */
 function contextAt<T extends AnyCrdt>(
-  context: Omit<Context<T>, 'mayLoad' | 'elsewhere' | 'room' | 'now'>,
+  context: Omit<Context<T>, 'mayLoad' | 'elsewhere' | 'room' | 'now' | 'schemas'>,
   mayLoad: boolean,
   elsewhere = 0,
   room?: Room,
   now?: Span,
+  schemas?: Schemas,
 ): Context<T> {
   const { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions } = context // biome-ignore format: one line
-  return { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions, mayLoad, elsewhere, room, now } // biome-ignore format: one line
+  return { type, delivery, isReliable, batchMs, heartbeatMs, retryMs, ackMs, outboxMax, windowBytes, messageBytes, heldBytesMax, largeEntries, limits, canApply, judge, fits, clockAheadMs, extensions, mayLoad, elsewhere, room, now, schemas } // biome-ignore format: one line
 }
 
 type EventOf<T extends AnyCrdt, Kind extends SyncEvent<T>['kind']> = Extract<SyncEvent<T>, { readonly kind: Kind }>
@@ -211,7 +213,7 @@ function onMessage<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, 
   const isTimed = options.clockAheadMs < Number.POSITIVE_INFINITY
   const now = isTimed ? (time ?? { fromMs: wallMs, toMs: wallMs }) : undefined
   // Only what brings data needs to know.
-  const context = 'bytes' in said ? contextAt(options, false, elsewhere, room, now) : options
+  const context = 'bytes' in said ? contextAt(options, false, elsewhere, room, now, event.schemas) : options
   switch (said.kind) {
     case 'hello':
       return receiveHandshake(context, state, from, said, event)

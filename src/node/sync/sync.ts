@@ -1,6 +1,7 @@
 /**
  * The public types of anti-entropy for one class of data: options, events, effects and the readable state.
  */
+
 import type { Machine } from '../../core/base/machine'
 import type { Moment } from '../../core/base/protocol'
 import type { CausalContext } from '../../core/clock/causal-context'
@@ -8,7 +9,7 @@ import type { MatrixClock } from '../../core/clock/matrix-clock'
 import type { VersionVector } from '../../core/clock/version-vector'
 import type { Limits } from '../../core/codec/format'
 import type { Delta, Replica } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { Room } from './decode-limit'
 import type { Barred, Copied, Rejected, Rejection, Span } from './rejection'
 import type { SyncMessage, SyncSession } from './sync-message'
@@ -100,6 +101,8 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly elsewhere?: number | undefined
         /** The memory that is left for this message; any if left out. @internal */
         readonly room?: Room | undefined
+        /** Reads the bytes of the sender, if it has another schema. @internal */
+        readonly schemas?: Schemas | undefined
       }
     | { readonly kind: 'timer'; readonly timer: string }
     | { readonly kind: 'members'; readonly members: readonly string[]; readonly epoch: number }

@@ -105,7 +105,7 @@ class PeerEvents implements LinkEvents {
     this.parts.rights.follow(peer)
     if ((this.hiddenFrom?.get(peer.name) ?? '') === hiddenOf(peer, this.parts.plan).join('\n')) return
     // The two synchronize other fields from now on.
-    this.instance.shell.push({ kind: 'disconnected', peer: peer.name })
+    this.instance.shell.push({ kind: 'disconnected', peer: peer.name, isRenewed: true })
     this.meet(peer)
   }
 

@@ -130,15 +130,15 @@ function receivePartProgress<T extends AnyCrdt>(
 }
 
 /** Returns the decoding limits, less the memory that unfinished transfers take. O(peers + what is new). */
-export function transferLimits({ limits, room }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
-  if (room === undefined) return limits
+export function transferLimits({ limits, room, schemas }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
+  if (room === undefined) return limitsOf({ limits, schemas })
   let { bytes } = room
   for (const { incoming, transfer } of peers.values()) {
     if (incoming !== undefined) bytes -= heapSize(incoming.assembly.version.state)
     if (transfer?.kind === 'ranges')
       bytes -= Math.max(0, heapSize(transfer.asker.state) - heapSize(transfer.asker.own.state))
   }
-  return limitsOf({ limits, room: { ...room, bytes } })
+  return limitsOf({ limits, schemas, room: { ...room, bytes } })
 }
 
 /** Records the result of a complete transfer, which covers the peer's outbox before `upTo`. */

@@ -1,0 +1,47 @@
+/**
+ * Rejects a schema that looks for the stored data of a field under another guarantee or group, where it would show as empty.
+ */
+
+import { invariant, show } from '../../core/base/error'
+import { carriedIn } from '../../types/carried'
+import type { StructState } from '../../types/struct'
+import { declaredField } from '../../types/struct'
+import type { NodeStart } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { NodeOptions } from '../node-state'
+import type { StepContext } from '../part'
+import { parseDescription } from './description'
+
+/**
+ * Checks a node that has just read its records.
+ *
+ * @throws InvariantError `schema`
+ */
+export function refuseMovedFields(
+  context: StepContext,
+  types: Pick<NodeOptions, DataClass>,
+  { records }: NodeStart,
+): void {
+  const { schema } = context
+  if (schema === undefined || records.size === 0 || schema.stored.includes(schema.own.text)) return
+  const earlier = schema.stored.flatMap(text => parseDescription(text)?.fields ?? [])
+  const hasData = (name: string, home: string): boolean => {
+    if (home !== 'eventual' && home !== 'causal') return records.has(home)
+    const state = context[home].sync.replica.state as StructState
+    const own = declaredField(types[home], name)
+    return own ? state[own.at] !== own.type.bottom : carriedIn(types[home], state).some(field => field.name === name)
+  }
+  for (const [name, , home] of schema.own.description.fields) {
+    const homes = earlier.flatMap(field => (field[0] === name ? [field[2]] : []))
+    // Storages of 4cafbd4 have no descriptions, and that release let a field start over elsewhere.
+    if (homes.length === 0 ? hasData(name, home) : homes.includes(home)) continue
+    const old = [...homes, 'eventual', 'causal', `strong/${name}`, `quorum/${name}`].find(
+      other => other !== home && hasData(name, other),
+    )
+    const text = (of = ''): string =>
+      of.replace(/\/(.*)/s, (_, key) => (key === name ? '' : ` in the group ${show(key)}`))
+    invariant(old === undefined, 'schema', () => {
+      return `Schema: ${show(name)} is stored as ${text(old)}, and declared as ${text(home)}. Declare the change with evolve() of meldkit/schema, or give the new field a new name. Nothing was written.`
+    })
+  }
+}

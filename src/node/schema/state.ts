@@ -1,0 +1,45 @@
+/**
+ * What a node knows about the versions of its schema.
+ */
+import type { Champ } from '../../core/collections/champ'
+import { champGet } from '../../core/collections/champ'
+import type { Schemas } from '../../types/contract'
+import type { Translator } from '../../types/versions/version-reader'
+import type { Description } from './description'
+
+/** A version of the schema, and how to read its bytes. */
+export interface KnownVersion {
+  readonly text: string
+  readonly description: Description
+  readonly schemas: Schemas
+}
+
+/** A connected peer. */
+export interface PeerVersion {
+  /** The fields that are not shared with it, and not named to it. */
+  readonly hidden: readonly string[]
+  /** Undefined until it is announced. Release 4cafbd4 announces nothing. */
+  readonly version: KnownVersion | undefined
+}
+
+export interface SchemaState {
+  readonly own: KnownVersion
+  /** The versions that have opened the storage, oldest first. */
+  readonly stored: readonly string[]
+  /** Reads what those versions wrote. */
+  readonly ofDisk: Schemas
+  /** Reads what a peer sends that has announced nothing. */
+  readonly ofSilent: Schemas
+  readonly peers: Champ<string, PeerVersion>
+  /** Throws while its code is not loaded. */
+  readonly translator: () => Translator
+}
+
+/** Returns the `schemas` option for decoding the bytes of a peer, or those of the own storage. */
+export function schemasOf(
+  { schema }: { readonly schema: SchemaState | undefined },
+  peer?: string,
+): Schemas | undefined {
+  if (schema === undefined || peer === undefined) return schema?.ofDisk
+  return champGet(schema.peers, peer)?.version?.schemas ?? schema.ofSilent
+}

@@ -1,0 +1,89 @@
+/**
+ * Reports which peers have another version of the schema, and what is kept for them.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { sortedEntries } from '../../core/collections/champ'
+import { carriedIn } from '../../types/carried'
+import { layoutOf } from '../../types/layout'
+import type { StructState } from '../../types/struct'
+import type { Translator } from '../../types/versions/version-reader'
+import type { DataClass } from '../node-message'
+import type { NodeOptions, NodeState } from '../node-state'
+import { hasMoreFields, layoutOfAll, withoutNames } from './description'
+import type { PeerVersion, SchemaState } from './state'
+
+/** The schema versions around a store. */
+export interface SchemaStatus {
+  /** The number of `evolve` calls behind this store's schema. */
+  readonly version: number
+  /** The connected peers that still run an older schema. */
+  readonly olderWriters: readonly string[]
+  /** The connected peers that run a newer schema. An application may offer to reload. */
+  readonly newerWriters: readonly string[]
+  /** The fields that a connected peer has under another guarantee or type, so that they are not shared with it. */
+  readonly conflicts: readonly string[]
+  /** About how many bytes of memory the eventual and causal data takes that this schema does not declare. */
+  readonly unknownBytes: number
+  /** The same by top-level field. Unknown fields inside records count for the field that contains them. */
+  readonly unknownFields: { readonly [name: string]: number }
+}
+
+interface Comparison {
+  /** Below 0 if the peer is older. */
+  readonly order: number
+  readonly conflicts: readonly string[]
+}
+
+/** Versions are ordered by their number, else by when they first opened this storage, else by who has more fields. */
+function compare({ own, stored }: SchemaState, { hidden, version }: PeerVersion): Comparison {
+  if (version === undefined) return { order: -own.description.version, conflicts: [] }
+  const [ours, theirs] = [withoutNames(own.description, hidden), withoutNames(version.description, hidden)]
+  const history = [...stored, own.text]
+  const byStorage = history.includes(version.text) ? history.indexOf(version.text) - history.indexOf(own.text) : 0
+  const [a, b] = [layoutOfAll(ours), layoutOfAll(theirs)]
+  const byFields = hasMoreFields(a, b) ? -1 : Number(hasMoreFields(b, a))
+  const conflicts = ours.fields.filter(([name, [outline], home]) =>
+    theirs.fields.some(other => other[0] === name && (other[1][0] !== outline || other[2] !== home)),
+  )
+  return { order: theirs.version - ours.version || byStorage || byFields, conflicts: conflicts.map(([name]) => name) }
+}
+
+const comparisons = /* @__PURE__ */ memoByIdentity((_: PeerVersion): { made?: Comparison } => ({}))
+
+const peersOf = /* @__PURE__ */ memoByIdentity((schema: SchemaState) => {
+  const others = sortedEntries(schema.peers)
+    .filter(([, { version }]) => version !== schema.own)
+    .map(([name, peer]) => ({ name, ...(comparisons(peer).made ??= compare(schema, peer)) }))
+  return {
+    version: schema.own.description.version,
+    olderWriters: others.filter(({ order }) => order < 0).map(({ name }) => name),
+    newerWriters: others.filter(({ order }) => order > 0).map(({ name }) => name),
+    conflicts: [...new Set(others.flatMap(({ conflicts }) => conflicts))].sort(),
+  }
+})
+
+/** @param translator undefined if nothing can be carried. */
+export function schemaStatus(
+  node: NodeState,
+  types: Pick<NodeOptions, DataClass>,
+  translator: Translator | undefined,
+): SchemaStatus {
+  const sizes = new Map<string, number>()
+  const count = (name: string, part: unknown): void => {
+    const bytes = translator?.carriedSize(part) ?? 0
+    if (bytes > 0) sizes.set(name, (sizes.get(name) ?? 0) + bytes)
+  }
+  for (const of of ['eventual', 'causal'] as const) {
+    const state = node[of].sync.replica.state as StructState
+    for (const field of carriedIn(types[of], state)) count(field.name, field)
+    types[of].children.forEach(([name, type], at) => {
+      if (layoutOf(type)[1] !== undefined) count(name, state[at])
+    })
+  }
+  return {
+    ...peersOf(node.schema as SchemaState),
+    unknownBytes: [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0),
+    unknownFields: Object.fromEntries(sizes),
+  }
+}

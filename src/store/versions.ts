@@ -1,0 +1,41 @@
+/**
+ * The schema versions of a store: describes its own, and loads the code that reads the others.
+ */
+
+import { memoByIdentity } from '../core/base/memo'
+import type { DescribedField, Description } from '../node/schema/description'
+import { layoutOf } from '../types/layout'
+import type { Translator } from '../types/versions/version-reader'
+import { features } from './features'
+import type { LocalField, Plan } from './plan'
+import type { Clock } from './platform'
+
+/** What all stores with one plan share. */
+interface Versions {
+  readonly description: Description
+  /** @throws NotLoadedError */
+  readonly translator: () => Translator
+  /** Returns the translator if it was ever needed. Until then no store with this plan carries anything. */
+  readonly usedTranslator: () => Translator | undefined
+}
+
+export const versionsOf: (plan: Plan) => Versions = /* @__PURE__ */ memoByIdentity((plan: Plan): Versions => {
+  const fields = plan.fields.map((field): DescribedField => {
+    const home = 'of' in field ? (field as LocalField).of : `${field.datum.guarantee}/${field.key}`
+    return [field.name, layoutOf(field.type), home]
+  })
+  let translator: Translator | undefined
+  return {
+    description: { version: 0, fields: fields.sort(([a], [b]) => (a < b ? -1 : 1)) },
+    translator: () => (translator ??= features.translator.get().translatorOf(plan.fields.map(({ type }) => type))),
+    usedTranslator: () => translator,
+  }
+})
+
+const prefetchMs = 10_000
+
+/** Loads the translator once the page is quiet. When the next version is released, this build's chunks may be gone from the server. */
+export function prefetchTranslator(clock: Clock): void {
+  // A failure is reported when the code is needed.
+  if (!features.translator.isLoaded()) clock.after(prefetchMs, () => features.translator.load().catch(() => {}), false)
+}

@@ -1,0 +1,78 @@
+/**
+ * Writes the named form: bytes that describe their own fields, and are equal in all versions of a program.
+ *
+ * It starts like an `openStruct` with one field, {@link namedMark}, so releases that cannot read it ask for an upgrade. The outline of the type
+ * and the state follow. Each record is a list of its non-empty fields, ascending by name and outline. A field starts with a number: 0 if its name
+ * and outline follow, 1 for the same if the writer has two types under that name, else 2 + its index in the order of first use.
+ */
+
+import { memoByIdentity } from '../core/base/memo'
+import type { Writer } from '../core/codec/format'
+import { type CarriedField, carriedIn, compareFields } from './carried'
+import type { AnyCrdt } from './contract'
+import { outlineOf } from './layout'
+import type { ProductState } from './product'
+
+/** The name of a field that no program has. */
+export const namedMark = '\u0001'
+
+/** Returns a descriptor that writes the named form, for `encode`. It is of no use for anything else. */
+export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdentity(
+  (type: AnyCrdt): AnyCrdt => ({
+    ...type,
+    tag: 'openStruct',
+    version: 1,
+    isOpen: true,
+    write(writer, state) {
+      const start = writer.offset?.() ?? 0
+      writer.beginList(1)
+      writer.beginTuple()
+      writer.key(namedMark, undefined)
+      writer.value(outlineOf(type))
+      writer.fieldIndex = new Map()
+      type.write(writer, state)
+      writer.fieldIndex = undefined
+      writer.end()
+      writer.end()
+      // Every reader of this form also reads bytes among values.
+      writer.markBytes?.(start, [])
+    },
+  }),
+)
+
+/**
+ * Writes a record by name, if the writer asks for that or the state carries fields. Returns false if it must be written by position.
+ *
+ * Names amid positions are fine for hashes and sizes, but cannot be read back: `needsForm` tells encoders to start over.
+ */
+export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState): boolean {
+  const { fieldIndex: index } = writer
+  const { children } = record
+  if (index === undefined && state.length === children.length) return false
+  if (index === undefined) writer.needsForm = namedForm
+  const carried = carriedIn(record, state)
+  const fields: CarriedField[] = [...carried]
+  children.forEach(([name, type], i) => {
+    if (state[i] !== type.bottom) fields.push({ name, type, state: state[i] })
+  })
+  if (carried.length > 0) fields.sort(compareFields)
+  writer.list(fields, ({ name, type, state: part }, i) => {
+    const isShared =
+      fields[i - 1]?.name === name ||
+      fields[i + 1]?.name === name ||
+      (carried.length > 0 && children.some(own => own[0] === name && own[1] !== type))
+    const outline = outlineOf(type)
+    const key = `${isShared ? 1 : 0}${name.length} ${name}${outline}`
+    const known = index?.get(key)
+    writer.beginTuple()
+    writer.uint(known ?? (isShared ? 1 : 0))
+    if (known === undefined) {
+      index?.set(key, 2 + index.size)
+      writer.value(name)
+      writer.value(outline)
+    }
+    type.write(writer, part)
+    writer.end()
+  })
+  return true
+}

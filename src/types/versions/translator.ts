@@ -1,0 +1,109 @@
+/**
+ * Reads the positional bytes of other versions, and supplies the types of carried fields.
+ */
+
+import { show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import type { Reader } from '../../core/codec/format'
+import type { CarriedField } from '../carried'
+import { carriedField, withCarried } from '../carried'
+import type { AnyCrdt } from '../contract'
+import type { FieldLayout, Layout } from '../layout'
+import { layoutOf, outlineOf, recordDepthMax } from '../layout'
+import { shapeOf } from '../shape'
+import type { StructState } from '../struct'
+import { declaredField, openStruct, readOpen, refuseUnknown, struct } from '../struct'
+import { carriedSize } from './carried-size'
+import { commonLeaves, rebuild } from './catalog'
+import { commonLayouts, knownLayouts, narrowerLayouts } from './identities'
+import type { Translator } from './version-reader'
+import { carriedBytes, refuseType } from './version-reader'
+
+/** Peers choose outlines, and carriers are never dropped. Beyond this number only short ones are made, of which there are few. */
+const carriersMax = 1024
+
+/** @param types those of this program and of its earlier versions. They supply custom types, and layouts that were never recorded. */
+export function translatorOf(types: readonly AnyCrdt[]): Translator {
+  const withInner = (type: AnyCrdt): readonly AnyCrdt[] => [
+    type,
+    ...type.children.flatMap(([, child]) => withInner(child)),
+  ]
+  const declared = new Map(types.flatMap(withInner).map(type => [shapeOf(type), type]))
+  const declaredLayouts = types.map(layoutOf)
+  const leafOf = (shape: string): AnyCrdt | undefined => commonLeaves().get(shape) ?? declared.get(shape)
+  const carriers = new Map<string, AnyCrdt>()
+
+  function carrierOf(outline: string): AnyCrdt | undefined {
+    const known = carriers.get(outline)
+    if (known !== undefined || (carriers.size >= carriersMax && !/^\w+(\(\w+\))?$/.test(outline))) return known
+    const made = rebuild(outline, leafOf)
+    if (made === undefined || outlineOf(made) !== outline) return undefined
+    carriers.set(outline, made)
+    return made
+  }
+
+  const typeOf = memoByIdentity(([outline, fields, isOpen]: Layout): AnyCrdt | undefined => {
+    if (fields === undefined) return rebuild(outline, leafOf)
+    const children = fields.map(([name, layout]) => [name, typeOf(layout)]).filter(([, type]) => type !== undefined)
+    if (isOpen !== true && children.length < fields.length) return undefined
+    return rebuild(outline, () => (isOpen === true ? openStruct : struct)(Object.fromEntries(children)))
+  })
+
+  /** Open records nest without a layout, so each reader's depth is counted. */
+  const depths = new WeakMap<Reader, number>()
+
+  /** Reads what was written with `layout` as a state of `type`, which has the same outline. */
+  function readAs(type: AnyCrdt, [, fields, isOpen]: Layout, reader: Reader): unknown {
+    const outer = reader.readRecord
+    const readRecord = (record: AnyCrdt): StructState => {
+      const depth = depths.get(reader) ?? 0
+      if (depth >= recordDepthMax) reader.refuse(`at most ${recordDepthMax} nested records`, depth + 1, 'limit')
+      depths.set(reader, depth + 1)
+      reader.readRecord = undefined
+      try {
+        return fields === undefined || isOpen === true ? readOpen(record, reader) : readClosed(record, fields, reader)
+      } finally {
+        depths.set(reader, depth)
+        reader.readRecord = readRecord
+      }
+    }
+    reader.readRecord = layoutOf(type)[1] && readRecord
+    const state: unknown = type.read(reader)
+    reader.readRecord = outer
+    return state
+  }
+
+  function readClosed(record: AnyCrdt, fields: readonly FieldLayout[], reader: Reader): StructState {
+    const state = (record.bottom as StructState).slice()
+    const carried: CarriedField[] = []
+    for (const [name, layout] of fields) {
+      const own = declaredField(record, name)
+      const isOwn = own !== undefined && outlineOf(own.type) === layout[0]
+      const type = isOwn ? own.type : (carrierOf(layout[0]) ?? refuseUnknown(reader, name))
+      // Also for empty fields: an empty `struct` takes no bytes, so the message does not bound the work.
+      if (!isOwn) reader.memory?.take(carriedBytes)
+      const part = readAs(type, layout, reader)
+      if (part === type.bottom) continue
+      if (isOwn) state[own.at] = part
+      else if (own === undefined) carried.push(carriedField({ name, type }, part))
+      else refuseType(reader, `the field ${show(name)}`, own.type, layout[0])
+    }
+    return withCarried(record, state, carried.slice())
+  }
+
+  return {
+    carrierOf,
+    typeOf,
+    carriedSize,
+    fieldReader(layouts, own, identity) {
+      const layout =
+        knownLayouts(layouts).get(identity) ??
+        knownLayouts(declaredLayouts).get(identity) ??
+        commonLayouts().get(identity) ??
+        (own && narrowerLayouts(own).get(identity))
+      const type = layout && (own ?? carrierOf(layout[0]))
+      if (type === undefined || outlineOf(type) !== layout?.[0]) return undefined
+      return { type, read: reader => readAs(type, layout, reader) }
+    },
+  }
+}

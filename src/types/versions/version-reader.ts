@@ -1,0 +1,113 @@
+/**
+ * Reads the bytes of other versions of a program. The named form with declared fields needs nothing more; all else needs a translator.
+ */
+
+import { show } from '../../core/base/error'
+import type { Reader } from '../../core/codec/format'
+import { hashKey } from '../../core/collections/key'
+import { type CarriedField, carriedField, compareFields, type FieldKey, withCarried } from '../carried'
+import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'
+import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../layout'
+import { namedMark } from '../named-fields'
+import { declaredField, readOpen, refuseUnknown, type StructState } from '../struct'
+
+/**
+ * Returns the `schemas` option of `decode`.
+ *
+ * @param layouts of the types that may have written the bytes, or of open records around them.
+ * @param translator may throw while its code is not loaded.
+ * @param isStrict refuses named data of a declared field with another type. Otherwise it is carried: a peer may only be forwarding it.
+ */
+export function schemasWith(layouts: readonly Layout[], translator: () => Translator, isStrict = true): Schemas {
+  const versions: VersionReader = {
+    readNamed: (type, reader) => readNamed(type, reader, translator, isStrict),
+    fieldReader: (own, identity) => translator().fieldReader(layouts, own, identity),
+    typeReader(own, fingerprint) {
+      const read = (reader: Reader): unknown => {
+        if (outlineOf(own) === recordOutline) return readOpen(own, reader)
+        if (reader.uint() !== 1 || reader.key(undefined) !== namedMark)
+          refuseType(reader, 'the data', own, recordOutline)
+        return versions.readNamed(own, reader)
+      }
+      return fingerprint === hashKey(recordOutline, 0) >>> 0 ? { read } : versions.fieldReader(own, fingerprint >>> 4)
+    },
+    writerType: () => layouts[0] && translator().typeOf(layouts[0]),
+  }
+  return () => versions
+}
+
+/** Throws for data of another type. */
+export function refuseType(reader: Reader, what: string, own: AnyCrdt, outline: string): never {
+  return reader.refuse(`${what} to be of the type ${outlineText(outlineOf(own))}`, outlineText(outline), 'type')
+}
+
+/** A field as the named form introduces it. */
+interface Introduced {
+  readonly name: string
+  readonly outline: string
+  readonly isShared: boolean
+}
+
+/** About what a carried field takes in memory, besides its state. */
+export const carriedBytes = 96
+
+function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, isStrict: boolean): unknown {
+  const start = reader.offset?.() ?? 0
+  const introduced: Introduced[] = []
+  let depth = 0
+  function readName(): string {
+    const text = reader.value()
+    return isFieldName(text) ? text : reader.refuse('the name of a field or a type', text)
+  }
+  function nextField(): Introduced {
+    const number = reader.uint()
+    if (number < 2) introduced.push({ name: readName(), outline: readName(), isShared: number === 1 })
+    return introduced.at(number < 2 ? -1 : number - 2) ?? reader.refuse('a field that was named before', number)
+  }
+  function carrier({ name, outline, isShared }: Introduced, own: AnyCrdt | undefined): AnyCrdt {
+    if (own !== undefined && isStrict && !isShared) refuseType(reader, `the field ${show(name)}`, own, outline)
+    reader.memory?.take(carriedBytes)
+    return translator().carrierOf(outline) ?? refuseUnknown(reader, name)
+  }
+  function readRecord(record: AnyCrdt): StructState {
+    if (++depth > recordDepthMax) reader.refuse(`at most ${recordDepthMax} nested records`, depth, 'limit')
+    const state = (record.bottom as StructState).slice()
+    const carried: CarriedField[] = []
+    let last: FieldKey | undefined
+    reader.list(() => {
+      const field = nextField()
+      const { name } = field
+      const own = declaredField(record, name)
+      const isOwn = own !== undefined && outlineOf(own.type) === field.outline
+      const key = { name, type: isOwn ? own.type : carrier(field, own?.type) }
+      if (depth === 1) reader.memory?.field(name)
+      const part: unknown = key.type.read(reader)
+      if (part === key.type.bottom || (last !== undefined && compareFields(last, key) >= 0))
+        reader.refuse('fields that hold something, in ascending order', name, 'non-canonical')
+      if (isOwn) state[own.at] = part
+      else carried.push(carriedField(key, part))
+      last = key
+    })
+    depth--
+    return withCarried(record, state, carried.slice())
+  }
+  const outline = readName()
+  if (outline !== outlineOf(root)) refuseType(reader, 'the data', root, outline)
+  reader.readRecord = readRecord
+  const state: unknown = root.read(reader)
+  reader.readRecord = undefined
+  reader.takeBytes?.(start)
+  return state
+}
+
+/** What a program knows about the types of its other versions. */
+export interface Translator {
+  /** Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is not known. */
+  carrierOf(outline: string): AnyCrdt | undefined
+  /** See `VersionReader`. */
+  fieldReader(layouts: readonly Layout[], own: AnyCrdt | undefined, identity: number): FieldReader | undefined
+  /** Rebuilds a type with all its fields. Open records lack those of unknown custom types. */
+  typeOf(layout: Layout): AnyCrdt | undefined
+  /** Returns the memory that the carried fields inside a state take. */
+  carriedSize(state: unknown): number
+}
