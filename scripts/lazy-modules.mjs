@@ -11,8 +11,8 @@ const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map
 
 /** Returns the text and the parameters of each lazy module, by its source. `published` are the statements that entry points need. */
 export function lazyModules(sources, { statements, declared, exportsOf }, open, published) {
-  // Symbols, maps and sets are small, so published ones are passed too.
-  const isPassed = ({ text }) => hasIdentity.test(text) && !/^var \w+ = class\b/.test(text)
+  // Published symbols, maps, sets and classes are passed too, if they need no other code.
+  const isPassed = statement => hasIdentity.test(statement.text) && reach([statement]).size === 1
   const kernel = reach([open, ...[...published].filter(isPassed)])
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))

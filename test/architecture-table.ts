@@ -69,7 +69,14 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: ['core/base', 'core/collections', 'types/contract', 'types/champ-view', 'replica'],
   },
   quorum: { holds: 'quorum arithmetic and protocols', mayImport: toClock },
-  'node/sync': { holds: 'anti-entropy as a machine', mayImport: [...toContract, 'types/shape', 'replica'] },
+  'node/sync': {
+    holds: 'anti-entropy as a machine',
+    mayImport: [
+      ...toContract,
+      ...['carried', 'layout', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
+      'replica',
+    ],
+  },
   declarations: {
     holds: 'what a schema is made of',
     also: /^guarantees\/(catalog|facts|schema|receipt-level|[^/]+\/(declaration|token|level))$/,

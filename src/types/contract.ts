@@ -105,6 +105,8 @@ export type Schemas = () => VersionReader
 
 /** Reads the bytes of other versions. Its functions may throw while code is not loaded. @internal */
 export interface VersionReader {
+  /** Returns the type that carries fields with this outline; undefined for an unknown custom type. */
+  readonly carrierOf: (outline: string) => AnyCrdt | undefined
   /** Reads the named form after its mark. */
   readNamed(type: AnyCrdt, reader: Reader): unknown
   /**

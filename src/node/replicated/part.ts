@@ -18,7 +18,7 @@ import { classes } from '../node-message'
 import type { Gained, Part, StepContext, Taken } from '../part'
 import type { Replicated } from '../rebase/rebase'
 import { refuseMovedFields } from '../schema/moved-fields'
-import { schemasOf } from '../schema/state'
+import { schemasOf, versionOfPeer } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
 import type { MachineName } from './class-data'
@@ -212,7 +212,20 @@ function receiveSync(
   const time = hasData ? timeSpan(context.clock, context.moment) : undefined
   const { wallMs, monotonicMs, random } = context.moment
   const schemas = hasData ? schemasOf(context, from) : undefined
-  const told = { kind: 'message', from, message, elsewhere, room, schemas, time, wallMs, monotonicMs, random } as const
+  const readsNames = message.kind === 'hello' && versionOfPeer(context, from) !== undefined
+  const told = {
+    kind: 'message',
+    from,
+    message,
+    elsewhere,
+    room,
+    schemas,
+    readsNames,
+    time,
+    wallMs,
+    monotonicMs,
+    random,
+  } as const
   if (copy === undefined) hear(context, part, told)
   else settings.rebase().tellCopy(context, settings, copy, told)
 }

@@ -35,11 +35,16 @@ export interface SchemaState {
   readonly translator: () => Translator
 }
 
+interface WithSchema {
+  readonly schema: SchemaState | undefined
+}
+
+/** Returns the version that a peer has announced. */
+export function versionOfPeer({ schema }: WithSchema, peer: string): KnownVersion | undefined {
+  return schema && champGet(schema.peers, peer)?.version
+}
+
 /** Returns the `schemas` option for decoding the bytes of a peer, or those of the own storage. */
-export function schemasOf(
-  { schema }: { readonly schema: SchemaState | undefined },
-  peer?: string,
-): Schemas | undefined {
-  if (schema === undefined || peer === undefined) return schema?.ofDisk
-  return champGet(schema.peers, peer)?.version?.schemas ?? schema.ofSilent
+export function schemasOf(node: WithSchema, peer?: string): Schemas | undefined {
+  return peer === undefined ? node.schema?.ofDisk : (versionOfPeer(node, peer)?.schemas ?? node.schema?.ofSilent)
 }

@@ -142,7 +142,7 @@ function recordJoin<T extends AnyCrdt>(
  */
 function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean {
   if (bytes === undefined || bytes.length > vagueBytesMax) return false
-  return placesOf(type).some(place => place.type.kind === 'lattice' && place.get(state) !== place.type.bottom)
+  return placesOf(type, state).some(place => place.type.kind === 'lattice' && place.get(state) !== place.type.bottom)
 }
 
 const vagueBytesMax = 16_384

@@ -64,9 +64,9 @@ export function receiveHandshake<T extends AnyCrdt>(
   state: SyncState<T>,
   name: string,
   hello: Hello,
-  { monotonicMs: nowMs }: Moment,
+  { monotonicMs: nowMs, readsNames = false }: Moment & { readonly readsNames?: boolean },
 ): Next<T> {
-  const before = peerOf(state, name)
+  const before = peerWith(peerOf(state, name), { readsNames })
   const isUnheard = hello.heard !== state.session
   const isMeeting = isUnheard && isHandshakeInFlight(context, before, hello, nowMs)
   const known = isMeeting

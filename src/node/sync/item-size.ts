@@ -21,7 +21,7 @@ const entriesMax = 2500
 /** Why a change cannot be sent to others: the part of it that is too large. Undefined if there is none. O(change). */
 export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageBytesDefault): string | undefined {
   if (bytesOf(type, state) <= bytesMax) return undefined
-  for (const { names, type: of, get } of placesOf(type)) {
+  for (const { names, type: of, get } of placesOf(type, state)) {
     const part = get(state)
     if (part === of.bottom) continue
     const name = names.join('.')
@@ -98,7 +98,7 @@ export function isLong(type: AnyCrdt, state: unknown): boolean {
 /** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
 export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
-  for (const { type: of, get } of placesOf(type)) {
+  for (const { type: of, get } of placesOf(type, state)) {
     if (of.isKeyed === true) entries += (get(state) as AnyChamp).size
     else entries += of.cutting?.size(get(state)) ?? 0
   }

@@ -1,8 +1,13 @@
 /**
  * Lists the leaf fields of a type: the fields of nested structs that are not structs themselves.
  */
+
 import { memoByIdentity } from '../../core/base/memo'
+import type { FieldKey } from '../../types/carried'
+import { carriedField, carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
+import { outlineOf } from '../../types/layout'
+import type { ProductState } from '../../types/product'
 import { isStruct } from '../../types/shape'
 
 /** One field of a datum, or the datum itself if it is no record. */
@@ -15,24 +20,70 @@ export interface Place {
   put(whole: unknown, part: unknown): unknown
 }
 
-/** The places of a datum, in the order in which it writes them. */
-export const placesOf: (type: AnyCrdt) => readonly Place[] = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
-  if (!isStruct(type)) return [{ names: [], type, get: whole => whole, put: (_, part) => part }] as const
-  return type.children.flatMap(([name, child], i) =>
-    placesOf(child).map(place => ({
-      names: [name, ...place.names],
-      type: place.type,
-      get: (whole: unknown) => place.get((whole as readonly unknown[])[i]),
-      put: (whole: unknown, part: unknown) =>
-        withPart(type, whole as readonly unknown[], i, place.put((whole as readonly unknown[])[i], part)),
-    })),
-  )
-})
+/**
+ * Returns the declared places of a type in the order in which it writes them, and then those that any of `states` carries.
+ * Only declared places are the same objects each time; compare others by {@link placeId}.
+ */
+export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly Place[] {
+  const declared = declaredPlaces(type)
+  if (!states.some(state => carries(type, state))) return declared
+  const carried = states.flatMap(state => pathsIn(type, state, false)).map(path => placeAlong(type, path))
+  return [...declared, ...new Map(carried.map(place => [placeId(place), place])).values()]
+}
 
-/** A record's state with one part in place of another; bottom, one object, when nothing is left. */
-function withPart(type: AnyCrdt, whole: readonly unknown[], i: number, part: unknown): readonly unknown[] {
-  if (whole[i] === part) return whole
-  const next = whole.slice()
-  next[i] = part
-  return next.every((of, j) => of === type.children[j]?.[1].bottom) ? (type.bottom as readonly unknown[]) : next
+/** Identifies a place in all versions of a schema. */
+export function placeId({ names, type }: Place): string {
+  return JSON.stringify([...names, outlineOf(type)])
+}
+
+const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly Place[] =>
+  pathsIn(type, type.bottom, true).map(path => placeAlong(type, path)),
+)
+
+function carries(type: AnyCrdt, state: unknown): boolean {
+  if (state === type.bottom || !isStruct(type)) return false
+  const parts = state as ProductState
+  return parts.length > type.children.length || type.children.some(([, child], i) => carries(child, parts[i]))
+}
+
+/** Returns the paths to all carried leaves, and with `isAll` to the declared ones too. */
+function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (readonly FieldKey[])[] {
+  if (!isStruct(type)) return isAll ? [[]] : []
+  const parts = state as ProductState
+  const under = (key: FieldKey, part: unknown, all: boolean) => pathsIn(key.type, part, all).map(path => [key, ...path])
+  return [
+    ...type.children.flatMap(([name, child], i) => under({ name, type: child }, parts[i], isAll)),
+    ...carriedIn(type, parts).flatMap(({ name, type: child, state: part }) => under({ name, type: child }, part, true)),
+  ]
+}
+
+/** Returns the place at the end of a path. A step that the type does not declare is a carried field. */
+export function placeAlong(type: AnyCrdt, [step, ...rest]: readonly FieldKey[]): Place {
+  if (step === undefined) return { names: [], type, get: whole => whole, put: (_, part) => part }
+  const at = type.children.findIndex(([name, child]) => compareFields({ name, type: child }, step) === 0)
+  const inner = placeAlong(type.children[at]?.[1] ?? step.type, rest)
+  const isStep = (field: FieldKey): boolean => compareFields(field, step) === 0
+  const get = (whole: ProductState): unknown =>
+    at >= 0 ? whole[at] : (carriedIn(type, whole).find(isStep)?.state ?? step.type.bottom)
+  return {
+    names: [step.name, ...inner.names],
+    type: inner.type,
+    get: (whole: ProductState) => inner.get(get(whole)),
+    put(whole: ProductState, part) {
+      const next = inner.put(get(whole), part)
+      if (next === get(whole)) return whole
+      const carried = carriedIn(type, whole)
+      if (at >= 0)
+        return withCarried(
+          type,
+          whole.map((old, i) => (i === at ? next : old)),
+          carried,
+        )
+      return withCarried(
+        type,
+        whole,
+        combineCarried(carried, [carriedField(step, next)], (field, old) => (isStep(field) ? next : old)),
+      )
+    },
+  }
 }

@@ -97,7 +97,7 @@ function findRejected(
     upTo = number
     isMade &&= from === undefined
     isServed &&= isServer(from)
-    for (const { names, type: of, get } of placesOf(type))
+    for (const { names, type: of, get } of placesOf(type, delta.state))
       if (get(delta.state) !== of.bottom) fields.add(names[0] ?? '')
   }
   const isMixed = !contextLeq(seen, known)

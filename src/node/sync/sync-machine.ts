@@ -66,7 +66,11 @@ export function syncMachine<T extends AnyCrdt>(
   }
   const context = contextAt<T>(all, false)
   // Of its state others see the view alone.
-  return { initial: initial(context), step: (state, event) => step(context, state as SyncState<T>, event) }
+  return {
+    initial: initial(context),
+    step: (state, event) =>
+      wake(context, state as SyncState<T>, step(context, state as SyncState<T>, event), event.monotonicMs),
+  }
 }
 
 /** Returns the context for a step. The fields are written out, so that all contexts share a hidden class. */
@@ -183,7 +187,7 @@ function onMembers<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, 
     state: stateWith(moved, { matrix: withRow(moved, state.self, epoch, state.saved) }),
     effects: [],
   }
-  if (isUnused(context)) return next
+  if (isUnused(context, state)) return next
   // Whoever is not connected is greeted when it is.
   const known = [...state.peers.keys()]
   const peers = context.isReliable ? known.filter(name => isReachable(state, name)) : new Set([...names, ...known])
@@ -254,11 +258,25 @@ function onSaved<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, ev
 }
 
 /**
- * Returns true for the causal machine of a schema without causal data. It answers handshakes but starts none. The eventual machine
+ * Returns true for the causal machine of a schema without causal fields, while it carries none. It answers handshakes but starts none. The eventual machine
  * always starts them, so that peers are known.
  */
-function isUnused<T extends AnyCrdt>({ type, delivery }: Context<T>): boolean {
-  return delivery === 'causal' && type.isOpen === true && type.children.length === 0
+function isUnused<T extends AnyCrdt>({ type, delivery }: Context<T>, state: SyncState<T>): boolean {
+  return (
+    delivery === 'causal' &&
+    type.isOpen === true &&
+    type.children.length === 0 &&
+    countReplicas(state.replica.seen) === 0
+  )
+}
+
+/** Starts the handshakes that an unused machine left out, once a step has brought its first data. */
+function wake<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, stepped: Next<T>, nowMs: number): Next<T> {
+  if (!isUnused(context, before) || isUnused(context, stepped.state)) return stepped
+  let next = stepped
+  for (const [name, { out }] of stepped.state.peers)
+    if (out === undefined) next = after(next, now => sendHandshake(now, name, nowMs))
+  return next
 }
 
 /** Sends a handshake, and resends what was in flight on the previous connection. */
@@ -268,8 +286,10 @@ function onConnected<T extends AnyCrdt>(
   event: EventOf<T, 'connected'>,
 ): Next<T> {
   const { peer: name, role, monotonicMs: nowMs } = event
-  if (name === state.self || isUnused(context)) return { state, effects: [] }
+  if (name === state.self) return { state, effects: [] }
   const peer = peerOf(state, name)
+  if (isUnused(context, state))
+    return { state: withPeer(state, name, peerWith(peer, { role, out: undefined, isLost: true })), effects: [] }
   const out = peer.out && streamWith(rewound(peer.out), { retries: 0, isStopped: false, isSlow: false })
   const greeted = sendHandshake(
     withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })),

@@ -35,6 +35,8 @@ export interface Peer extends PeerKnowledge {
   readonly query: Query | undefined
   /** Whether the network said that it cannot be reached. */
   readonly isLost: boolean
+  /** True if it reads the named form of records. */
+  readonly readsNames: boolean
   /** The time of the next acknowledgement; infinite if none is pending. */
   readonly ackDueMs: number
 }
@@ -96,8 +98,8 @@ export const sessionUnit = 2_097_152
 
 /** Returns a peer with some fields changed; written out like the state. */
 export function peerWith(peer: Peer, parts: Partial<Peer>): Peer {
-  const { seen, saved, heardMs, role, needsUpgrade, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } = peer // biome-ignore format: one line
-  return Object.assign({ seen, saved, heardMs, role, needsUpgrade, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs }, parts) // biome-ignore format: one line
+  const { seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } = peer // biome-ignore format: one line
+  return Object.assign({ seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs }, parts) // biome-ignore format: one line
 }
 
 /** Replaces the replica and the outbox. When the outbox frees memory, the replica's log is dropped too. */
@@ -128,6 +130,7 @@ export const unknownPeer: Peer = {
   heardMs: undefined,
   role: undefined,
   needsUpgrade: false,
+  readsNames: false,
   out: undefined,
   inbox: undefined,
   helloMs: Number.NEGATIVE_INFINITY,
@@ -174,8 +177,20 @@ export function withNewRow(state: SyncState<AnyCrdt>, name: string, epoch: numbe
 
 /** Updates a peer whose message has just arrived. */
 export function markActive(peer: Peer, nowMs: number, seen = peer.seen, inbox = peer.inbox, out = peer.out): Peer {
-  const { saved, role, needsUpgrade, helloMs, announcedSaved, transfer, lastTransfer, incoming, query, ackDueMs } = peer
-  return { seen, saved, heardMs: nowMs, role, needsUpgrade, out, inbox, helloMs, unanswered: 0, announcedSaved, transfer, lastTransfer, incoming, query, isLost: false, ackDueMs } // biome-ignore format: one line
+  const {
+    saved,
+    role,
+    needsUpgrade,
+    readsNames,
+    helloMs,
+    announcedSaved,
+    transfer,
+    lastTransfer,
+    incoming,
+    query,
+    ackDueMs,
+  } = peer
+  return { seen, saved, heardMs: nowMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered: 0, announcedSaved, transfer, lastTransfer, incoming, query, isLost: false, ackDueMs } // biome-ignore format: one line
 }
 
 /** Runs a second step on the state of the first, and concatenates their effects. */

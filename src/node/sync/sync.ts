@@ -103,6 +103,8 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly room?: Room | undefined
         /** Reads the bytes of the sender, if it has another schema. @internal */
         readonly schemas?: Schemas | undefined
+        /** With a handshake: true if the sender has announced its schema, and so reads the named form. @internal */
+        readonly readsNames?: boolean
       }
     | { readonly kind: 'timer'; readonly timer: string }
     | { readonly kind: 'members'; readonly members: readonly string[]; readonly epoch: number }

@@ -20,6 +20,7 @@ import { declaredField, readOpen, refuseUnknown, type StructState } from '../str
  */
 export function schemasWith(layouts: readonly Layout[], translator: () => Translator, isStrict = true): Schemas {
   const versions: VersionReader = {
+    carrierOf: outline => translator().carrierOf(outline),
     readNamed: (type, reader) => readNamed(type, reader, translator, isStrict),
     fieldReader: (own, identity) => translator().fieldReader(layouts, own, identity),
     typeReader(own, fingerprint) {

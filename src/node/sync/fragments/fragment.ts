@@ -3,6 +3,7 @@
  *
  * The head carries the causal context, and each fragment some entries. Fragments may arrive twice and in any order.
  */
+
 import { heapSize } from '../../../core/base/heap-size'
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../core/clock/causal-context'
 import { quickWriter } from '../../../core/codec/byte-writer'
@@ -14,6 +15,7 @@ import { champSlice } from '../../../core/collections/champ-part'
 import { decode, encode } from '../../../replica/encode'
 import { type Delta, makeDelta } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
+import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf } from '../item-size'
 import { placesOf } from '../leaf-fields'
@@ -70,7 +72,10 @@ export function nextFragment<T extends AnyCrdt>(
   }
   const fitting = Math.floor((entries * bytesMax) / (2 * bytes.length))
   const more = Math.max(1, Math.min(entriesMax, 2 * entries, fitting))
-  return [bytes, next.place < placesOf(type).length ? { ...fragments, ...next, entries: more } : undefined]
+  return [
+    bytes,
+    next.place < placesOf(type, fragments.version.state).length ? { ...fragments, ...next, entries: more } : undefined,
+  ]
 }
 
 /** A state that holds just the next entries, and the place behind them. A part that cannot be taken apart counts as one entry. */
@@ -78,7 +83,7 @@ function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'pla
   let part: unknown = type.bottom
   let left = at.entries
   let { place, entry, within } = at
-  for (const places = placesOf(type); place < places.length && left > 0; ) {
+  for (const places = placesOf(type, version.state); place < places.length && left > 0; ) {
     const { type: of, get, put } = places[place] as (typeof places)[number]
     const whole = get(version.state)
     const cutting = of.cutting
@@ -116,6 +121,7 @@ interface Cut {
 export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
   const writer = quickWriter()
   type.write(writer, state)
+  if (writer.needsForm) return encodeState(namedForm(type), state)
   return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
 }
 

@@ -4,12 +4,15 @@
  * A map's shape depends only on its content, so a node's fingerprint hashes its size, entries and children in order. It is cached per
  * node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones: compare only with trusted peers.
  */
+
 import { memoByIdentity } from '../../../core/base/memo'
 import { hashWriter } from '../../../core/codec/hash-writer'
 import { type AnyChamp, champNode, childAt, dataLength } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import type { AnyCrdt } from '../../../types/contract'
-import { placesOf } from '../leaf-fields'
+import { layoutOf } from '../../../types/layout'
+import { namedForm } from '../../../types/named-fields'
+import { placeId, placesOf } from '../leaf-fields'
 
 /** 64 bits as two halves. */
 export interface Fingerprint {
@@ -32,6 +35,11 @@ export interface Fingerprinter {
   node(node: AnyChamp): Fingerprint
   /** Computes those of a node from below, at most about so many entries; how many of these are left over: 0 when not done. */
   warm(node: AnyChamp, entries: number): number
+}
+
+/** Returns the descriptor that hashes and writes a place. `isNamed`: in the form that all schema versions agree on. */
+export function formOf(type: AnyCrdt, isNamed: boolean): AnyCrdt {
+  return isNamed && layoutOf(type)[1] !== undefined ? namedForm(type) : type
 }
 
 /** Finds the fingerprints of a type's states. */
@@ -80,14 +88,16 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
 })
 
 /** The fingerprint of all that a state of `type` holds. */
-export function printOf(type: AnyCrdt, state: unknown): Fingerprint {
+export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerprint {
   const writer = hashWriter(3)
-  for (const { names, type: of, get } of placesOf(type)) {
+  const places = [...placesOf(type, state)]
+  if (isNamed) places.sort((a, b) => (placeId(a) < placeId(b) ? -1 : 1))
+  for (const { names, type: of, get } of places) {
     const part = get(state)
     if (part === of.bottom) continue
     for (const name of names) writer.value(name)
-    const { low, high } =
-      of.isKeyed === true ? fingerprinterOf(of).node(part as AnyChamp) : fingerprinterOf(of).whole(part)
+    const prints = fingerprinterOf(formOf(of, isNamed))
+    const { low, high } = of.isKeyed === true ? prints.node(part as AnyChamp) : prints.whole(part)
     writer.uint(low)
     writer.uint(high)
   }
@@ -98,11 +108,11 @@ export function printOf(type: AnyCrdt, state: unknown): Fingerprint {
  * Computes the fingerprints of a state for about so many entries more; whether all are known then. So the first time, which is
  * O(n), can be spread over many steps. A part that is no map is computed at once.
  */
-export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number): boolean {
+export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number, isNamed = false): boolean {
   let left = entries
-  for (const { type: of, get } of placesOf(type)) {
+  for (const { type: of, get } of placesOf(type, state)) {
     if (of.isKeyed !== true) continue
-    left = fingerprinterOf(of).warm(get(state) as AnyChamp, left)
+    left = fingerprinterOf(formOf(of, isNamed)).warm(get(state) as AnyChamp, left)
     if (left === 0) return false
   }
   return true

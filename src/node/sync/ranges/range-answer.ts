@@ -3,19 +3,21 @@
  *
  * The caller must answer all queries of one comparison from the same version.
  */
+
 import type { Limits } from '../../../core/codec/format'
 import { type AnyChamp, champEntries, champOf } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'
 import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { type Place, placesOf } from '../leaf-fields'
+import { type Place, placeId, placesOf } from '../leaf-fields'
 import {
   type Children,
   childrenOf,
   eachChild,
   type Fingerprint,
   fingerprinterOf,
+  formOf,
   listMax,
   printOf,
   samePrint,
@@ -46,8 +48,8 @@ export function answerRanges<T extends AnyCrdt>(
   ask: Uint8Array,
   limits: Limits = {},
 ): Uint8Array {
-  const { isFirst, ranges } = decodeAsk(type, ask, limits)
-  const answer = answerWriter(type, printOf(type, version.state), version.ahead)
+  const { isFirst, isNamed, ranges } = decodeAsk(type, ask, limits, version.state)
+  const answer = answerWriter(type, printOf(type, version.state, isNamed), version.ahead, isNamed)
   if (isFirst) addUnasked(type, version.state, ranges, answer)
   let done = 0
   for (const range of ranges) {
@@ -66,13 +68,14 @@ function addUnasked(
   ranges: readonly (AskedRange | UnknownRange)[],
   answer: AnswerWriter,
 ): void {
-  for (const place of placesOf(type))
-    if (place.get(state) !== place.type.bottom && !ranges.some(range => range.place === place))
+  const asked = new Set(ranges.map(({ place }) => place && placeId(place)))
+  for (const place of placesOf(type, state))
+    if (place.get(state) !== place.type.bottom && !asked.has(placeId(place)))
       answer.add({ place, prefix: [], holds: { kind: 'want' } })
 }
 
 function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answer: AnswerWriter): void {
-  const prints = fingerprinterOf(place.type)
+  const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
   if (place.type.isKeyed !== true) {
     const mine = state === place.type.bottom ? [] : [prints.whole(state)]
     const isSame = mine.length === holds.prints.length && mine.every((print, i) => samePrint(print, holds.prints[i]))
@@ -87,7 +90,7 @@ function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answe
 }
 
 function answerChildren(place: Place, prefix: Prefix, holds: Children, node: AnyChamp, answer: AnswerWriter): void {
-  const prints = fingerprinterOf(place.type)
+  const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
   eachChild(node, prefix.length, holds, (digit, child, theirs) => {
     if (child.size === 0 ? theirs === undefined : samePrint(prints.node(child), theirs)) return
     const under = [...prefix, digit]
@@ -98,7 +101,7 @@ function answerChildren(place: Place, prefix: Prefix, holds: Children, node: Any
 }
 
 function answerList(place: Place, prefix: Prefix, { prints }: Listed, node: AnyChamp, answer: AnswerWriter): void {
-  const { entry } = fingerprinterOf(place.type)
+  const { entry } = fingerprinterOf(formOf(place.type, answer.isNamed))
   const nameOf = ({ low, high }: Fingerprint): string => `${low} ${high}`
   const lacks = new Map(prints.map((print, i) => [nameOf(print), i]))
   const more: [Scalar, unknown][] = []

@@ -7,6 +7,7 @@
  * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes, because both sides
  * already have that tree. Only one side keeps state. Answers carry entries, so a removal follows from the dots seen, not from absence.
  */
+
 import { type CausalContext, emptyContext } from '../../../core/clock/causal-context'
 import type { Limits } from '../../../core/codec/format'
 import { type AnyChamp, champEach, champEntries, champUpdate } from '../../../core/collections/champ'
@@ -16,7 +17,16 @@ import { decode } from '../../../replica/encode'
 import { type Delta, makeDelta } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { type Place, placesOf } from '../leaf-fields'
-import { childrenOf, eachChild, type Fingerprint, fingerprinterOf, listMax, printOf, samePrint } from './fingerprint'
+import {
+  childrenOf,
+  eachChild,
+  type Fingerprint,
+  fingerprinterOf,
+  formOf,
+  listMax,
+  printOf,
+  samePrint,
+} from './fingerprint'
 import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-codec'
 
 /** How many ranges one question is about at most. */
@@ -29,6 +39,8 @@ export interface RangeAsker<T extends AnyCrdt> {
   readonly type: T
   /** The version that is compared; changes made meanwhile do not matter. */
   readonly own: Delta<T>
+  /** True if the peer reads the named form, so that schema versions do not matter. */
+  readonly isNamed: boolean
   /** How many answers came. */
   readonly round: number
   /** What is to be asked about, the next question first. */
@@ -50,12 +62,13 @@ interface Range {
 }
 
 /** Begins to compare a version with another one. */
-export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>): RangeAsker<T> {
-  const pending = placesOf(type).map(place => ({ place, prefix: [] }))
+export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = false): RangeAsker<T> {
+  const pending = placesOf(type, isNamed ? own.state : type.bottom).map(place => ({ place, prefix: [] }))
   const state = own.state as State<T>
   return {
     type,
     own,
+    isNamed,
     round: 0,
     pending,
     head: undefined,
@@ -72,16 +85,17 @@ export function isAsking({ pending, head, isLost }: RangeAsker<AnyCrdt>): boolea
 }
 
 /** The question that is to be asked now; the same bytes each time. O(ranges) once the fingerprints of `own` are known. */
-export function askRanges<T extends AnyCrdt>({ type, own, round, pending }: RangeAsker<T>): Uint8Array {
+export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pending }: RangeAsker<T>): Uint8Array {
   return encodeAsk(
     type,
     round === 0,
-    pending.slice(0, rangesMax).map(range => held(range, own.state)),
+    pending.slice(0, rangesMax).map(range => held(range, own.state, isNamed)),
+    isNamed,
   )
 }
 
-function held({ place, prefix }: Range, state: unknown): AskedRange {
-  const prints = fingerprinterOf(place.type)
+function held({ place, prefix }: Range, state: unknown, isNamed: boolean): AskedRange {
+  const prints = fingerprinterOf(formOf(place.type, isNamed))
   const part = place.get(state)
   if (place.type.isKeyed !== true)
     return { place, prefix, holds: { kind: 'list', prints: part === place.type.bottom ? [] : [prints.whole(part)] } }
@@ -102,9 +116,9 @@ export function withAnswer<T extends AnyCrdt>(
   head: Uint8Array | undefined,
   limits: Limits = {},
 ): RangeAsker<T> {
-  const { type, own } = asker
+  const { type, own, isNamed } = asker
   const of = asker.head ?? decode(type, head as Uint8Array, limits)
-  const { print, ahead, done, ranges } = decodeAnswer(type, answer, of.seen, limits)
+  const { print, ahead, done, ranges } = decodeAnswer(type, answer, of.seen, limits, isNamed)
   const round = asker.round + 1
   const isLost =
     (asker.print !== undefined && !samePrint(asker.print, print)) ||
@@ -118,20 +132,20 @@ export function withAnswer<T extends AnyCrdt>(
     const part = place.get(state)
     const next =
       place.type.isKeyed === true
-        ? learnKeyed(range, part as AnyChamp, place.get(own.state) as AnyChamp, more)
+        ? learnKeyed(range, part as AnyChamp, place.get(own.state) as AnyChamp, more, isNamed)
         : learnWhole(range, part)
     state = place.put(state, next)
     if (range.holds.kind === 'want') more.push({ place, prefix })
   }
   const pending = [...more, ...asker.pending.slice(done)]
-  return { type, own, round, pending, head: of, ahead, print, state: state as State<T>, isLost }
+  return { type, own, isNamed, round, pending, head: of, ahead, print, state: state as State<T>, isLost }
 }
 
 /** The other version, once nothing is left to ask; undefined before, and when what was told does not add up to it. */
 export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | undefined {
   const { type, head, ahead, print, state } = asker
   if (asker.isLost || isAsking(asker) || head === undefined || print === undefined) return undefined
-  if (!samePrint(printOf(type, state), print)) return undefined
+  if (!samePrint(printOf(type, state, asker.isNamed), print)) return undefined
   return makeDelta<T>(false, head.seen, ahead, head.chains, head.stamp, state)
 }
 
@@ -140,7 +154,13 @@ function learnWhole({ place, holds }: AnsweredRange, part: unknown): unknown {
 }
 
 /** The other's map as far as it is known, with what one range of it holds; `own` is what was asked about. */
-function learnKeyed({ place, prefix, holds }: AnsweredRange, known: AnyChamp, own: AnyChamp, more: Range[]): AnyChamp {
+function learnKeyed(
+  { place, prefix, holds }: AnsweredRange,
+  known: AnyChamp,
+  own: AnyChamp,
+  more: Range[],
+  isNamed: boolean,
+): AnyChamp {
   const node = champUnder(own, prefix)
   switch (holds.kind) {
     case 'want':
@@ -155,7 +175,7 @@ function learnKeyed({ place, prefix, holds }: AnsweredRange, known: AnyChamp, ow
       return withEntries(lacks, holds.state as AnyChamp)
     }
     case 'children': {
-      const prints = fingerprinterOf(place.type)
+      const prints = fingerprinterOf(formOf(place.type, isNamed))
       let left = known
       eachChild(node, prefix.length, holds, (digit, child, theirs) => {
         if (theirs === undefined) left = without(left, child)

@@ -2,8 +2,10 @@
  * Encodes and decodes range queries and answers.
  *
  * A range is the entries of one field whose key hashes start with a prefix. Fields are sent with name and type, because the peer may have
- * another schema.
+ * another schema. In a named comparison the type is its outline, and records are hashed and written by name. Release 4cafbd4 knows only
+ * the other kind, in which the type is a number.
  */
+
 import type { CausalContext } from '../../../core/clock/causal-context'
 import { counterMax } from '../../../core/clock/dot'
 import { byteWriter } from '../../../core/codec/byte-writer'
@@ -11,10 +13,12 @@ import { seal, unseal } from '../../../core/codec/envelope'
 import type { Limits, Reader, Writer } from '../../../core/codec/format'
 import { readReplicaMap, writeReplicaMap } from '../../../core/codec/replica-map'
 import { popcount } from '../../../core/collections/champ'
-import type { AnyCrdt } from '../../../types/contract'
+import type { AnyCrdt, Schemas } from '../../../types/contract'
+import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
-import { type Place, placesOf } from '../leaf-fields'
+import { type Place, placeAlong, placesOf } from '../leaf-fields'
 import type { Children, Fingerprint } from './fingerprint'
+import { formOf } from './fingerprint'
 
 /** Five bits of a hash a step, from the root of a map. */
 export type Prefix = readonly number[]
@@ -60,11 +64,11 @@ export interface RangeAnswer {
 }
 
 /** The bytes of what is asked. */
-export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly AskedRange[]): Uint8Array {
+export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly AskedRange[], isNamed = false): Uint8Array {
   const writer = byteWriter()
-  writer.uint(isFirst ? 1 : 0)
+  writer.uint((isFirst ? 1 : 0) + (isNamed ? 2 : 0))
   writer.list(ranges, ({ place, prefix, holds }) => {
-    writePlace(writer, place)
+    writePlace(writer, place, isNamed)
     writePrefix(writer, prefix)
     writer.uint(holds.kind === 'children' ? 1 : 0)
     writeHeld(writer, holds)
@@ -75,28 +79,32 @@ export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly Aske
 /** What is asked, and whether it is the first that the asker asks. */
 export interface RangeAsk {
   readonly isFirst: boolean
+  readonly isNamed: boolean
   readonly ranges: readonly (AskedRange | UnknownRange)[]
 }
 
 /** What is asked. Throws as `decode`. */
-export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits): RangeAsk {
+export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, state: unknown = type.bottom): RangeAsk {
   return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
-    const isFirst = reader.uint() === 1
+    const flags = reader.uint()
+    const [isFirst, isNamed] = [flags % 2 === 1, flags >= 2]
+    const places = placesOf(type, isNamed ? state : type.bottom)
     const ranges = reader.list((): AskedRange | UnknownRange => {
-      const { names, place, number } = readPlace(type, reader)
-      if (place !== undefined && number !== typeNumber(place)) refuseType(reader, place, number)
+      const { names, place, number, outline } = readPlace(places, reader, isNamed)
+      if (!isNamed && place !== undefined && number !== typeNumber(place)) refuseType(reader, place, number)
       const prefix = readPrefix(reader)
       const holds: Children | Listed =
         reader.uint() === 1 ? readChildren(reader) : { kind: 'list', prints: reader.list(() => readPrint(reader)) }
-      return place === undefined ? { names } : { place, prefix, holds }
+      return place === undefined ? { names, outline } : { place, prefix, holds }
     })
-    return { isFirst, ranges }
+    return { isFirst, isNamed, ranges }
   })
 }
 
 /** A range of a place that is not known here. */
 export interface UnknownRange {
   readonly place?: undefined
+  readonly outline?: string | undefined
   readonly names: readonly string[]
 }
 
@@ -110,6 +118,7 @@ const bytesMark = [1, 7, 0, 0] as const
 
 /** Writes an answer range by range, so that it can be ended when it is long enough. */
 export interface AnswerWriter {
+  readonly isNamed: boolean
   /** How many bytes there are so far. */
   size(): number
   add(range: AnsweredRange | UnknownRange): void
@@ -118,32 +127,36 @@ export interface AnswerWriter {
 }
 
 /** Begins an answer. */
-export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalContext): AnswerWriter {
+export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalContext, isNamed = false): AnswerWriter {
   const writer = byteWriter()
   writePrint(writer, print)
   writeReplicaMap(writer, ahead, runs => writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end)))
   return {
+    isNamed,
     size: () => writer.done().length,
     add(range) {
       const start = writer.offset()
       writer.uint(1)
       if (range.place === undefined) {
         writer.value(range.names)
-        writer.uint(0)
+        if (isNamed) writer.value(range.outline)
+        else writer.uint(0)
         writer.uint(kinds.indexOf('unknown'))
         return
       }
       const { place, prefix, holds } = range
-      writePlace(writer, place)
+      writePlace(writer, place, isNamed)
       writer.uint(kinds.indexOf(holds.kind))
       writePrefix(writer, prefix)
       if (holds.kind === 'children') writeHeld(writer, holds)
       if (holds.kind === 'changes')
         writer.list(holds.lacks, (at, i) => writer.after((holds.lacks[i - 1] ?? -1) + 1, at))
-      if (holds.kind === 'all' || holds.kind === 'changes') place.type.write(writer, holds.state)
-      writer.markBytes(start, bytesMark)
+      if (holds.kind === 'all' || holds.kind === 'changes') formOf(place.type, isNamed).write(writer, holds.state)
+      if (!isNamed) writer.markBytes(start, bytesMark)
     },
     end(done) {
+      // The asker could not read carried fields. It gives up if nothing is answered.
+      if (writer.needsForm) return answerWriter(type, print, ahead).end(0)
       writer.uint(0)
       writer.uint(done)
       return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
@@ -156,7 +169,13 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
  *
  * @throws DecodeError `upgrade` when the other side holds a field that is not known here.
  */
-export function decodeAnswer(type: AnyCrdt, bytes: Uint8Array, seen: CausalContext, limits: Limits): RangeAnswer {
+export function decodeAnswer(
+  type: AnyCrdt,
+  bytes: Uint8Array,
+  seen: CausalContext,
+  limits: Limits,
+  isNamed = false,
+): RangeAnswer {
   return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
     reader.expect(seen, false)
     const print = readPrint(reader)
@@ -165,10 +184,11 @@ export function decodeAnswer(type: AnyCrdt, bytes: Uint8Array, seen: CausalConte
     let isMarked = false
     while (reader.uint() > 0) {
       const start = reader.offset()
-      const range = readAnswered(type, reader)
+      const range = readAnswered(type, reader, isNamed)
       if (range === undefined) isMarked = true
       else {
-        if (reader.takeBytes(start) !== isMarked) reader.refuse('a mark before bytes, and only there', isMarked)
+        if (!isNamed && reader.takeBytes(start) !== isMarked)
+          reader.refuse('a mark before bytes, and only there', isMarked)
         isMarked = false
         ranges.push(range)
       }
@@ -178,43 +198,83 @@ export function decodeAnswer(type: AnyCrdt, bytes: Uint8Array, seen: CausalConte
 }
 
 /** Undefined for the mark of bytes. */
-function readAnswered(type: AnyCrdt, reader: Reader): AnsweredRange | undefined {
-  const { names, place, number } = readPlace(type, reader)
+function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): AnsweredRange | undefined {
+  const {
+    names,
+    number,
+    outline,
+    place = carriedPlace(type, reader, names, outline),
+  } = readPlace(placesOf(type), reader, isNamed)
   if (names.length === 0 && number === 0) return undefined
   if (place === undefined)
     return reader.refuse('fields that this program knows (a newer one answers: upgrade)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
   if (kind === 'unknown') return { place, prefix: [], holds: { kind } }
-  if (number !== typeNumber(place)) refuseType(reader, place, number)
+  if (!isNamed && number !== typeNumber(place)) refuseType(reader, place, number)
+  const form = formOf(place.type, isNamed)
+  const codec =
+    form === place.type ? form : ((reader.schemas as Schemas)().typeReader(place.type, fingerprintOf(form)) as AnyCrdt)
   const prefix = readPrefix(reader)
   if (kind === 'want') return { place, prefix, holds: { kind } }
   if (kind === 'children') return { place, prefix, holds: readChildren(reader) }
-  if (kind === 'all') return { place, prefix, holds: { kind, state: place.type.read(reader) } }
+  if (kind === 'all') return { place, prefix, holds: { kind, state: codec.read(reader) } }
   let next = 0
   const lacks = reader.list(() => {
     const at = reader.after(next)
     next = at + 1
     return at
   })
-  return { place, prefix, holds: { kind, lacks, state: place.type.read(reader) } }
+  return { place, prefix, holds: { kind, lacks, state: codec.read(reader) } }
 }
 
-function writePlace(writer: Writer, place: Place): void {
+function writePlace(writer: Writer, place: Place, isNamed: boolean): void {
   writer.value(place.names)
-  writer.uint(typeNumber(place))
+  if (isNamed) writer.value(outlineOf(place.type))
+  else writer.uint(typeNumber(place))
 }
 
-function readPlace(
-  type: AnyCrdt,
-  reader: Reader,
-): { readonly names: readonly string[]; readonly place: Place | undefined; readonly number: number } {
+/** A place as it was written: with a number, or in a named comparison with an outline. */
+interface WrittenPlace {
+  readonly names: readonly string[]
+  readonly number: number | undefined
+  readonly outline: string | undefined
+  readonly place: Place | undefined
+}
+
+function readPlace(places: readonly Place[], reader: Reader, isNamed: boolean): WrittenPlace {
   const names = reader.value() as readonly string[]
   if (!Array.isArray(names)) reader.refuse('the names of fields', names)
-  const number = reader.uint()
-  const place = placesOf(type).find(
-    of => of.names.length === names.length && of.names.every((name, i) => name === names[i]),
+  const [number, outline] = isNamed ? [undefined, reader.value()] : [reader.uint(), undefined]
+  if (outline !== undefined && typeof outline !== 'string') reader.refuse('the outline of a type', outline)
+  const place = places.find(
+    of =>
+      of.names.length === names.length &&
+      of.names.every((name, i) => name === names[i]) &&
+      (!isNamed || outlineOf(of.type) === outline),
   )
-  return { names, place, number }
+  return { names, place, number, outline }
+}
+
+/** Returns the place of a field that this schema lacks; undefined if it cannot be carried. */
+function carriedPlace(
+  type: AnyCrdt,
+  reader: Reader,
+  names: readonly string[],
+  outline: string | undefined,
+): Place | undefined {
+  if (outline === undefined) return undefined
+  if (names.length === 0 || names.length > recordDepthMax || !names.every(isFieldName) || outline === recordOutline)
+    reader.refuse('the path to a field', names)
+  const { carrierOf } = (reader.schemas as Schemas)()
+  const [record, leaf] = [carrierOf(recordOutline), carrierOf(outline)]
+  return (
+    record &&
+    leaf &&
+    placeAlong(
+      type,
+      names.map((name, i) => ({ name, type: i < names.length - 1 ? record : leaf })),
+    )
+  )
 }
 
 /** The number that stands for the type of a place. */
@@ -222,7 +282,7 @@ function typeNumber({ type }: Place): number {
   return fingerprintOf(type) >>> 4
 }
 
-function refuseType(reader: Reader, place: Place, came: number): never {
+function refuseType(reader: Reader, place: Place, came: unknown): never {
   return reader.refuse(
     `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeNumber(place)})`,
     came,

@@ -61,7 +61,7 @@ function compare<T extends AnyCrdt>(
   // The peer is comparing already, and one comparison serves both directions.
   if (peer.query?.life === out.life && peer.query.untilMs > nowMs)
     return { state: pauseStream(context, state, name, peer, out, nowMs), effects: [] }
-  const asker = rangeAsker<AnyCrdt>(context.type, deltaOf(state.replica))
+  const asker = rangeAsker<AnyCrdt>(context.type, deltaOf(state.replica), peer.readsNames)
   const transfer: Transfer = { kind: 'ranges', life: out.life, begun: nowMs, asker }
   const next = sendQuery(context, pauseStream(context, state, name, peerWith(peer, { transfer }), out, nowMs), name)
   return { state: next.state, effects: [{ kind: 'note', note: 'ranges compared' }, ...next.effects] }
@@ -86,7 +86,7 @@ function sendQuery<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, 
   const { transfer } = state.peers.get(name) ?? {}
   if (transfer?.kind !== 'ranges') return { state, effects: [] }
   const { life: to, begun, asker } = transfer
-  if (!warmFingerprints(context.type, asker.own.state, warmEntries)) return warmLater(state)
+  if (!warmFingerprints(context.type, asker.own.state, warmEntries, asker.isNamed)) return warmLater(state)
   const { session } = state
   const message = { kind: 'ask', session, to, begun, round: asker.round, bytes: askRanges(asker) } as const
   return { state, effects: [{ kind: 'send', to: name, message }] }
@@ -98,7 +98,7 @@ function sendAnswer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>,
   const query = peer?.query
   if (peer === undefined || query?.ask === undefined) return { state, effects: [] }
   const { version, ask } = query
-  if (!warmFingerprints(context.type, version.state, warmEntries)) return warmLater(state)
+  if (!warmFingerprints(context.type, version.state, warmEntries, peer.readsNames)) return warmLater(state)
   const answered: Query = { ...query, ask: undefined }
   const next = withPeer(state, name, peerWith(peer, { query: answered }))
   const bytes = catchInvalid(() => answerRanges<AnyCrdt>(context.type, version, ask.bytes, context.limits))
