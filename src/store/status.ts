@@ -78,7 +78,7 @@ export interface PeerStatus {
    * asked for a sign of life after 15 to 50 seconds (`keepAliveMs`). Undefined for never.
    */
   readonly heardMs: number | undefined
-  /** Whether it runs a newer schema, whose data are not understood here. */
+  /** True if its changes wait, because they use a custom type that this program lacks. */
   readonly needsUpgrade: boolean
 }
 
@@ -88,6 +88,6 @@ export interface DatumStatus {
   readonly isSaved: boolean
   /** Whether a peer has all of it, and nothing of it is known to be missing here. */
   readonly isSynced: boolean
-  /** Whether changes of its class are held back that only a newer schema understands, at a peer or on the disk. */
+  /** True if changes of its class wait for a newer program: for a custom type of a peer, or a format on disk. */
   readonly needsUpgrade: boolean
 }

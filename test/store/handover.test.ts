@@ -62,7 +62,7 @@ test('ten starts have one writer for each class, and all they had', async () => 
 test('a store that changes nothing leaves the writers as they are, and one without writers leaves nothing', async () => {
   const storage = uncopied(memoryStorage())
   await (await enter(storage)).close()
-  expect([...storage.records().keys()]).toEqual(['replica'])
+  expect([...storage.records().keys()]).toEqual(['replica', 'schema/1'])
   const first = await enter(storage)
   const names = writersOf(first)
   await first.close()

@@ -2,7 +2,7 @@
 
 import { addWinsSet, bounded, causal, eventual, lwwMap, quorum, register, session, strong, weak } from 'meldkit'
 import { open } from 'meldkit/store'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { runtimes } from '../../src/guarantees/runtimes'
@@ -14,11 +14,14 @@ import type { Lazy } from '../../src/store/lazy'
 import { lazy } from '../../src/store/lazy'
 import type { StoreOptions } from '../../src/store/options'
 import type { Store } from '../../src/store/store'
+import { inVirtualTime } from '../support/virtual-time'
 import { ownTime, pause, until } from './support'
 
-/** Forgets all lazy modules. Each load is listed, and waits for `gate`. */
+/** Forgets all lazy modules, as in a new worker of a page. Each load is listed, and waits for `gate`. */
 function unloaded(gate: () => unknown = () => {}): string[] {
   const loads: string[] = []
+  vi.stubGlobal('importScripts', () => {})
+  onTestFinished(() => void vi.unstubAllGlobals())
   const { eventual: _, causal: __, ...others } = runtimes
   const all = [
     ...Object.entries<Lazy<object>>(features),
@@ -194,3 +197,27 @@ test('a malformed message of a part that must be loaded first ends its connectio
   await until(() => refused.length > 0)
   expect([loads, refused[0]]).toEqual([['weak'], expect.stringContaining('input was refused')])
 })
+
+test.each(['peer', 'storage', 'import'])('an unknown field from a %s loads the translator', async source => {
+  const [loads, on, storage] = [unloaded(), hubOf(), memoryStorage()]
+  const now = await opened({ ...cart(), prices: eventual(lwwMap<number>()) }, { ...on('ann'), storage })
+  now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
+  if (source !== 'peer') await now.close()
+  const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
+  if (source === 'import') old.import(now.export())
+  await until(() => old.cart.value.has('tea'))
+  expect(loads).toEqual(['translator'])
+})
+
+test(
+  'a page with peers loads the translator ahead of need',
+  inVirtualTime(async ({ clock, pass, wait }) => {
+    const loads = unloaded()
+    const store = await open(cart(), { ...hubOf()('ann'), clock })
+    await pass(9000)
+    expect(loads).toEqual([])
+    await pass(2000)
+    expect(loads).toEqual(['translator'])
+    await wait(store.close())
+  }),
+)

@@ -290,10 +290,10 @@ describe('status', () => {
 })
 
 describe('schemas of two programs', () => {
-  test('a field that was added syncs both ways, and status says who needs an upgrade', async () => {
+  test('a field of an unknown custom type waits, and status says who needs an upgrade', async () => {
     const { hub } = worldOf()
     const older = { title: eventual(lwwRegister('')), tags: causal(addWinsSet<string>()) }
-    const newer = { ...older, likes: eventual(pnCounter()) }
+    const newer = { ...older, likes: eventual({ ...pnCounter(), tag: 'custom' }) }
     const optionsOf = (replica: string) => ({ replica, peers: [hub.transport(replica)], sync: quick })
     const old = await open(older, optionsOf('old'))
     const fresh = await open(newer, optionsOf('new'))

@@ -12,7 +12,7 @@ import { schemasWith } from '../../types/versions/version-reader'
 import { persist, send } from '../effects'
 import type { Part, StepContext } from '../part'
 import { numbersOf } from '../replicated/load'
-import { checked, opened } from '../wire/blobs'
+import { checked, opened, readFlag } from '../wire/blobs'
 import type { Description } from './description'
 import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from './description'
 import type { KnownVersion, PeerVersion, SchemaState } from './state'
@@ -20,6 +20,8 @@ import type { KnownVersion, PeerVersion, SchemaState } from './state'
 interface SchemaMessage {
   readonly to: 'schema'
   readonly text: string
+  /** True if the sender does not know the receiver's version. */
+  readonly isAsking: boolean
 }
 
 const recordMark = 0x73636865
@@ -72,14 +74,23 @@ export function schemaPart(
   const peerIn = ({ schema = fresh }: StepContext, name: string): PeerVersion | undefined =>
     champGet(schema.peers, name)
 
+  function announce(context: StepContext, to: string, { hidden, version }: PeerVersion): void {
+    const text = hidden.length === 0 ? own.text : JSON.stringify(withoutNames(description, hidden))
+    send<SchemaMessage>(context, to, { to: 'schema', text, isAsking: version === undefined })
+  }
+
   return {
     name: 'schema',
     codec: {
-      write: ({ head }, { text }) => head.value(text),
-      read({ head }) {
-        const text = head.value()
+      write({ head }, { text, isAsking }) {
+        head.uint(Number(isAsking))
+        head.value(text)
+      },
+      read(from) {
+        const { head } = from
+        const [isAsking, text] = [readFlag(from), head.value()]
         return typeof text === 'string' && text.length <= descriptionMax
-          ? { to: 'schema', text }
+          ? { to: 'schema', text, isAsking }
           : head.refuse('the description of a schema', text)
       },
     },
@@ -97,18 +108,20 @@ export function schemaPart(
       persist(context, key, value)
     },
     connected(context, { peer, hidden = fresh.stored }) {
-      setPeer(context, peer, { hidden, version: peerIn(context, peer)?.version })
-      const text = hidden.length === 0 ? own.text : JSON.stringify(withoutNames(description, hidden))
-      send<SchemaMessage>(context, peer, { to: 'schema', text })
+      const met = { hidden, version: peerIn(context, peer)?.version }
+      setPeer(context, peer, met)
+      announce(context, peer, met)
     },
     disconnected(context, peer, isRenewed) {
       if (!isRenewed) setPeer(context, peer, undefined)
     },
-    message(context, from, { text }) {
+    message(context, from, { text, isAsking }) {
       const [peer, version] = [peerIn(context, from), versionOf(text)]
       if (version === undefined)
         context.effects.push({ kind: 'disconnect', peer: from, reason: 'The description of its schema is malformed.' })
       else if (peer !== undefined) setPeer(context, from, { hidden: peer.hidden, version })
+      // The peer has seen a new connection where this node has not.
+      if (isAsking && peer?.version !== undefined) announce(context, from, peer)
     },
   }
 }
