@@ -1,4 +1,4 @@
-// What an unknown field costs an old store, next to a store that declares it: node scripts/run-ts.mjs bench/schema.bench.ts
+// What an unknown field costs an old store, next to a store that declares it: `npm run bench -- schema`.
 // A writer, the measured store and a reader form a line in one process. Times are processor time of all three.
 
 import { eventual, lwwRegister, orMap, struct } from 'meldkit'
@@ -24,7 +24,9 @@ async function measure(schema: typeof older, rows: number): Promise<Record<strin
   const counted = (replica: keyof typeof received) => ({
     replica,
     observer: {
-      transferred: (way: string, bytes: number) => void (received[replica] += way === 'received' ? bytes : 0),
+      transferred: (way: string, bytes: number) => {
+        if (way === 'received') received[replica] += bytes
+      },
     },
   })
   const writer = await open(newer, { replica: 'writer', peers: [left.transport('writer')] })

@@ -89,7 +89,7 @@ export async function open<const S>(
   const parts = new OpenStore(plan, options, onError)
   await parts.supervisor.begin()
   parts.engines.begin()
-  if (options.peers?.length || options.engine) prefetchTranslator(parts.clock)
+  if (options.peers?.length || options.engine) parts.cancelPrefetch = prefetchTranslator(parts.clock)
   const store = storeOf(parts)
   return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
 }
@@ -122,6 +122,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   readonly supervisor: Supervisor
   readonly context: OwnedContext
   read: VerbParts['read'] = undefined
+  cancelPrefetch: (() => void) | undefined = undefined
   private readonly caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */
   private reported: Report | undefined = undefined
@@ -210,6 +211,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   close(): Promise<void> {
     const { context, engines, supervisor } = this
     context.close()
+    this.cancelPrefetch?.()
     this.closing ??= Promise.all([supervisor.end(), engines.relay?.end()])
       .finally(() => context.waiters.end('The store was closed.'))
       .then(engines.close, engines.close)

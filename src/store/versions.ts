@@ -34,8 +34,9 @@ export const versionsOf: (plan: Plan) => Versions = /* @__PURE__ */ memoByIdenti
 
 const prefetchMs = 10_000
 
-/** Loads the translator once the page is quiet. When the next version is released, this build's chunks may be gone from the server. */
-export function prefetchTranslator(clock: Clock): void {
+/** Loads the translator soon: after the next release, this build's chunks may be gone from the server. Returns a cancel function. */
+export function prefetchTranslator(clock: Clock): (() => void) | undefined {
+  if (features.translator.isLoaded()) return undefined
   // A failure is reported when the code is needed.
-  if (!features.translator.isLoaded()) clock.after(prefetchMs, () => features.translator.load().catch(() => {}), false)
+  return clock.after(prefetchMs, () => features.translator.load().catch(() => {}), false)
 }

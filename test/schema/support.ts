@@ -26,7 +26,11 @@ function versionsIn(time: VirtualTime) {
         peers: hubs.filter((_, i) => on.includes(i)).map(hub => hub.transport(replica)),
         onError: error => void problems.push(error),
         onRefused: (...refusal) => void problems.push(refusal),
-        observer: { transferred: (direction, bytes) => void (traffic.bytes += direction === 'sent' ? bytes : 0) },
+        observer: {
+          transferred: (direction, bytes) => {
+            if (direction === 'sent') traffic.bytes += bytes
+          },
+        },
         ...options,
       } as StoreOptions,
     )
