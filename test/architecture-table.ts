@@ -11,7 +11,7 @@ export interface Folder {
   readonly packages?: Readonly<Record<string, string>>
   /** Whether clocks, timers, randomness and input or output are allowed. */
   readonly impure?: true
-  /** Files that may have a class with methods: a server has one for each document, and closures would take several times the memory. */
+  /** Files that may have a class with methods: a server has one for each document, and closures would take several times the memory. Private fields need one too. */
   readonly classes?: readonly string[]
 }
 
@@ -39,12 +39,13 @@ export const folders: Readonly<Record<string, Folder>> = {
   'core/clock': { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
   'core/codec': { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
   development: { holds: 'warnings during development', mayImport: [], impure: true },
-  types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec },
+  types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec, classes: ['view-source'] },
   'types/sequences': {
     holds: 'text, lists, trees and rich text',
     mayImport: [
       ...toContract,
       ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
+      ...['carried', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
     ],
   },
   'types/versions': {
@@ -59,6 +60,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/reasons',
       'types/shape',
       'types/named-fields',
+      ...['carried', 'record-fields', 'view-source'].map(file => `types/${file}`),
       'types/sequences',
       'types/versions',
     ],

@@ -6,9 +6,11 @@
  * a draft, the Map that Immer made for the new version stands for the new facade, and the next draft starts from it. It
  * moves along instead of being kept for each version, so that old versions cost nothing. Left out: Immer itself.
  */
+
 import { memoByIdentity } from '../core/base/memo'
 import { lazyArray } from '../core/collections/lazy-array'
 import type { AnyCrdt } from '../types/contract'
+import { sourceOf, withSource } from '../types/view-source'
 
 /** What stands for a facade. */
 export type Collection = Map<unknown, unknown> | Set<unknown>
@@ -84,7 +86,7 @@ function baseOfRecord(type: AnyCrdt, view: Readonly<Record<string, unknown>>): R
     base ??= { ...view }
     base[name] = part
   }
-  return base === undefined ? view : Object.freeze(base)
+  return base === undefined ? view : Object.freeze(withSource(base, sourceOf(view)))
 }
 
 /** A Map or Set by its prototype, of which all that is read comes from a facade. */

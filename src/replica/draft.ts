@@ -5,11 +5,14 @@
  * other objects than before; what that means is for the types to say, in their `reconcile`. Immer's patches are not used:
  * they tell arrays by index.
  */
+
 import { enableMapSet, freeze, Immer, isDraft, isModified, original } from 'immer'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
+import { mayCarry } from '../types/carried'
 import type { AnyCrdt, Value } from '../types/contract'
+import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
 import { type CollectionChange, compareCollections } from './draft-changes'
@@ -82,6 +85,7 @@ export function draft<T extends AnyCrdt>(
   const base = draftBase(type, before)
   const copied: Path[] = []
   const links: Link[] = []
+  let linkCopies: Linker | undefined
   const next = immerOf(Immer).produce(base, (part: unknown) => {
     const result = recipe(part as Draftable<Value<T>>) as { then?: unknown } | undefined
     if (typeof result?.then === 'function')
@@ -93,9 +97,11 @@ export function draft<T extends AnyCrdt>(
       findCopied(part, base, [], copied)
       findEdited(part, [], links)
     }
+    if (mayCarry(type)) linkCopies = linkerOf(result ?? part, new Set())
     return result
   })
   if (next === base) return [replica, emptyDelta(type)]
+  linkCopies?.(next)
   const changes = new Map<object, CollectionChange>()
   const changed = (now: object, wanted: object): CollectionChange['keys'] | undefined => {
     const old = standIn(now)
@@ -159,6 +165,26 @@ function findEdited(part: unknown, path: Path, links: Link[]): void {
 }
 
 const { isArray } = Array
+
+/** Gives the edited copies of records in the result of a recipe the carried fields of their originals. */
+type Linker = (result: unknown) => void
+
+/** Finds those copies while the drafts still exist, wherever the recipe has moved them. */
+function linkerOf(part: unknown, visited: Set<unknown>): Linker | undefined {
+  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part) || visited.has(part)) return undefined
+  if (isDraft(part) ? !isModified(part) : sourceOf(part) !== undefined) return undefined
+  visited.add(part)
+  const source = isDraft(part) ? sourceOf(original(part)) : undefined
+  const isMap = part instanceof Map
+  const names: string[] = isMap ? [...part.keys()] : part instanceof Set ? [] : Object.keys(part)
+  const inner = names.map(name =>
+    linkerOf(isMap ? part.get(name) : Reflect.getOwnPropertyDescriptor(part, name)?.value, visited),
+  )
+  return result => {
+    if (sourceOf(result) === undefined) withSource(result as object, source)
+    names.forEach((name, i) => inner[i]?.(isMap ? (result as Map<string, unknown>).get(name) : at(result, [name])))
+  }
+}
 
 /**
  * Lets a copy stand for the facade of the new version, if it has its content in its order. A key that comes or goes may

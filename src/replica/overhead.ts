@@ -8,9 +8,9 @@ import { byteWriter } from '../core/codec/byte-writer'
 import { seal } from '../core/codec/envelope'
 import type { Writer } from '../core/codec/format'
 import type { AnyCrdt, State } from '../types/contract'
+import { allReasonsOf } from '../types/record-fields'
 import { writeDelta } from './encode'
 import type { Delta } from './replica'
-import { why } from './why'
 
 /** The bytes of a version by what they are for; `frame`, `history`, `content` and `metadata` add up to `total`. */
 export interface Overhead {
@@ -24,7 +24,7 @@ export interface Overhead {
   readonly content: number
   /** All else in the state: dots, stamps, removals, counts of entries. */
   readonly metadata: number
-  /** The writes that stand: the winners and losers of `why`. */
+  /** The writes that stand: the winners and losers of `why`, and those in fields of other schema versions. */
   readonly entries: number
   /** `metadata` by `entries`; all of it when there are none. */
   readonly metadataPerEntry: number
@@ -51,6 +51,11 @@ export interface Overhead {
  * ```
  */
 export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhead {
+  return measure(type, type, version)
+}
+
+/** @param form the descriptor that writes the bytes. */
+function measure<T extends AnyCrdt>(type: T, form: T, version: Delta<T>): Overhead {
   const bytes = byteWriter()
   const length = (): number => bytes.done().length
   let history = 0
@@ -77,12 +82,13 @@ export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhea
     ...type,
     write(to: Writer, state: State<T>) {
       history = length()
-      type.write(to, state)
+      form.write(to, state)
     },
   }
   writeDelta(observed, writer, version)
+  if (writer.needsForm) return measure(type, writer.needsForm(type as never) as T, version)
   const body = length()
-  const { winners, losers } = why(type, version)
+  const { winners, losers } = allReasonsOf(type).why(version.state)
   const total = seal(bytes.done(), 0).length
   const entries = winners.length + losers.length
   const metadata = body - history - content

@@ -26,6 +26,7 @@ export interface ReconcileOptions extends ChangeOptions {
  * `next` is plain: an object for a struct (fields that it leaves out stay, unknown ones are refused), a `Map`, a plain
  * object or an array of records for a map, a `Set` or an array for a set, an array for a list, the value itself for
  * registers, flags, counters and texts. Views fit as well. A next value that is equal gives the same replica and an empty delta.
+ * Fields of other schema versions stay as they are, unless a record of `next` is a view: then they become those of that view.
  * Cost: O(n) for maps and sets of n entries; a part that is the very object that the view holds is not looked into.
  *
  * @throws InvariantError `value` when a part has the wrong shape, or is something that its type cannot become; the message

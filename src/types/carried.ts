@@ -63,11 +63,20 @@ export function carriedIn({ bottom }: Slots, state: ProductState): readonly Carr
   return state.length > bottom.length ? (state[bottom.length] as readonly CarriedField[]) : none
 }
 
+/** The bottoms of the record types that have had a state with carried fields. */
+const carrying = /* @__PURE__ */ new WeakSet<object>()
+
+/** Returns false if no state of this type has carried a field so far, at any depth. It only saves searching for them. */
+export function mayCarry({ bottom, children }: AnyCrdt): boolean {
+  return carrying.has(bottom) || children.some(([, child]) => mayCarry(child))
+}
+
 /** Returns the state with other carried fields, which must be in order. */
 export function withCarried({ bottom }: Slots, state: ProductState, carried: readonly CarriedField[]): ProductState {
   const own = state.slice(0, bottom.length)
-  if (carried.length > 0) return own.concat([carried])
-  return own.every((part, i) => part === bottom[i]) ? bottom : own
+  if (carried.length === 0) return own.every((part, i) => part === bottom[i]) ? bottom : own
+  carrying.add(bottom)
+  return own.concat([carried])
 }
 
 /** Combines two ascending lists field by field; a missing field counts as bottom. Returns `ours` itself if nothing changes. */
@@ -123,7 +132,10 @@ export function carryingParts(parts: ProductParts): ProductParts {
         ? parts.join(a, b, seenByA, seenByB, owner)
         : joinAll(a, b, seenByA, seenByB, owner),
     clear: state => complete(parts.clear(own(state)), state, bottom, ({ type }, part) => type.clear(part)),
-    alive: state => parts.alive(state) || carriedIn(parts, state).some(field => field.type.alive(field.state)),
+    // A lattice cannot be cleared, so it must not keep a removed key present.
+    alive: state =>
+      parts.alive(state) ||
+      carriedIn(parts, state).some(field => field.type.kind === 'causal' && field.type.alive(field.state)),
     // What may be dropped depends on validators and mark rules, which only a version that declares the field has.
     compact: (state, horizon) => complete(parts.compact(own(state), horizon), state, bottom, (_, part) => part),
     since: (newer, older, gap) =>

@@ -1,5 +1,5 @@
 /**
- * Reconcile and undo for sets, maps and structs.
+ * Reconcile and undo for sets and maps.
  */
 
 import { invariant, show } from '../core/base/error'
@@ -19,10 +19,8 @@ import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState } from './or-map'
-import { changedElements, changedKeys, readMap, readSet, readStruct, reconcilePart } from './plain'
-import { partScope } from './product'
+import { changedElements, changedKeys, readMap, readSet, reconcilePart } from './plain'
 import { isStruct } from './shape'
-import type { Fields, StructState, StructValue } from './struct'
 
 /** The type under each key of a set or map that is made of `dotMapParts`. */
 function cellOf(type: AnyCrdt): AnyCausalCrdt {
@@ -151,29 +149,6 @@ function withoutKey(child: AnyCrdt, item: unknown, field: string | undefined): u
   if (!isPlainObject(item)) return item
   const { [field]: _, ...rest } = item as Record<string, unknown>
   return rest
-}
-
-/** The facets of records: a plain next value may leave fields out, which then stay. */
-export function structFacets(
-  type: Crdt<StructState, StructValue<Fields>, unknown>,
-  facetsOf: FacetsOf,
-): EditFacets<StructState> {
-  const children = type.children.map(([, child]) => child)
-  const names = new Set(type.children.map(([name]) => name))
-  return {
-    ...productFacets(children, facetsOf),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readStruct(next, names)
-      type.children.forEach(([name, child], i) => {
-        if (!Object.hasOwn(wanted, name) || wanted[name] === now[name]) return
-        reconcilePart(keyOf, name, () =>
-          facetsOf(child).reconcile(partScope(scope, type.bottom, i), wanted[name], keyOf),
-        )
-      })
-    },
-  }
 }
 
 /** The `reconcile` of a set: a plain next value is a `Set` or an array. */

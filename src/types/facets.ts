@@ -15,8 +15,8 @@ import {
   lwwMapFacets,
   mvMapFacets,
   orMapFacets,
-  structFacets,
 } from './facets-keyed'
+import { structFacets } from './facets-records'
 import type { EditFacets } from './facets-shared'
 import {
   flagFacets,

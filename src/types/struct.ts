@@ -6,13 +6,14 @@ import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { Reader } from '../core/codec/format'
 import type { CarriedField } from './carried'
-import { carriedField, carryingParts, withCarried } from './carried'
+import { carriedField, carriedIn, carryingParts, withCarried } from './carried'
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
 import { isFieldName } from './layout'
 import { namedMark, writeByName } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, shapeOf } from './shape'
+import { type ViewSource, withSource } from './view-source'
 
 /** What a struct remembers: its children's states, ascending by field name. */
 export type StructState = ProductState
@@ -86,6 +87,8 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
   }
   const children = names.map(name => fields[name] as AnyCrdt)
   const parts = carryingParts(productParts(children))
+  const { bottom } = parts
+  const nothingCarried: ViewSource = { bottom, carried: carriedIn(parts, bottom) }
   return {
     ...parts,
     kind: (children.every(child => child.kind === 'causal') ? 'causal' : 'lattice') as StructKind<F>,
@@ -95,7 +98,8 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
       names.forEach((name, i) => {
         view[name] = (children[i] as AnyCrdt).view(state[i])
       })
-      return Object.freeze(view) as StructValue<F>
+      const source = state.length > names.length ? { bottom, carried: carriedIn(parts, state) } : nothingCarried
+      return Object.freeze(withSource(view, source)) as StructValue<F>
     }),
     edit: editOf(names, (scope, i) =>
       (children[i] as AnyCrdt).edit(partScope(scope, parts.bottom, i)),

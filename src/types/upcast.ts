@@ -3,9 +3,12 @@
  *
  * Only the view differs. Left out: rewriting what is stored, since every replica would do so and each write would be a change.
  */
+
 import { memoByIdentity } from '../core/base/memo'
 import { valuesEqual } from '../core/codec/value'
+import { mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
+import { hiddenIn } from './view-source'
 
 /** The descriptor type of {@link upcast}. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
@@ -37,7 +40,14 @@ export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Ed
  * @see Young, "Versioning in an Event Sourced System" (2016), on upcasters. We differ: a view is upcast, not each event.
  */
 export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value<T>) => Next): Upcast<T, Next> {
-  const compute = (state: State<T>): Next => upcaster(type.view(state) as Value<T>)
+  /** The views that upcast values were made from, since only those lead to carried fields. */
+  const originals = new WeakMap<object, unknown>()
+  const compute = (state: State<T>): Next => {
+    const original = type.view(state) as Value<T>
+    const value = upcaster(original)
+    if (typeof value === 'object' && value !== null && mayCarry(type)) originals.set(value, original)
+    return value
+  }
   const memoized = memoByIdentity(compute as (state: object) => Next)
   const view = (state: State<T>): Next =>
     typeof state === 'object' && (state as unknown) !== null ? memoized(state as object) : compute(state)
@@ -50,7 +60,10 @@ export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value
         ...facets,
         reconcile(scope, next, keyOf) {
           const now = view(scope.read())
-          if (next !== now && !valuesEqual(now, next)) facets.reconcile(scope, next, keyOf)
+          if (next === now) return
+          const original = originals.get(next as object)
+          if (hiddenIn(original).length > 0) facets.reconcile(scope, original, keyOf)
+          else if (!valuesEqual(now, next)) facets.reconcile(scope, next, keyOf)
         },
       }
     },

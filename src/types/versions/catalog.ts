@@ -3,11 +3,11 @@
  */
 
 import { once } from '../../core/base/memo'
-import type { Json } from '../../core/codec/value'
+import { type Json, valuesEqual } from '../../core/codec/value'
 import { addWinsSet } from '../add-wins-set'
 import { boundedCounter } from '../bounded-counter'
 import { causalLengthSet } from '../causal-length-set'
-import type { AnyCausalCrdt, AnyCrdt } from '../contract'
+import { type AnyCausalCrdt, type AnyCrdt, emitClear } from '../contract'
 import { disableWinsFlag } from '../disable-wins-flag'
 import { enableWinsFlag } from '../enable-wins-flag'
 import { gCounter } from '../g-counter'
@@ -58,12 +58,33 @@ export const commonLeaves: () => ReadonlyMap<string, AnyCrdt> = /* @__PURE__ */ 
   const types: readonly AnyCrdt[] = [
     ...[addWinsSet(), removeWinsSet(), growOnlySet(), causalLengthSet(), enableWinsFlag(), disableWinsFlag()],
     ...[pnCounter(), gCounter(), resettableCounter(), boundedCounter(), lwwMap(), mvMap(), presence()],
-    ...[lwwRegister(null), register(null), mvRegister(), maxRegister(), minRegister()],
+    ...[withoutDefault(lwwRegister(null)), withoutDefault(register(null)), mvRegister(), maxRegister(), minRegister()],
     ...[latticeRegister(maxLattice), latticeRegister(minLattice), latticeRegister(unionLattice())],
     ...[text(), richText(), list(), movableList(), tree(), openStruct({})],
   ]
   return new Map(types.map(type => [shapeOf(type), type]))
 })
+
+const unset: unique symbol = /* @__PURE__ */ Symbol('unset')
+
+/** An outline does not tell a register's default, so undo and reconcile must never write one. */
+function withoutDefault(type: AnyCrdt): AnyCrdt {
+  const view = (state: unknown): unknown => (type.alive(state) ? type.view(state) : unset)
+  return {
+    ...type,
+    view,
+    facetsFrom: facetsOf => ({
+      ...facetsOf(type),
+      reconcile(scope, next) {
+        if (next === unset) emitClear(scope, type)
+        else if (!valuesEqual(view(scope.peek()), next)) type.edit(scope).set(next)
+      },
+      inverse(scope, before, after, restored) {
+        if (type.kind === 'causal' || type.alive(before)) facetsOf(type).inverse(scope, before, after, restored)
+      },
+    }),
+  }
+}
 
 /** Longer outlines are not rebuilt, which also bounds their nesting. */
 const outlineMax = 1024

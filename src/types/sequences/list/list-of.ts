@@ -3,6 +3,7 @@
  */
 
 import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
+import { isStruct } from '../../shape'
 import type { ContentKind, ElementRules } from '../content'
 import { type PatchCodec, sequenceParts } from '../sequence-parts'
 import { checkIndex, checkRange, deleteItems, dotAt, elementScope, insertItems, type ListState } from './list-edit'
@@ -153,7 +154,8 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
       return delta === nothing ? undefined : delta
     },
     holding: state => [state],
-    clear: delta => (child.kind === 'causal' ? (child.clear(delta) as unknown) : nothing),
+    // The kind of a record differs between versions; its causal fields are cleared in all of them.
+    clear: delta => (child.kind === 'causal' || isStruct(child) ? (child.clear(delta) as unknown) : nothing),
     blank: length => Array.from({ length }, () => nothing),
     compact: (content, horizon) => mapItems(content, state => child.compact(state, horizon) as unknown),
     withoutHistory: content =>

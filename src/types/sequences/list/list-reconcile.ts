@@ -2,20 +2,25 @@
  * A plain next array for a list of replicated children: which elements stay, which come, which go.
  *
  * An element stays as long as its order among those that stay allows: then it keeps its identity, and its child is
- * reconciled. A child that would have to move comes anew at its new place, since lists do not move elements.
+ * reconciled. A child that would have to move comes anew at its new place, since lists do not move elements. It takes its carried fields along.
  */
+
 import { valuesEqual } from '../../../core/codec/value'
-import type { AnyCrdt, Facets, KeyOf, Scope } from '../../contract'
+import { mayCarry } from '../../carried'
+import type { AnyCrdt, FacetsOf, KeyOf, Scope } from '../../contract'
 import { reconcilePart, refuse } from '../../plain'
+import { copyState } from '../../record-fields'
+import { hiddenIn } from '../../view-source'
 import { replacements } from '../myers'
 import type { Node } from '../span-tree'
 import { deleteItems, dotAt, elementScope, insertItems, type ListState } from './list-edit'
-import type { Items } from './list-view'
+import { originsOf } from './list-origins'
+import { heldAtIndex, type Items } from './list-view'
 
 /** What is known of the children. */
 export interface ChildType {
   readonly child: AnyCrdt
-  readonly facets: Facets<unknown>
+  readonly facetsOf: FacetsOf
   readonly view: (root: Node<Items>) => Items
 }
 
@@ -24,17 +29,33 @@ export function reconcileChildren(
   scope: Scope<ListState>,
   next: unknown,
   keyOf: KeyOf,
-  { child, facets, view }: ChildType,
+  { child, facetsOf, view }: ChildType,
 ): void {
   if (!Array.isArray(next)) refuse('an array', next)
-  const now = view(scope.read().root)
+  const { root } = scope.read()
+  const now = view(root)
   if (next === now || isUntouched(now, next, keyOf)) return
   const [items, wanted] = [[...now], [...(next as Items)]]
-  const pairs = stayingPairs(now, next as Items, keyOf)
+  const origins = originsOf(child, now, next as Items, keyOf)
+  const ofOld = items.map(item => labelOf(item, keyOf))
+  const ofNext = wanted.map((item, j) => labelOf(origins?.[j] ?? item, keyOf))
+  const isCarrying = mayCarry(child)
+  const hides = (item: unknown): boolean => isCarrying && hiddenIn(item).length > 0
+  const pairs = stayingPairs(
+    ofOld,
+    ofNext,
+    (i, j) => valuesEqual(items[i], wanted[j]) && !hides(items[i]) && !hides(ofNext[j]?.by),
+  )
+  const indices = new Map(isCarrying ? ofOld.map(({ by }, i) => [by, i]) : [])
+  const scopeOf = (index: number): Scope<unknown> => elementScope(scope, child, dotAt(scope.peek(), index))
   const reconcileAt = (index: number, from: number): void =>
-    reconcilePart(keyOf, from, () =>
-      facets.reconcile(elementScope(scope, child, dotAt(scope.peek(), index)), wanted[from], keyOf),
-    )
+    reconcilePart(keyOf, from, () => facetsOf(child).reconcile(scopeOf(index), wanted[from], keyOf))
+  const fill = (index: number, from: number): void => {
+    const moved = indices.get(ofNext[from]?.by)
+    const isCopied = moved !== undefined && hides(items[moved])
+    if (isCopied) copyState(scopeOf(index), child, heldAtIndex(root, moved), facetsOf)
+    if (!isCopied || items[moved] !== wanted[from]) reconcileAt(index, from)
+  }
   let [oldEnd, newEnd] = [items.length, wanted.length]
   // From the end, so that indices stay.
   for (const [old, fresh] of [...pairs.reverse(), [-1, -1] as const]) {
@@ -46,7 +67,7 @@ export function reconcileChildren(
         old + 1,
         Array.from({ length: count }, () => child.bottom as unknown),
       )
-    for (let i = 0; i < count; i++) reconcileAt(old + 1 + i, fresh + 1 + i)
+    for (let i = 0; i < count; i++) fill(old + 1 + i, fresh + 1 + i)
     if (old >= 0 && items[old] !== wanted[fresh]) reconcileAt(old, fresh)
     oldEnd = old
     newEnd = fresh
@@ -70,14 +91,15 @@ interface Label {
 }
 
 /** The elements that stay, ascending on both sides: as many as there can be while there are few edits, nearly so else. */
-function stayingPairs(now: Items, next: Items, keyOf: KeyOf): Pair[] {
-  const origins = keyOf.origins?.(now, next)
-  const ofOld = now.map(item => labelOf(item, keyOf))
-  const ofNext = next.map((item, j) => labelOf(origins?.[j] ?? item, keyOf))
+function stayingPairs(
+  ofOld: readonly Label[],
+  ofNext: readonly Label[],
+  isEqual: (old: number, next: number) => boolean,
+): Pair[] {
   const isSame = (i: number, j: number): boolean => {
     const [a, b] = [ofOld[i] as Label, ofNext[j] as Label]
     if (a.by === b.by && a.by !== undefined) return true
-    return !a.isKey && !b.isKey && valuesEqual(now[i], next[j])
+    return !a.isKey && !b.isKey && isEqual(i, j)
   }
   const [inOld, inNext] = [new Set(ofOld.map(({ by }) => by)), new Set(ofNext.map(({ by }) => by))]
   // What has a key, or is elsewhere on the other side, is nothing else.
@@ -94,7 +116,7 @@ function stayingPairs(now: Items, next: Items, keyOf: KeyOf): Pair[] {
     }
     ;[i, j] = [oldEnd, nextEnd]
   }
-  for (const { at, removed, from, to } of replacements(now.length, next.length, isSame)) {
+  for (const { at, removed, from, to } of replacements(ofOld.length, ofNext.length, isSame)) {
     while (i < at) pairs.push([i++, j++])
     for (const [old, fresh] of ascending(ofOld.slice(at, at + removed), ofNext.slice(from, to))) {
       upTo(at + old, from + fresh)
@@ -102,7 +124,7 @@ function stayingPairs(now: Items, next: Items, keyOf: KeyOf): Pair[] {
     }
     upTo(at + removed, to)
   }
-  while (i < now.length) pairs.push([i++, j++])
+  while (i < ofOld.length) pairs.push([i++, j++])
   return pairs
 }
 

@@ -9,6 +9,13 @@ import { eachSpan, type Node, pathIn, seekIndex, spanAt } from '../span-tree'
 /** What the elements of a list hold. */
 export type Items = readonly unknown[]
 
+/** Returns what the element at an index holds. O(log n). */
+export function heldAtIndex(root: Node<Items>, index: number): unknown {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  return (spanAt(path).content as Items)[path.within]
+}
+
 /**
  * The view maker of lists; one for each descriptor.
  *
@@ -21,11 +28,7 @@ export function listView(
   return memoByIdentity((root: Node<Items>) =>
     lazyArray<unknown>({
       length: root.visible,
-      at(index) {
-        const path = pathIn(root, null)
-        seekIndex(path, index)
-        return itemOf((spanAt(path).content as Items)[path.within])
-      },
+      at: index => itemOf(heldAtIndex(root, index)),
       chunks: visit =>
         eachSpan(root, ({ isLive, content }) => {
           if (isLive) visit(itemsOf(content as Items))

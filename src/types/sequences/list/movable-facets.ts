@@ -10,6 +10,7 @@ import { contribution, isLive } from '../../dot-fun'
 import { checkItem, reconcilePart, refuse } from '../../plain'
 import type { ProductState } from '../../product'
 import { longestIncreasing } from '../longest-increasing'
+import { originsOf } from './list-origins'
 import { deleteKeys, heldScope, insertBehindKey, type MovableScope, moveBehindKey } from './movable-edit'
 import {
   elementsOf,
@@ -141,7 +142,7 @@ function reconcileMovable(
   const now = view(state)
   if (next === now) return
   const keys = keysInOrder(state)
-  const origins = keyOf.origins?.(now, next as readonly unknown[])
+  const origins = originsOf(parts.child, now, next as readonly unknown[], keyOf)
   const wanted = [...(next as readonly unknown[])]
   const nameOf = nameBy(isPlain, keyOf)
   const matches = matched(

@@ -147,6 +147,8 @@ interface Job {
   readonly name: string
   readonly value: Json
   readonly of: Dot | null
+  /** True if the restored operation did not grow. The rules of a carried text do not tell. */
+  readonly isSticky: boolean
   readonly from: number
   to: number
 }
@@ -213,7 +215,7 @@ function restyle(
 }
 
 /** Writes an operation; it reaches out to neighbours that have what it brings back, so that nothing is left out between. */
-function writeJob(scope: Scope<RichTextState>, { name, value, of, from, to }: Job, kind: RichKind): void {
+function writeJob(scope: Scope<RichTextState>, { name, value, of, isSticky, from, to }: Job, kind: RichKind): void {
   const [text, marks] = scope.read()
   const { ops } = kind.indexOf(marks)
   const rule = kind.rules[name] as MarkRule
@@ -224,7 +226,7 @@ function writeJob(scope: Scope<RichTextState>, { name, value, of, from, to }: Jo
     return (rule.overlaps === true ? found : found.slice(-1)).includes(dotText(of))
   }
   // No wider than it must be: what is hidden beside it may come back with other marks.
-  const { start, end } = rangeOf(text, from, to, rule, false)
+  const { start, end } = rangeOf(text, from, to, isSticky ? { grows: 'none' } : rule, false)
   const first = hasSame(from - 1) ? anchorAt(elementAt(text, from - 1), true) : start
   // The first tombstone behind a letter stays as long as the letter does.
   const behind = end?.isAfter === true ? undefined : elementBehind(text, to - 1)
@@ -262,7 +264,7 @@ function addJob(jobs: Job[], name: string, entry: Entry | undefined, at: number)
     job => job.name === name && job.to === at && job.of?.id === of?.id && job.of?.counter === of?.counter,
   )
   if (last !== undefined && valuesEqual(last.value, value)) last.to = at + 1
-  else jobs.push({ name, value, of, from: at, to: at + 1 })
+  else jobs.push({ name, value, of, isSticky: entry?.value?.end?.isAfter === true, from: at, to: at + 1 })
 }
 
 /** The marks of an overlapping kind that the tombstone of a letter has and the letter, now back, has not. */

@@ -1,11 +1,13 @@
 /**
  * Undoing a change of a tree: what it put somewhere goes back to where it stood, unless somebody has put it elsewhere since.
  */
+
 import type { Dot } from '../../../core/clock/dot'
 import { champGet, champSingle } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import type { Facets, FacetsOf, Restored, Scope } from '../../contract'
+import type { AnyCrdt, FacetsOf, Restored, Scope } from '../../contract'
 import { removeLive } from '../../dot-fun'
+import { allReasonsOf } from '../../record-fields'
 import { contentScope, placeBetween, putIntoTrash, type TreeKind } from './tree-edit'
 import { isShown, isWithin } from './tree-log'
 import type { NodeId, Op } from './tree-moves'
@@ -18,7 +20,6 @@ interface Undoing {
   readonly was: Shape
   readonly is: Shape
   readonly restored: Restored
-  readonly facets: Facets<unknown> | null
 }
 
 /** Undoes what a change did and what still stands of it. */
@@ -32,7 +33,7 @@ export function undoTree(
 ): void {
   const { shapes, slot, child } = kind
   const facets = child === null ? null : facetsOf(child)
-  const undoing: Undoing = { kind, scope, was: shapes.of(before), is: shapes.of(after), restored, facets }
+  const undoing: Undoing = { kind, scope, was: shapes.of(before), is: shapes.of(after), restored }
   const moved = new Set<NodeId>()
   eachDifference<NodeId, TreeSlot>(before, after, (node, old = slot.bottom, now = slot.bottom) => {
     if (old[1] !== now[1]) facets?.inverse(contentScope(scope, slot, node), old[1], now[1], restored)
@@ -54,7 +55,7 @@ function inOrder(shape: Shape, nodes: ReadonlySet<NodeId>): readonly NodeId[] {
   return [...new Set([...order, ...nodes])]
 }
 
-function undoMove({ kind, scope, was, is, restored, facets }: Undoing, node: NodeId): void {
+function undoMove({ kind, scope, was, is, restored }: Undoing, node: NodeId): void {
   const old = champGet(was.placed, node)
   const made = champGet(is.placed, node)
   if (sameDot(old, made)) return
@@ -63,7 +64,7 @@ function undoMove({ kind, scope, was, is, restored, facets }: Undoing, node: Nod
   if (!sameDot(champGet(now.placed, node), made && restored.find(made))) return
   const wasShown = old !== undefined && isShown(was.placed, old.parent)
   // Nothing that others have done is taken out of sight.
-  if (!wasShown && shows(now, node) && holdsNews(now, is, scope.writer, facets, node)) return
+  if (!wasShown && shows(now, node) && holdsNews(now, is, scope.writer, kind.child, node)) return
   if (old === undefined) takeBack(kind, scope, now, node)
   else if (old.parent === false) putIntoTrash(kind, scope, node)
   else if (isWithin(now.placed, old.parent, node) || (wasShown && !isShown(now.placed, old.parent))) return
@@ -99,7 +100,7 @@ function putBack(
 }
 
 /** Whether others have put something below a node since the change, or written into what stands there. */
-function holdsNews(now: Shape, is: Shape, writer: string, facets: Facets<unknown> | null, node: NodeId): boolean {
+function holdsNews(now: Shape, is: Shape, writer: string, child: AnyCrdt | null, node: NodeId): boolean {
   const nodes = [node]
   const isForeign = ({ id }: Dot): boolean => id !== writer
   for (const at of nodes) {
@@ -107,17 +108,17 @@ function holdsNews(now: Shape, is: Shape, writer: string, facets: Facets<unknown
     if (op !== undefined && isForeign(op) && !sameDot(op, champGet(is.placed, at))) return true
     const held = champGet(now.state, at)?.[1]
     const known = champGet(is.state, at)?.[1]
-    if (facets !== null && held !== undefined && held !== known) {
-      const old = new Set(known === undefined ? [] : dotsIn(facets, known))
-      if (dotsIn(facets, held).some(dot => !dot.endsWith(`@${writer}`) && !old.has(dot))) return true
+    if (child !== null && held !== undefined && held !== known) {
+      const old = new Set(known === undefined ? [] : dotsIn(child, known))
+      if (dotsIn(child, held).some(dot => !dot.endsWith(`@${writer}`) && !old.has(dot))) return true
     }
     for (const { node } of childrenOf(now, at)) nodes.push(node)
   }
   return false
 }
 
-function dotsIn(facets: Facets<unknown>, state: unknown): readonly string[] {
-  const { winners, losers } = facets.why(state)
+function dotsIn(child: AnyCrdt, state: unknown): readonly string[] {
+  const { winners, losers } = allReasonsOf(child).why(state)
   return [...winners, ...losers].map(({ dot }) => dot)
 }
 

@@ -1,0 +1,116 @@
+/**
+ * Treats the declared and the carried fields of a record alike, so that undo does the same in every version of a program.
+ */
+
+import { InvariantError } from '../core/base/error'
+import { emptyContext } from '../core/clock/causal-context'
+import { type Dot, dotText } from '../core/clock/dot'
+import { hashWriter } from '../core/codec/hash-writer'
+import { type CarriedField, carriedField, carriedIn, compareFields, type FieldKey, withCarried } from './carried'
+import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
+import { type ProductState, partScope } from './product'
+import { dotFunReasons, dotMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
+import { isStruct } from './shape'
+
+/** A field with its slot; a carried one has none. */
+interface Field extends CarriedField {
+  readonly at?: number
+}
+
+function fieldsOf(record: AnyCrdt, state: ProductState): readonly Field[] {
+  const own = record.children.map(([name, type], at): Field => ({ name, type, at, state: state[at] }))
+  return state.length > own.length ? [...own, ...carriedIn(record, state)].sort(compareFields) : own
+}
+
+/** Custom facets decide for themselves how to treat a record. */
+function isPlainRecord(type: AnyCrdt): boolean {
+  return isStruct(type) && type.facets === undefined
+}
+
+/** Returns the scope of a carried field. */
+export function carriedScope(scope: Scope<ProductState>, record: AnyCrdt, key: FieldKey): Scope<unknown> {
+  const { bottom } = key.type
+  return childScope(
+    scope,
+    state => {
+      const found = carriedIn(record, state).find(field => compareFields(field, key) === 0)
+      return found === undefined ? bottom : found.state
+    },
+    delta => withCarried(record, record.bottom, delta === bottom ? [] : [carriedField(key, delta)]),
+  )
+}
+
+/** Returns false if the type has no facets or refuses the value. A field that the application cannot see must not fail its edit. */
+export function attempt(edit: () => void): boolean {
+  try {
+    edit()
+    return true
+  } catch (error) {
+    if (error instanceof InvariantError && (error.code === 'value' || error.code === 'argument')) return false
+    throw error
+  }
+}
+
+/** Writes what a state shows into an empty place, under fresh dots. */
+export function copyState(
+  scope: Scope<unknown>,
+  type: AnyCrdt,
+  state: unknown,
+  facetsOf: FacetsOf,
+  restored: Restored = newRestored(),
+): void {
+  if (state === type.bottom) return
+  if (isPlainRecord(type)) {
+    const whole = scope as Scope<ProductState>
+    for (const field of fieldsOf(type, state as ProductState)) {
+      const copy = (part: Scope<unknown>): void => copyState(part, field.type, field.state, facetsOf, restored)
+      if (field.at === undefined) attempt(() => copy(carriedScope(whole, type, field)))
+      else copy(partScope(whole, type.bottom, field.at))
+    }
+    return
+  }
+  const facets = facetsOf(type)
+  // What cannot be taken back to what it was can grow to it.
+  const grow = (): void => facets.reconcile(scope, type.view(state), () => undefined)
+  if (type.kind !== 'causal') grow()
+  else {
+    facets.inverse(scope, state, clearedOf(type, state), restored)
+    if (scope.peek() === type.bottom) attempt(grow)
+  }
+}
+
+function newRestored(): Restored {
+  const dots = new Map<string, Dot>()
+  return { find: dot => dots.get(dotText(dot)) ?? dot, note: (from, to) => void dots.set(dotText(from), to) }
+}
+
+/** Returns what is left of a state after a replica that has seen all of it clears it. */
+function clearedOf(type: AnyCrdt, state: unknown): unknown {
+  const removal: unknown = type.clear(state)
+  const writer = hashWriter(0)
+  type.write(writer, removal)
+  return type.join(state, removal, writer.ahead(), emptyContext(), null) as unknown
+}
+
+/** Returns true if a causal part shows something. The kind of a record does not tell: it depends on which fields are declared. */
+export function hasRemovable(type: AnyCrdt, state: unknown): boolean {
+  if (!isPlainRecord(type)) return type.kind === 'causal' && type.alive(state)
+  return fieldsOf(type, state as ProductState).some(field => hasRemovable(field.type, field.state))
+}
+
+/** Returns reasons that also list the writes to carried fields, which `why` leaves out. */
+export function allReasonsOf(type: AnyCrdt): Reasons {
+  if (type.facets !== undefined) return type.facets
+  if (type.facetsFrom !== undefined) return type.facetsFrom(allReasonsOf as FacetsOf)
+  if (type.tag !== 'orMap' && !isStruct(type)) return reasonsOf(type)
+  const own = type.children.map(([, child]) => allReasonsOf(child))
+  if (!isStruct(type)) return dotMapReasons(productReasons([dotFunReasons(), ...own]), () => undefined)
+  return {
+    why(state: ProductState) {
+      const [reasons, parts] = [[...own], state.slice(0, own.length)]
+      for (const field of carriedIn(type, state))
+        if (attempt(() => reasons.push(allReasonsOf(field.type)))) parts.push(field.state)
+      return productReasons(reasons).why(parts)
+    },
+  }
+}
