@@ -17,6 +17,7 @@ export const entries = {
   'meldkit/planner': 'src/entries/planner.ts',
   'meldkit/quorum': 'src/entries/quorum.ts',
   'meldkit/react': 'src/react/index.ts',
+  'meldkit/schema': 'src/entries/schema.ts',
   'meldkit/simulate': 'src/lab/simulate/index.ts',
   'meldkit/storage/abstract-level': 'src/adapters/storage/abstract-level.ts',
   'meldkit/storage/classic-level': 'src/adapters/storage/classic-level.ts',

@@ -157,6 +157,11 @@ export {
 } from './types/struct'
 export { type Upcast, upcast } from './types/upcast'
 
+// Migrations. `meldkit/schema` has all steps.
+
+export { evolve } from './migrate/evolve'
+export { added, mapped, removed, renamed } from './migrate/steps'
+
 // Names with an entry point of their own. The build puts the mark on each of them, where editors see it.
 
 /** @deprecated Import it from `meldkit/clocks`. */

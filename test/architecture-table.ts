@@ -84,6 +84,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     also: /^guarantees\/(catalog|facts|schema|receipt-level|[^/]+\/(declaration|token|level))$/,
     mayImport: toDeclarations,
   },
+  migrate: { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
   planner: { holds: 'predictions and advice', mayImport: toDeclarations },
   node: {
     holds: 'the kernel, replicated data, the wire format',
@@ -146,11 +147,12 @@ export const folders: Readonly<Record<string, Folder>> = {
 
 /** The entry files, the only ones that re-export: what each may import. */
 export const entries: Readonly<Record<string, readonly string[]>> = {
-  'index.ts': [...toDeclarations, 'development', 'entries'],
+  'index.ts': [...toDeclarations, 'development', 'entries', 'migrate'],
   'entries/clocks.ts': toClock,
   'entries/collections.ts': ['core/collections'],
   'entries/planner.ts': [...toDeclarations, 'planner'],
   'entries/quorum.ts': ['core/base', 'quorum'],
+  'entries/schema.ts': [...toDeclarations, 'migrate'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
     ['lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [

@@ -10,16 +10,36 @@ export interface Schema {
   readonly [name: string]: Guaranteed
 }
 
+/** Describes how a migrated schema is stored. */
+export interface Migration {
+  /** All fields under their first names, including the removed ones. */
+  readonly stored: Schema
+  readonly names: ReadonlyMap<string, { readonly label: string; readonly isRemoved: boolean }>
+  /** Returns a stored class as the application sees it. */
+  readonly show: (of: 'eventual' | 'causal', record: AnyCrdt) => AnyCrdt
+  /** The number of `evolve` calls behind the schema. */
+  readonly version: number
+  /** The stored types of the fields of all earlier versions. */
+  readonly earlier: readonly AnyCrdt[]
+  /** True if the eventual class holds causal fields. */
+  readonly isOrdered: boolean
+}
+
+/** `evolve` leaves its code in schemas and types, so that stores need not import it. */
+export interface Migrating {
+  readonly migration?: (schema: Schema) => Migration
+}
+
 /**
  * The class of data in which a datum travels: `eventual` is joined as it arrives, `causal` in causal order. Sessions are over
- * causal data, bounded data are in the class that they name; the others are in none.
+ * causal data, bounded data are in the class that they name; the others are in none. A migrated field names its first class.
  */
-export type ClassOf<D> = D extends { readonly guarantee: infer G extends 'eventual' | 'causal' }
+export type ClassOf<D> = D extends { readonly over: infer G extends 'eventual' | 'causal' }
   ? G
-  : D extends { readonly guarantee: 'session' }
-    ? 'causal'
-    : D extends { readonly guarantee: 'bounded'; readonly over: infer G extends 'eventual' | 'causal' }
-      ? G
+  : D extends { readonly guarantee: infer G extends 'eventual' | 'causal' }
+    ? G
+    : D extends { readonly guarantee: 'session' }
+      ? 'causal'
       : never
 
 /** The names of a schema's data that travel in a class. */
@@ -34,14 +54,13 @@ export type FieldsOf<S, G extends 'eventual' | 'causal'> = {
 
 /** The class of a datum, as a value; undefined for data that are in none. */
 export function classOf(datum: Guaranteed): 'eventual' | 'causal' | undefined {
+  if ('over' in datum) return datum.over
   switch (datum.guarantee) {
     case 'eventual':
     case 'causal':
       return datum.guarantee
     case 'session':
       return 'causal'
-    case 'bounded':
-      return datum.over
     default:
       return undefined
   }

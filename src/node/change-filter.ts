@@ -3,6 +3,7 @@
  *
  * One question for all guarantees, so that a rule holds however a change arrives: alone, in a whole state, or forwarded by others.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
@@ -19,6 +20,7 @@ import type { DotWithStamp, Writer } from '../core/codec/format'
 import { sizeWriter } from '../core/codec/size-writer'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
+import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import type { DataClass } from './node-message'
 
@@ -75,7 +77,7 @@ export function incomingOf(
     const data = type.children.flatMap(([name], at) => (are[at] ? [name] : []))
     const view = (field: string): unknown => {
       const at = type.children.findIndex(([name]) => name === field)
-      return type.children[at]?.[1].view(next[at])
+      return fieldView(type, next, at)
     }
     return { of, from, writers, data, value: shownBy(data, view) }
   }

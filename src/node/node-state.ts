@@ -23,6 +23,8 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly causal: C
   /** The fields in each register of strong data that has another name, as those of groups do. */
   readonly groups?: { readonly [key: string]: readonly string[] }
+  /** True if the eventual class needs causal delivery too, because a migration made one of its fields causal. */
+  readonly isOrdered?: boolean
   /** How both classes are synchronized. */
   readonly sync?: NodeSyncOptions
   /** How long changes gather before they are written; 0 if left out. */

@@ -10,6 +10,7 @@
 import { memoByIdentity } from '../core/base/memo'
 import { lazyArray } from '../core/collections/lazy-array'
 import type { AnyCrdt } from '../types/contract'
+import { shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 
 /** What stands for a facade. */
@@ -19,7 +20,8 @@ export type Collection = Map<unknown, unknown> | Set<unknown>
 const standIns = /* @__PURE__ */ new WeakMap<object, Collection | readonly unknown[]>()
 
 /** The plain value of a view: itself where it holds no map or set. O(fields) of structs. */
-export function draftBase(type: AnyCrdt, view: unknown): unknown {
+export function draftBase(given: AnyCrdt, view: unknown): unknown {
+  const type = shownType(given)
   if (typeof view !== 'object' || view === null) return view
   if (isFacade(view)) return standInOf(type, view)
   if (type.children.length === 0) return view

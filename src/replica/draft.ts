@@ -12,6 +12,7 @@ import { memoByIdentity } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
 import { mayCarry } from '../types/carried'
 import type { AnyCrdt, Value } from '../types/contract'
+import { shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
@@ -211,7 +212,8 @@ function moveAlong(
 /** A part of a view, with the type of its items. */
 type TypedView = readonly [items: AnyCrdt, view: object]
 
-function partAt(type: AnyCrdt, view: unknown, path: Path): TypedView {
+function partAt(given: AnyCrdt, view: unknown, path: Path): TypedView {
+  const type = shownType(given)
   const [name, ...rest] = path
   if (name === undefined) return [type.children[0]?.[1] ?? type, view as object]
   const [, child] = type.children.find(([field]) => field === name) as (typeof type.children)[number]

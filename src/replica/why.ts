@@ -5,6 +5,7 @@
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Explanation } from '../types/contract'
+import { shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
@@ -40,7 +41,9 @@ export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonl
 }
 
 function lost(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
-  const names = parent.children.map(([name]) => name).filter(name => name !== '')
+  const names = shownType(parent)
+    .children.map(([name]) => name)
+    .filter(name => name !== '')
   const has =
     names.length > 0
       ? `It has the fields ${names.join(', ')}`

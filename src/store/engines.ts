@@ -49,7 +49,7 @@ export function enginesOf({ options, waiters, onError, refused, settled, ...part
   const { context, plan } = parts
   const writer = () => `${context.self()}:${context.state().life}`
   const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
-  const changeFilter = options.canApply && changeFilterOf(options.canApply, onError)
+  const changeFilter = options.canApply && changeFilterOf(options.canApply, onError, plan)
   // As members are asked three times while a bound lasts.
   const provenMs = Math.floor(Math.min(...fieldsWith(plan, 'bounded').map(({ datum }) => datum.stalenessMs)) / 3)
   const relay =

@@ -97,6 +97,7 @@ function nodeOptions(
   return {
     eventual: plan.eventual,
     causal: plan.causal,
+    isOrdered: plan.isOrdered,
     groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
     isVolatile,
     lasting: isStreamed ? ['eventual', 'causal'] : plan.guarantees.includes('session') ? ['causal'] : [],

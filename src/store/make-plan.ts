@@ -5,7 +5,7 @@
 import { invariant, show } from '../core/base/error'
 import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import { runtimes } from '../guarantees/runtimes'
-import type { Schema } from '../guarantees/schema'
+import type { Migrating, Migration, Schema } from '../guarantees/schema'
 import { classOf } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
 import type { AnyCrdt } from '../types/contract'
@@ -23,7 +23,7 @@ const taken = [
 /**
  * Takes a schema apart. Equal schemas have one plan, so that a server with a store for each document has it once.
  *
- * @throws InvariantError `argument` when it is no schema.
+ * @throws InvariantError `argument` when it is no schema, `schema` when a migration is impossible.
  */
 export const planOf: (schema: Schema) => Plan = /* @__PURE__ */ sharedPlans(newPlan)
 
@@ -32,13 +32,38 @@ function newPlan(schema: Schema): Plan {
   invariant(typeof schema === 'object' && schema !== null && !isOneField, 'argument', () => {
     return `Schema: expected fields by name, such as { notes: eventual(text()) }, got ${show(schema)}.`
   })
+  for (const name of Object.keys(schema)) checkName(schema, name)
+  const parts = Reflect.ownKeys(schema).map(key => Reflect.get(schema, key))
+  const migration = parts.map(part => migrationIn(part?.type ?? part)).find(Boolean)?.(schema)
+  return storedPlan(migration?.stored ?? schema, migration)
+}
+
+function migrationIn(part: (Migrating & Partial<AnyCrdt>) | undefined): Migrating['migration'] {
+  return part?.migration ?? part?.children?.map(([, child]) => migrationIn(child)).find(Boolean)
+}
+
+function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   const names = Object.keys(schema)
-  for (const name of names) checkName(schema, name)
+  const named = (name: string) => ({ name, label: name, ...migration?.names.get(name) })
   const structOf = (of: DataClass) => openStruct(fieldsOf(schema, of))
   const classes = { eventual: structOf('eventual'), causal: structOf('causal') }
+  const shown: { [Of in DataClass]: AnyCrdt } = { ...classes }
+  if (migration !== undefined)
+    for (const of of ['eventual', 'causal'] as const) {
+      shown[of] = migration.show(of, classes[of])
+      // Only the application's recipes use the mutators of a class.
+      classes[of] = { ...classes[of], edit: shown[of].edit }
+    }
   const local = (['eventual', 'causal'] as const).flatMap(of =>
     classes[of].children.map(
-      ([name, type], at): LocalField => ({ name, key: name, of, at, type, datum: schema[name] as Guaranteed }),
+      ([name, type], at): LocalField => ({
+        ...named(name),
+        key: name,
+        of,
+        at,
+        type,
+        datum: schema[name] as Guaranteed,
+      }),
     ),
   )
   const guarantees = (Object.keys(runtimes) as Guarantee[]).filter(each =>
@@ -49,7 +74,7 @@ function newPlan(schema: Schema): Plan {
       .filter(([, datum]) => datum.guarantee === guarantee && classOf(datum) === undefined)
       .map(
         ([name, datum], at): Field => ({
-          name,
+          ...named(name),
           key: ('group' in datum && datum.group) || name,
           at,
           type: datum.type,
@@ -61,6 +86,10 @@ function newPlan(schema: Schema): Plan {
   const isAgreed = ({ datum }: Field): boolean => runtimes[datum.guarantee].isAgreed === true
   return {
     ...classes,
+    shown,
+    version: migration?.version ?? 0,
+    earlier: migration?.earlier ?? [],
+    isOrdered: migration?.isOrdered === true,
     guarantees,
     fields,
     local,
@@ -130,7 +159,9 @@ function sharedPlans(make: (schema: Schema) => Plan): (schema: Schema) => Plan {
     if (hit !== undefined) return hit.plan
     const plan = make(schema)
     // A copy: the application may change its object.
-    const fields = Object.fromEntries(Object.entries(schema).map(([name, field]) => [name, { ...field }])) as Schema
+    const fields = Object.fromEntries(
+      Reflect.ownKeys(schema).map(key => [key, { ...Reflect.get(schema, key) }]),
+    ) as Schema
     if (type !== undefined) byType.set(type, [{ fields, plan }, ...known.slice(0, countMax - 1)])
     return plan
   }
@@ -144,8 +175,8 @@ function firstType(schema: Schema | null | undefined): AnyCrdt | undefined {
 }
 
 function isEqual(one: Schema, other: Schema): boolean {
-  const names = Object.keys(one)
-  const others = Object.keys(other)
+  const names = Reflect.ownKeys(one) as string[]
+  const others = Reflect.ownKeys(other)
   return (
     names.length === others.length && names.every((name, i) => name === others[i] && hasSame(one[name], other[name]))
   )

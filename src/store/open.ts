@@ -22,7 +22,7 @@ import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
 import type { Plan } from './plan'
-import { fieldsWith } from './plan'
+import { fieldsWith, labelOf, shownFields } from './plan'
 import { type Clock, isDownloaded, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
 import { type Report, report } from './report'
 import { type Rights, rightsOf } from './rights'
@@ -49,6 +49,7 @@ import { watchers } from './watchers'
  * @throws InvariantError `replica-id` when the name of the replica or of a member is none, or `replica` is missing for the storage of a
  *   member that an earlier release wrote.
  * @throws InvariantError `schema` when the storage holds data of other types than the schema says; nothing is written then.
+ * @throws InvariantError `schema` when a migration is impossible.
  * @throws StorageError `locked` when another holds the storage and it cannot be waited for, `failed` when it cannot be opened.
  * @throws Error when the code of a guarantee or an option cannot be loaded.
  * @throws whatever a transport throws that cannot begin.
@@ -188,7 +189,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
 
   rejected(rejection: Parameters<SupervisorHost['rejected']>[0]): void {
     this.told ??= rejections(this.options, this.onError, logWarning)
-    this.told(rejection)
+    this.told({ ...rejection, data: rejection.data.map(name => labelOf(this.plan, name)) })
   }
 
   refused(): string | undefined {
@@ -236,7 +237,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     const { clock, plan, context, supervisor, refusals, rights, engines } = this
     return report({
       clock,
-      local: plan.local,
+      local: shownFields(plan.local),
       self: () => context.self(),
       state: () => context.state(),
       storage: () => supervisor.storage(),

@@ -3,13 +3,19 @@
  */
 
 import type { Guarantee, Guaranteed } from '../guarantees/catalog'
+import type { Migration } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
 import type { AnyCrdt } from '../types/contract'
 import type { Fields, OpenStruct } from '../types/struct'
 
 /** A field of a schema. */
 export interface Field<Declaration = Guaranteed> {
+  /** Its name in the node, on disk and on the wire. */
   readonly name: string
+  /** Its name in the application, which a migration may have changed. */
+  readonly label: string
+  /** True if a migration hides it. It is still stored and synced. */
+  readonly isRemoved?: boolean
   /** The name under which it is stored and sent: that of its group, or its own. */
   readonly key: string
   /** Its position in its class, or else among the fields of its guarantee. */
@@ -24,9 +30,11 @@ export interface LocalField<Declaration = Guaranteed> extends Field<Declaration>
 }
 
 /** A schema taken apart. */
-export interface Plan {
+export interface Plan extends Pick<Migration, 'version' | 'earlier' | 'isOrdered'> {
   readonly eventual: OpenStruct<Fields>
   readonly causal: OpenStruct<Fields>
+  /** The two classes as the application sees them. */
+  readonly shown: { readonly [Of in DataClass]: AnyCrdt }
   /** The guarantees that it uses. */
   readonly guarantees: readonly Guarantee[]
   readonly fields: readonly Field[]
@@ -42,6 +50,16 @@ type FieldWith<G> = Field<Extract<Guaranteed, { readonly guarantee: G }>>
 /** The fields with one guarantee. */
 export function fieldsWith<G extends Guarantee>({ fields }: Plan, guarantee: G): readonly FieldWith<G>[] {
   return fields.filter((field): field is FieldWith<G> => field.datum.guarantee === guarantee)
+}
+
+/** Returns the fields that the application sees. */
+export function shownFields<F extends Field>(fields: readonly F[]): readonly F[] {
+  return fields.filter(({ isRemoved }) => !isRemoved)
+}
+
+/** Returns the application's name for a stored name. */
+export function labelOf({ fields }: Plan, name: string): string {
+  return fields.find(field => field.name === name)?.label ?? name
 }
 
 /** The keys of some fields, ascending and each once. */

@@ -120,12 +120,12 @@ function statusOf(
   const needsUpgrade = (of: DataClass) =>
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
   const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
-  const data = source.local.map(({ name, of, at, type }): [string, DatumStatus] => {
+  const data = source.local.map(({ label, of, at, type }): [string, DatumStatus] => {
     const now = (state[of].sync.replica.state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
     const { saved, synced } = marks[of]
     return [
-      name,
+      label,
       { isSaved: isAsIn(saved), isSynced: synced !== undefined && isAsIn(synced), needsUpgrade: upgrades[of] },
     ]
   })

@@ -3,11 +3,13 @@
  *
  * What a server said last holds while it is away. Left out: what others may do here, see `access.ts`.
  */
+
 import { InvariantError, show } from '../core/base/error'
 import { type Grant, includes } from './connections/grant'
 import type { LinkedPeer } from './connections/links'
 import { FewMap } from './few'
 import type { Plan } from './plan'
+import { shownFields } from './plan'
 
 /** What a store may change. */
 export interface Rights {
@@ -81,7 +83,7 @@ class StoreRights implements Rights {
 
   problemOfKey(key: string): string | undefined {
     // Registers of one group are permitted as one.
-    return this.problemOf(this.plan.agreed.find(place => place.key === key)?.name ?? key)
+    return this.problemOf(this.plan.agreed.find(place => place.key === key)?.label ?? key)
   }
 
   check(fields: readonly string[]): void {
@@ -104,8 +106,8 @@ class StoreRights implements Rights {
 const none: readonly string[] = []
 
 function deniedIn({ written, agreed }: Plan, { write, strong }: Grant): readonly string[] {
-  return [
+  return shownFields([
     ...written.filter(place => !includes(write, place.name)),
     ...agreed.filter(place => !includes(strong, place.name)),
-  ].map(place => place.name)
+  ]).map(place => place.label)
 }

@@ -19,6 +19,7 @@ import { refusePromise } from './context'
 import { FewSet } from './few'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
+import { labelOf } from './plan'
 
 /** Makes the access of a store with rules. */
 export function accessOf(parts: AccessParts): Access {
@@ -34,7 +35,7 @@ class RuledAccess extends OpenAccess {
   constructor(parts: AccessParts) {
     super(parts)
     const { authorize, canApply } = parts.options
-    const allows = canApply && changeFilterOf(canApply, parts.onError)
+    const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
     this.authorize = authorize && ((connection, hello) => this.admitted(authorize, connection, hello))
     this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
   }
@@ -91,11 +92,11 @@ class RuledAccess extends OpenAccess {
     const grants = [peer?.given, ...(peer !== undefined && this.parts.isUnmet(change.from) ? peer.before : [])]
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
-    if (!isAllowed) return `There is no permission to change ${change.data.join(', ') || 'this'}.`
+    if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
     if (allows === undefined) return undefined
     const writers = [...new Set([...change.writers, change.from])]
     const reason = allows(peer !== undefined && this.isBelieved(change.from, peer) ? change : { ...change, writers })
-    if (reason !== undefined && peer?.role === 'server') this.tellApart(change)
+    if (reason !== undefined && peer?.role === 'server') this.tellApart(migrated(change, plan))
     return reason
   }
 
@@ -125,6 +126,19 @@ function inFields(change: IncomingChange, { agreed }: Plan): IncomingChange {
   return { ...change, data, value: shownBy(data, look) }
 }
 
+/** Returns a change with the names and values that the application uses. */
+function migrated(change: IncomingChange, plan: Plan): IncomingChange {
+  if (plan.shown.eventual === plan.eventual || change.of === 'members') return change
+  const data = [...new Set(change.data.map(name => labelOf(plan, name)))]
+  const look = (label: string): unknown => {
+    const field = plan.fields.find(field => field.label === label)
+    const value = change.value[field?.name ?? label]
+    const values = change.of === 'weak' ? field?.type.lens?.values : undefined
+    return values === undefined ? value : values.to(value)
+  }
+  return { ...change, data, value: shownBy(data, look) }
+}
+
 function canChange({ write, strong, members }: Grant, { of, data }: IncomingChange): boolean {
   if (of === 'members') return members
   // Who may change nothing does not add to the history either.
@@ -140,10 +154,11 @@ const forbidden = 'It is forbidden by canApply.'
 export function changeFilterOf(
   canApply: NonNullable<StoreOptions['canApply']>,
   onError: (error: unknown) => void,
+  plan?: Plan,
 ): ChangeFilter {
   const allows = (change: IncomingChange): boolean => {
     try {
-      const answer: unknown = canApply(change)
+      const answer: unknown = canApply(plan ? migrated(change, plan) : change)
       refusePromise(
         answer,
         'canApply returned a promise, so nothing is applied. Return true or false at once; look up who may do what before.',
@@ -174,8 +189,8 @@ function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     invariant(known.includes(key), 'argument', () => {
       return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. There are ${known.join(', ')}.`
     })
-  const local = plan.written.map(({ name }) => name)
-  const agreed = plan.agreed.map(({ name }) => name)
+  const local = plan.written.map(({ label }) => label)
+  const agreed = plan.agreed.map(({ label }) => label)
   const { read, write, strong, members, forward } = given as Permissions
   checkFields('read', read, [...local, ...agreed])
   checkFields('write', write, local)
@@ -188,7 +203,14 @@ function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     return 'Permissions: a peer that can read nothing has no use for a connection. Return false to refuse it.'
   })
   const grant = grantOf(given as Permissions)
-  return { ...grant, write: readable('write', grant, local), strong: whole(readable('strong', grant, agreed), plan) }
+  const stored = (labels: Grant['read']): Grant['read'] =>
+    labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
+  return {
+    ...grant,
+    read: stored(grant.read),
+    write: stored(readable('write', grant, local)),
+    strong: stored(whole(readable('strong', grant, agreed), plan)),
+  }
 }
 
 function checkFields(key: string, fields: unknown, names: readonly string[]): void {
@@ -217,10 +239,10 @@ function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[
 /** Registers of one group are changed at once, so a permission for one is a permission for all. */
 function whole(fields: Grant['strong'], { agreed }: Plan): Grant['strong'] {
   if (fields === true) return fields
-  for (const { name, key } of agreed.filter(place => fields.includes(place.name)))
+  for (const { label: name, key } of agreed.filter(place => fields.includes(place.label)))
     for (const other of agreed)
-      invariant(other.key !== key || fields.includes(other.name), 'argument', () => {
-        return `Permissions: strong names ${show(name)} without ${show(other.name)}, and the two are in one group. Name all of it.`
+      invariant(other.key !== key || fields.includes(other.label), 'argument', () => {
+        return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. Name all of it.`
       })
   return fields
 }

@@ -5,6 +5,7 @@
  * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
  * many. What an instance has is joined into the next, beside what the storage holds.
  */
+
 import { invariant, show } from '../core/base/error'
 import { countDots, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
 import type { NodeState } from '../node/node-state'
@@ -17,6 +18,7 @@ import { type InstanceHost, type NodeInstance, resumeRequests, saved, startInsta
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
 import { type PageLifecycle, pageLifecycle } from './page-lifecycle'
 import type { Plan } from './plan'
+import { labelOf } from './plan'
 import { afterTurn, type Clock, soon } from './platform'
 import type { StorageStatus } from './status'
 
@@ -319,7 +321,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     isElsewhere &&= countDots(subtractContexts(missing, known)) === 0
     const { delta } = changesSince(plan[of], replica, subtractContexts(replica.seen, missing))
     plan[of].children.forEach(([field, type], at) => {
-      if ((delta.state as StructState)[at] !== type.bottom) names.push(show(field))
+      if ((delta.state as StructState)[at] !== type.bottom) names.push(show(labelOf(plan, field)))
     })
   }
   if (writes === 0) return undefined

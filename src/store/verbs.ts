@@ -13,6 +13,7 @@ import { runtimes, strongCode } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
 import type { StoreLimits } from '../node/node-state'
+import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import { sentence } from './connections/refusals'
 import type { StoreContext } from './context'
@@ -24,6 +25,7 @@ import type { Lazy } from './lazy'
 import { NotLoadedError, withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
 import type { Plan } from './plan'
+import { shownFields } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
 import { receiptFor, receiptOfOperation } from './receipts'
 import type { StoreStatus } from './status'
@@ -60,9 +62,9 @@ export function storeOf(parts: VerbParts): StoreVerbs<Schema> {
 /** What makes the handles of all data, by name. */
 function handlesOf({ fields }: Plan): { readonly [name: string]: (parts: VerbParts) => object } {
   return Object.fromEntries(
-    fields.map(field => {
+    shownFields(fields).map(field => {
       const { runtime } = runtimes[field.datum.guarantee].code.get()
-      return [field.name, ({ context }) => Object.freeze(runtime.handle(context, field))]
+      return [field.label, ({ context }) => Object.freeze(runtime.handle(context, field))]
     }),
   )
 }
@@ -155,8 +157,8 @@ function storeValue(context: StoreContext): () => { readonly [name: string]: nev
     const now = [context.state().eventual.sync.replica.state, context.state().causal.sync.replica.state]
     if (now.every((part, i) => part === last[i])) return value
     last = now
-    const entries = context.plan.local.map(({ name, of, at, type }) => {
-      return [name, type.view((context.state()[of].sync.replica.state as StructState)[at])] as const
+    const entries = shownFields(context.plan.local).map(({ label, of, at }) => {
+      return [label, fieldView(context.plan[of], context.state()[of].sync.replica.state as StructState, at)] as const
     })
     const isSame = entries.every(([name, part]) =>
       Object.is((value as { readonly [name: string]: unknown })[name], part),
@@ -171,8 +173,8 @@ const proxies = /* @__PURE__ */ new WeakMap<object, object>()
 /** The value of a store as the function of a strong change gets it: the same, but that reads of its fields are reported. */
 function reportedValue<V extends object>({ local }: Plan, value: V): V {
   const get = (value: object, name: string | symbol): unknown => {
-    const place = local.find(place => place.name === name)
-    if (place !== undefined) weakerReads.read?.(place.name, place.datum.guarantee)
+    const place = local.find(place => place.label === name)
+    if (place !== undefined) weakerReads.read?.(place.label, place.datum.guarantee)
     return Reflect.get(value, name)
   }
   const proxy = proxies.get(value) ?? new Proxy(value, { get })

@@ -26,8 +26,11 @@ export const versionsOf: (plan: Plan) => Versions = /* @__PURE__ */ memoByIdenti
   })
   let translator: Translator | undefined
   return {
-    description: { version: 0, fields: fields.sort(([a], [b]) => (a < b ? -1 : 1)) },
-    translator: () => (translator ??= features.translator.get().translatorOf(plan.fields.map(({ type }) => type))),
+    description: { version: plan.version, fields: fields.sort(([a], [b]) => (a < b ? -1 : 1)) },
+    translator: () =>
+      (translator ??= features.translator
+        .get()
+        .translatorOf([...plan.fields.map(({ type }) => type), ...plan.earlier])),
     usedTranslator: () => translator,
   }
 })

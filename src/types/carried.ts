@@ -67,8 +67,9 @@ export function carriedIn({ bottom }: Slots, state: ProductState): readonly Carr
 const carrying = /* @__PURE__ */ new WeakSet<object>()
 
 /** Returns false if no state of this type has carried a field so far, at any depth. It only saves searching for them. */
-export function mayCarry({ bottom, children }: AnyCrdt): boolean {
-  return carrying.has(bottom) || children.some(([, child]) => mayCarry(child))
+export function mayCarry({ bottom, children, lens }: AnyCrdt): boolean {
+  // A migration may hide fields too.
+  return lens !== undefined || carrying.has(bottom) || children.some(([, child]) => mayCarry(child))
 }
 
 /** Returns the state with other carried fields, which must be in order. */

@@ -37,6 +37,14 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   readonly isKeyed?: boolean
   /** Splits long texts and lists for transfer. @internal */
   readonly cutting?: Cutting
+  /** Containers: returns the same container around another child. @internal */
+  readonly withChild?: (child: never) => AnyCrdt
+  /** Set if a migration has changed the view and the mutators. @internal */
+  readonly lens?: Lens
+  /** A field of a migrated store: returns what the application sees of it in a state of its class. @internal */
+  readonly viewIn?: (record: AnyCrdt, state: readonly unknown[]) => unknown
+  /** Set by `upcast`. @internal */
+  readonly isUpcast?: true
   /** The state that adds nothing. */
   readonly bottom: State
 
@@ -124,6 +132,27 @@ export interface VersionReader {
 export interface FieldReader {
   readonly type: AnyCrdt
   read(reader: Reader): unknown
+}
+
+/** Describes a migrated type. @internal */
+export interface Lens {
+  /** The type whose states and bytes it has. */
+  readonly stored: AnyCrdt
+  /** A type whose view and mutators have the same form. */
+  readonly shape: AnyCrdt
+  /** Converts single values, for weak data. `to` returns undefined for a value that it cannot convert. */
+  readonly values?: { readonly [Way in 'to' | 'back']: (value: unknown) => unknown }
+}
+
+/** Returns the type whose tag and children describe what the application sees. */
+export function shownType(type: AnyCrdt): AnyCrdt {
+  return type.lens?.shape ?? type
+}
+
+/** Returns what the application sees of a field in a class of a store. */
+export function fieldView(record: AnyCrdt, state: readonly unknown[], at: number): unknown {
+  const type = record.children[at]?.[1]
+  return type?.viewIn ? type.viewIn(record, state) : type?.view(state[at])
 }
 
 /** Splits a state into parts whose join is the state again. @internal */

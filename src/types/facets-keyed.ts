@@ -12,6 +12,7 @@ import type { Scalar } from '../core/collections/key'
 import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
 import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf } from './contract'
+import { shownType } from './contract'
 import { checkKey, keyScope } from './dot-map'
 import { enableWinsFlag } from './enable-wins-flag'
 import { dotMapInverse, type EditFacets, productFacets, restore } from './facets-shared'
@@ -136,7 +137,7 @@ export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Edi
           if (!wanted.has(key)) return remove(key)
           if (!now.has(checkKey(key))) create(key)
           const value = wanted.get(key)
-          const part = isRecords ? withoutKey(child, value, keyOf.field) : value
+          const part = isRecords ? withoutKey(shownType(child), value, keyOf.field) : value
           facetsOf(child).reconcile(childAt(keyScope(scope, slot, key)), part, keyOf)
         })
     },

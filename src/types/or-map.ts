@@ -103,6 +103,7 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
     version: 1,
     kind: 'causal',
     children: [['', child]],
+    withChild: orMap,
     isKeyed: true,
     view,
     edit,

@@ -110,7 +110,7 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
 const scopeOf: unique symbol = /* @__PURE__ */ Symbol('scope')
 
 /** The maker of a struct's mutators: one prototype per descriptor, whose getters make a child's mutators when asked. */
-function editOf(
+export function editOf(
   names: readonly string[],
   child: (scope: Scope<StructState>, i: number) => unknown,
 ): (scope: Scope<StructState>) => object {

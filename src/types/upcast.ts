@@ -53,6 +53,7 @@ export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value
     typeof state === 'object' && (state as unknown) !== null ? memoized(state as object) : compute(state)
   return {
     ...type,
+    isUpcast: true,
     view,
     facetsFrom(facetsOf): Facets<State<T>> {
       const facets = facetsOf(type) as Facets<State<T>>

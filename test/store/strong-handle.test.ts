@@ -10,7 +10,14 @@ import type { NodeReply } from '../../src/node/node-event'
 import type { StoreContext } from '../../src/store/context'
 
 const operation = operationId('till-1', 1)
-const stock = { name: 'stock', key: 'stock', type: register(0), at: 0, datum: strong(register(0)) } as const
+const stock = {
+  name: 'stock',
+  label: 'stock',
+  key: 'stock',
+  type: register(0),
+  at: 0,
+  datum: strong(register(0)),
+} as const
 
 /** A handle whose function is run on these values, one after another. */
 function handleAfter(values: readonly number[], answer: (results: readonly unknown[]) => Outcome<NodeReply>) {

@@ -119,7 +119,7 @@ function boundedHandle<T extends AnyCrdt>(
 
   return {
     get value() {
-      weakerReads.read?.(place.name, 'bounded')
+      weakerReads.read?.(place.label, 'bounded')
       return look()
     },
     async fresh({ deadline, signal } = {}) {

@@ -16,6 +16,7 @@ import { receiptFor } from '../../store/receipts'
 import type { Runtime } from '../../store/runtime'
 import type { Subscribe } from '../../store/watchers'
 import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
+import { fieldView } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import type { Guarantee } from '../catalog'
 
@@ -38,7 +39,7 @@ const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns what makes the handle of an eventual or causal datum in each store that has it. */
 function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreContext) => LocalHandle<T> {
-  const { name, of, datum } = place
+  const { label: name, of, datum } = place
   return madeWhenRead<StoreContext, LocalHandle<T>>(
     context => {
       weakerReads.read?.(name, datum.guarantee)
@@ -50,7 +51,7 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
       why:
         context =>
         (path: readonly Scalar[] = []): Explanation =>
-          why(context.plan[of], context.state()[of].sync.replica, [name, ...path]),
+          why(context.plan.shown[of], context.state()[of].sync.replica, [name, ...path]),
     },
   )
 }
@@ -58,7 +59,7 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
 /** Changes a datum. */
 export function localChange<T extends AnyCrdt>(
   context: StoreContext,
-  { name, of }: LocalField,
+  { label: name, of }: LocalField,
 ): LocalHandle<T>['change'] {
   return recipe => {
     checkFunction(`${name}.change`, recipe)
@@ -76,6 +77,6 @@ export function localReader<T extends AnyCrdt>(context: StoreContext, place: Loc
   return () => shownIn(context, place)
 }
 
-function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at, type }: LocalField): Value<T> {
-  return type.view((context.state()[of].sync.replica.state as StructState)[at]) as Value<T>
+function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at }: LocalField): Value<T> {
+  return fieldView(context.plan[of], context.state()[of].sync.replica.state as StructState, at) as Value<T>
 }

@@ -3,12 +3,12 @@
  *
  * Left out: who is asked for it (`coordinator.ts`).
  */
+
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import { highestOf } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
-import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { checkValue } from '../../core/codec/check-value'
+import type { ReplicaId } from '../../core/clock/replica-id'
 import type { Limits } from '../../core/codec/format'
 import { holdsBytes } from '../../core/codec/json-bytes'
 import type { Json } from '../../core/codec/value'
@@ -27,6 +27,7 @@ import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt, Edit } from '../../types/contract'
+import { plainChange, plainView } from '../strong/plain-state'
 import { isPlainDatum } from '../strong/register-value'
 
 /** A copy, of whichever kind. */
@@ -80,19 +81,17 @@ const aheadMax = 1_048_576
 
 /** A version is one more than the newest that was found; so a write that has seen another always wins over it. */
 function taggedCopies(type: AnyCrdt): Copies<Tagged> {
-  const initial = type.view(type.bottom)
+  const shown = (copy: Tagged | undefined): unknown => plainView(type, copy?.value)
   return {
     join: (held, offered) => (isSameTag(held.version, offered.version) ? held : largerTag(held, offered)),
     isMadeUp: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
-    shown: copy => (copy === undefined ? initial : copy.value),
-    shownAfter: (_, { value }) => value,
+    shown,
+    shownAfter: (_, made) => shown(made),
     change(found, recipe, { operation }) {
-      const empty = replicaOf(replicaId('quorum'), emptyDelta(type), emptyDeltaLog())
-      const [after] = change(type, empty, edit => recipe(edit as never, (found?.value ?? initial) as never))
-      if (after === empty) return undefined
-      const value = checkValue(type.view(after.state)) as Json
+      const value = plainChange(type, found?.value, edit => recipe(edit, shown(found) as never))
+      if (value === undefined) return undefined
       const version = { seq: (found?.version ?? firstTag).seq + 1, writer: operation }
-      return { copy: { version, value }, shown: value, last: undefined }
+      return { copy: { version, value }, shown: plainView(type, value), last: undefined }
     },
     writtenBy: (found, operation) => (found?.version.writer === operation ? found : undefined),
     encode: memoByIdentity(({ version, value }) => {

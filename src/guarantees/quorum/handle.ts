@@ -11,6 +11,7 @@ import { containsType } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import { shownType } from '../../types/contract'
 import type { RegisterEdit } from '../../types/register'
 import { operationsMaxDefault } from '../membership/operations'
 import { isPlainDatum } from '../strong/register-value'
@@ -43,7 +44,7 @@ type QuorumField = Field<Quorum<AnyCrdt>>
 /** What `open` loads for such fields. */
 export const runtime: Runtime<Quorum<AnyCrdt>> = {
   check(fields, _, members) {
-    for (const { name, type, datum } of fields) {
+    for (const { label: name, type, datum } of fields) {
       invariant(!containsType(type, 'boundedCounter'), 'argument', () => {
         return `Schema: quorum data have other writers all the time, so nobody keeps the rights of the boundedCounter() in ${show(name)}. Use strong(register(0)).`
       })
@@ -54,7 +55,7 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
   part: (fields, options) =>
     quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
   handle: (context, field) =>
-    isPlainDatum(field.type) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
+    isPlainDatum(shownType(field.type)) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
 }
 
 function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): QuorumRegisterHandle<V> {
@@ -71,7 +72,7 @@ function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumFie
   return {
     read: options => ask(context, place, undefined, options) as Shown,
     async change(recipe: (edit: Edit<T>, value: Value<T>) => unknown, options) {
-      checkFunction(`${place.name}.change`, recipe)
+      checkFunction(`${place.label}.change`, recipe)
       return ask(context, place, recipe as QuorumRecipe, options) as Shown
     },
   }
@@ -80,7 +81,7 @@ function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumFie
 /** What a recipe throws is thrown, and has changed nothing. */
 async function ask(
   context: StoreContext,
-  { name: key, datum: { otherwise } }: QuorumField,
+  { name: key, label, datum: { otherwise } }: QuorumField,
   recipe: QuorumRecipe | undefined,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
@@ -88,7 +89,7 @@ async function ask(
     recipe &&
     guard((...given) =>
       named(
-        () => key,
+        () => label,
         () => recipe(...given),
       ),
     )

@@ -6,6 +6,7 @@ import { InvariantError, invariant, named } from '../../core/base/error'
 import { checkValue } from '../../core/codec/check-value'
 import { frozenMap } from '../../core/codec/frozen-map'
 import type { Json } from '../../core/codec/value'
+import { valuesEqual } from '../../core/codec/value'
 import { weakerReads } from '../../development/weaker-reads'
 import type { StoreContext } from '../../store/context'
 import { checkFunction, refusePromise } from '../../store/context'
@@ -69,16 +70,16 @@ function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField)
   const watched = context.watchers.watch(read)
   return {
     get value() {
-      weakerReads.read?.(place.name, 'weak')
+      weakerReads.read?.(place.label, 'weak')
       return read()
     },
     change(recipe) {
       context.assertOpen()
-      context.rights.check([place.name])
-      checkFunction(`${place.name}.change`, recipe)
+      context.rights.check([place.label])
+      checkFunction(`${place.label}.change`, recipe)
       const last = named(
-        () => place.name,
-        () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown),
+        () => place.label,
+        () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown, place.type.lens?.values?.back),
       )
       if (last !== undefined) context.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
       context.watchers.tellSync()
@@ -91,6 +92,7 @@ function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField)
 /** What a recipe says last; undefined when it says nothing. */
 function saidBy(
   recipe: (edit: WeakEdit<Said<WeakType>>) => unknown,
+  back = (value: unknown) => value,
 ): { readonly content: Json | undefined } | undefined {
   let last: { readonly content: Json | undefined } | undefined
   let isOver = false
@@ -99,7 +101,7 @@ function saidBy(
       throw new InvariantError('edit-outside-change', 'This change is over: its recipe has returned. Make another one.')
     last = { content }
   }
-  const edit: WeakEdit<Json> = { set: value => say(checked(value)), leave: () => say(undefined) }
+  const edit: WeakEdit<Json> = { set: value => say(checked(back(value) as Json)), leave: () => say(undefined) }
   try {
     refusePromise(
       recipe(edit as WeakEdit<never>),
@@ -125,17 +127,20 @@ function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
   const initial = type.tag === 'presence' ? undefined : type.view(type.bottom as never)
   let known: WeakDatum['slots'] | undefined
   let shown: Shown = { slots: [], untilMs: 0 }
-  let map = mapOf(shown.slots)
+  let slots = shown.slots
+  let map = mapOf(slots)
   return () => {
     const datum = context.state<WithWeak>().weak.data[at] as WeakDatum
     const nowMs = context.clock.monotonicMs()
     if (datum.slots !== known || nowMs >= shown.untilMs) {
       const next = shownOf(datum, nowMs)
-      if (type.tag === 'presence' && !isSame(next.slots, shown.slots)) map = mapOf(next.slots)
+      const before = slots
+      slots = type.lens?.values === undefined ? next.slots : converted(next.slots, before, type.lens.values.to)
+      if (type.tag === 'presence' && !isSame(slots, before)) map = mapOf(slots)
       known = datum.slots
       shown = next
     }
-    return type.tag === 'presence' ? map : latestOf(shown.slots, initial)
+    return type.tag === 'presence' ? map : latestOf(slots, initial)
   }
 }
 
@@ -143,6 +148,19 @@ function isSame(a: readonly ShownSlot[], b: readonly ShownSlot[]): boolean {
   return (
     a.length === b.length && a.every(({ writer, content }, i) => writer === b[i]?.writer && content === b[i]?.content)
   )
+}
+
+/** Applies a migration. Values that stay equal keep their reference, and those that cannot be converted are left out. */
+function converted(
+  slots: readonly ShownSlot[],
+  before: readonly ShownSlot[],
+  to: (value: Json) => unknown,
+): readonly ShownSlot[] {
+  const known = new Map(before.map(({ writer, content }) => [writer, content]))
+  return slots.flatMap(slot => {
+    const [content, old] = [to(slot.content), known.get(slot.writer)]
+    return content === undefined ? [] : [{ ...slot, content: (valuesEqual(old, content) ? old : content) as Json }]
+  })
 }
 
 function mapOf(slots: readonly ShownSlot[]): ReadonlyMap<string, Json> {

@@ -43,6 +43,8 @@ export interface ClassSettings {
   readonly isReliable: boolean
   /** Whether its writers are never retired. */
   readonly isLasting: boolean
+  /** True with causal delivery. */
+  readonly isOrdered: boolean
 }
 
 /** What happens to a sync machine, but for the moment of it. */
@@ -56,7 +58,7 @@ export function startClass(
   damaged: readonly string[],
 ): void {
   const { of, type } = settings
-  const loaded = load(type, of, records, damaged, schemasOf(context))
+  const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
   const writer = writerIn(context, of, context.life)
   const own = replica(type, writer, withoutFields(type, loaded.version, context.partial.lacks))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk

@@ -60,6 +60,7 @@ export function load<T extends AnyCrdt>(
   records: ReadonlyMap<string, Uint8Array>,
   torn: readonly string[],
   schemas?: Schemas,
+  isOrdered = of === 'causal',
 ): Loaded<T> {
   const keys = [...records.keys(), ...torn]
   if (keys.length === 0) return nothingFor(type) as Loaded<T>
@@ -72,7 +73,7 @@ export function load<T extends AnyCrdt>(
   const loading: Loading<T> = { version: emptyDelta(type), schemas, found: [], damaged: [], kept: [], useless: [] }
   const first = numbers.filter(number => !marked.includes(number))
   const last = numbers.filter(number => marked.includes(number))
-  for (const some of [first, last]) readAll(type, of, some, keyOf, records, loading)
+  for (const some of [first, last]) readAll(type, of, some, keyOf, records, loading, isOrdered)
   const { version, found, damaged, kept, useless } = loading
   const replaced = all.filter(number => number < start).map(keyOf)
   const unmarked = marked.filter(number => !kept.includes(number))
@@ -89,7 +90,7 @@ export function load<T extends AnyCrdt>(
     damaged,
     kept: kept.map(keyOf),
     useless: [...damaged, ...useless, ...replaced, ...unmarked.map(number => markKey(of, number))],
-    marks: of === 'causal' ? kept.filter(number => !marked.includes(number)).map(number => markKey(of, number)) : [],
+    marks: isOrdered ? kept.filter(number => !marked.includes(number)).map(number => markKey(of, number)) : [],
     isScattered: found.length > recordsMax,
   }
 }
@@ -108,9 +109,9 @@ function readAll<T extends AnyCrdt>(
   keyOf: (number: number) => string,
   records: ReadonlyMap<string, Uint8Array>,
   loading: Loading<T>,
+  isCausal: boolean,
 ): void {
   const { found, damaged, kept, useless } = loading
-  const isCausal = of === 'causal'
   for (const number of numbers) {
     const key = keyOf(number)
     const bytes = records.get(key)

@@ -67,10 +67,10 @@ export function settingsOf(options: NodeOptions, extensions: SyncExtensions): Re
     }
     const isLasting = options.lasting?.includes(of) === true
     const isReliable = how.isReliable === true
-    return { of, type, machine: machineOf(type), machineOf, isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isLasting } // biome-ignore format: one line
+    return { of, type, machine: machineOf(type), machineOf, isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isLasting, isOrdered: delivery === 'causal' } // biome-ignore format: one line
   }
   return {
-    eventual: classOf('eventual', eventual, 'arrival'),
+    eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),
     causal: classOf('causal', causal, 'causal'),
     groups: options.groups ?? {},
     compactMs,

@@ -50,6 +50,7 @@ export function listOfChildren<Child extends AnyCrdt>(child: Child): ListOf<Chil
     version: 1,
     kind: 'causal',
     children: [['', child]],
+    withChild: listOfChildren,
     view: state => view(state.root) as readonly Value<Child>[],
     edit(scope) {
       const open: { readonly __proto__: object } & Open = { __proto__: methods, scope, child }

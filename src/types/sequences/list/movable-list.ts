@@ -131,6 +131,7 @@ function descriptorOf(child: AnyCausalCrdt, children: Crdt<unknown, unknown, unk
     version: 1,
     kind: 'causal',
     children,
+    withChild: (other: AnyCausalCrdt): AnyCausalCrdt => movableList(other),
     view,
     edit(scope: Scope<MovableListState>): unknown {
       const open: object = { __proto__: methods, scope, parts }

@@ -129,6 +129,7 @@ export function treeWith(child: AnyCausalCrdt | null, rules: TreeRules = treeRul
     version: 1,
     kind: 'causal',
     children: child === null ? [] : [['', child]],
+    withChild: tree,
     view,
     edit: scope => treeEdit(kind, whole, scope),
     facetsFrom: facetsOf => treeFacets(kind, facetsOf),

@@ -1,0 +1,26 @@
+/**
+ * Changes a schema while older versions of an application are still in use.
+ *
+ * @packageDocumentation
+ */
+
+export { evolve } from '../migrate/evolve'
+export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../migrate/evolved'
+export {
+  type Added,
+  added,
+  type Conversion,
+  type DerivedDefault,
+  type Inside,
+  inside,
+  type Mapped,
+  mapped,
+  type Removed,
+  type Renamed,
+  type Retyped,
+  removed,
+  renamed,
+  retyped,
+  type WithGuarantee,
+  withGuarantee,
+} from '../migrate/steps'

@@ -1,0 +1,116 @@
+// Evolved types under the verbs.
+
+import {
+  type AnyCrdt,
+  addWinsSet,
+  change,
+  type Delta,
+  decode,
+  draft,
+  encode,
+  list,
+  lwwMap,
+  lwwRegister,
+  orMap,
+  pnCounter,
+  presence,
+  reconcile,
+  record,
+  replica,
+  struct,
+  text,
+  undo,
+  undoHistory,
+  view,
+  why,
+} from 'meldkit'
+import { added, evolve, mapped, removed, renamed, retyped } from 'meldkit/schema'
+import { expect, test } from 'vitest'
+
+const Old = orMap(struct({ name: lwwRegister(''), euros: lwwRegister(0), tags: list<string>(), old: pnCounter() }))
+const New = evolve(Old, {
+  title: renamed('name'),
+  cents: mapped('euros', { to: euros => Math.round(euros * 100), back: cents => cents / 100 }),
+  labels: retyped('tags', addWinsSet<string>()),
+  old: removed(),
+})
+const as = <A extends AnyCrdt, B extends AnyCrdt>(from: A, version: Delta<A>, to: B) =>
+  replica(to, `reader${version.seen.ids.length}`, decode(to, encode(from, version)))
+const row = { name: 'tea', euros: 1.234, tags: ['b', 'a'], old: 7 }
+const start = as(Old, reconcile(Old, replica(Old, 'old'), { a: row })[0], New)
+
+test('a draft moves a row with its exact and its removed values', () => {
+  const [moved] = draft(New, start, rows => {
+    const item = rows.get('a')
+    if (item === undefined) return
+    item.title = 'mate'
+    item.labels.add('c')
+    rows.set('b', item).delete('a')
+  })
+  expect(Object.fromEntries(view(Old, as(New, moved, Old)))).toEqual({
+    b: { ...row, name: 'mate', tags: ['b', 'a', 'c'] },
+  })
+})
+
+test('reconcile, why and undo use the new names', () => {
+  expect(reconcile(New, start, { a: { cents: 123, labels: ['a', 'b'] } })[0]).toBe(start)
+  expect(() => reconcile(New, start, { a: { euros: 1 } })).toThrow('only the fields cents, labels, title')
+  expect(() => why(New, start, ['a', 'euros'])).toThrow('the fields cents, labels, title')
+  const [next] = reconcile(New, start, [{ title: 'a', cents: 5, labels: [] }], { key: 'title' })
+  expect(why(New, next, ['a', 'title']).winners).toMatchObject([{ value: 'a' }])
+  expect(view(Old, as(New, undo(New, next, record(New, undoHistory(New), start, next)).replica, Old)).get('a')).toEqual(
+    row,
+  )
+})
+
+test('a default follows its sources until it is written, also through a later step', () => {
+  const Derived = evolve(struct({ name: text() }), {
+    size: added(lwwRegister(0), { from: ['name'], initial: ({ name }) => name.length }),
+    count: added(pnCounter(), { from: ['name'], initial: ({ name }) => name.length }),
+  })
+  const Row = evolve(Derived, { box: mapped('size', { to: size => ({ size }), back: ({ size }) => size }) })
+  const [named] = reconcile(Row, replica(Row, 'a'), { name: 'tea', box: { size: 0 }, count: 0 })
+  expect(view(Row, named)).toEqual({ name: 'tea', box: { size: 3 }, count: 3 })
+  expect(view(Row, reconcile(Row, named, { count: 9 })[0]).box).toBe(view(Row, named).box)
+  const wanted = { name: 'mate', box: { size: 0 }, count: 9 }
+  const [written] = reconcile(Row, named, wanted)
+  expect(view(Row, written)).toEqual(wanted)
+  expect(view(Row, undo(Row, written, record(Row, undoHistory(Row), named, written)).replica)).toEqual(view(Row, named))
+})
+
+test('a value that cannot be converted is neither shown nor overwritten', () => {
+  const Before = struct({ n: lwwRegister(0), json: lwwRegister('1') })
+  const After = evolve(Before, {
+    n: retyped('n', pnCounter()),
+    json: mapped('json', { to: json => JSON.parse(json) as number, back: String }),
+  })
+  const odd = as(Before, reconcile(Before, replica(Before, 'a'), { n: 1.5, json: '{' })[0], After)
+  expect(view(After, odd)).toEqual({ n: 0, json: 1 })
+  expect(() => change(After, odd, ({ n }) => n.increment())).toThrow('stored value 1.5')
+  expect(() => change(After, odd, ({ json }) => json.set(2))).toThrow('stored value "{"')
+})
+
+test('nested mutators of a new type write through, and presence is mapped per writer', () => {
+  const Before = struct({ rows: lwwMap(), here: presence<number>() })
+  const After = evolve(Before, {
+    rows: retyped('rows', orMap(list(struct({ note: text(), n: pnCounter() })))),
+    here: mapped('here', { to: x => ({ x }), back: ({ x }) => x }),
+  })
+  const [edited] = change(After, replica(After, 'a'), ({ rows }) => {
+    const { note, n } = rows.at('k').push()
+    rows.at('k').insert(0)
+    note.insert(0, 'hi')
+    n.increment(2)
+  })
+  const { rows, here } = view(
+    Before,
+    as(After, reconcile(After, edited, { here: { [edited.id]: { x: 4 } } })[0], Before),
+  )
+  expect([rows.get('k'), ...here.values()]).toEqual([
+    [
+      { note: '', n: 0 },
+      { note: 'hi', n: 2 },
+    ],
+    4,
+  ])
+})
