@@ -35,6 +35,7 @@ import { afterTurn, type Clock } from './platform'
 import type { Rights } from './rights'
 import { type Shell, type ShellOptions, shell } from './shell'
 import { repeating } from './timers'
+import { versionsOf } from './versions'
 
 /** A running instance. */
 export interface NodeInstance {
@@ -130,7 +131,8 @@ class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
     const { observer, authorize, canApply } = parts.options
     this.rounds = observer && features.observer.get().roundsOf(observer.round)
     this.reached = linkCache<PeerLink>(this)
-    this.access = authorize || canApply ? features.rules.get().accessOf(this) : new OpenAccess(this)
+    this.access =
+      authorize || canApply ? features.rules.get().accessOf(this, versionsOf(parts.plan)) : new OpenAccess(this)
     const { node, codecs } = nodeMaker(parts.plan, parts.options, session === undefined, this.access.changeFilter)
     this.node = node({ id: name })
     this.shell = shell(this)

@@ -10,6 +10,7 @@ import { runtimes } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import { schemaStatus } from '../node/schema/status'
+import { layoutOf } from '../types/layout'
 import type { CheckedSchema } from './checked-schema'
 import type { Permissions } from './connections/grant'
 import { type Refusals, type RefusalsHost, refusals, rejections } from './connections/refusals'
@@ -48,8 +49,8 @@ import { watchers } from './watchers'
  * @throws InvariantError `argument` when strong data could never be agreed on: no `replica`, no peers, and others as members.
  * @throws InvariantError `replica-id` when the name of the replica or of a member is none, or `replica` is missing for the storage of a
  *   member that an earlier release wrote.
- * @throws InvariantError `schema` when the storage holds data of other types than the schema says; nothing is written then.
  * @throws InvariantError `schema` when a migration is impossible.
+ * @throws InvariantError `schema` when the storage or the strong engine holds data of other types than the schema says; nothing is written then.
  * @throws StorageError `locked` when another holds the storage and it cannot be waited for, `failed` when it cannot be opened.
  * @throws Error when the code of a guarantee or an option cannot be loaded.
  * @throws whatever a transport throws that cannot begin.
@@ -88,6 +89,7 @@ export async function open<const S>(
   for (const name of plan.guarantees)
     runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const parts = new OpenStore(plan, options, onError)
+  if (parts.engines.strong !== undefined) await parts.engines.strong.checkTypes(versionsOf(plan))
   await parts.supervisor.begin()
   parts.engines.begin()
   if (options.peers?.length || options.engine) parts.cancelPrefetch = prefetchTranslator(parts.clock)
@@ -97,13 +99,15 @@ export async function open<const S>(
 
 /** The code that a store needs from its start. */
 function codeFor(
-  { guarantees }: Plan,
+  { guarantees, agreed }: Plan,
   { engine, observer, authorize, canApply }: StoreOptions,
 ): readonly Lazy<unknown>[] {
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that `import` never waits.
     ...(isDownloaded() ? [] : [features.translator]),
+    // Recipes and `canApply` read such fields, and cannot wait for code.
+    ...(agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),

@@ -4,8 +4,8 @@
 
 import { invariant, show } from '../core/base/error'
 import { isPlainObject } from '../core/codec/value'
-import type { StrongDatum } from '../guarantees/strong/register-value'
-import { valueOfDatum } from '../guarantees/strong/register-value'
+import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
+import type { RegisterValue } from '../guarantees/strong/register-value'
 import type { ChangeFilter, IncomingChange } from '../node/change-filter'
 import { shownBy } from '../node/change-filter'
 import type { Access, AccessParts, KnownPeer } from './access'
@@ -22,8 +22,8 @@ import type { Plan } from './plan'
 import { labelOf } from './plan'
 
 /** Makes the access of a store with rules. */
-export function accessOf(parts: AccessParts): Access {
-  return new RuledAccess(parts)
+export function accessOf(parts: AccessParts, versions?: OtherVersions): Access {
+  return new RuledAccess(parts, versions)
 }
 
 class RuledAccess extends OpenAccess {
@@ -32,7 +32,10 @@ class RuledAccess extends OpenAccess {
   /** The classes of data in which `canApply` has forbidden changes of a server. */
   private apart: FewSet<string> | undefined = undefined
 
-  constructor(parts: AccessParts) {
+  constructor(
+    parts: AccessParts,
+    private readonly versions: OtherVersions | undefined,
+  ) {
     super(parts)
     const { authorize, canApply } = parts.options
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
@@ -87,7 +90,7 @@ class RuledAccess extends OpenAccess {
   /** @param allows `canApply`; undefined to check only permissions. */
   private problemOf(came: IncomingChange, allows: ChangeFilter | undefined): string | undefined {
     const { options, plan } = this.parts
-    const change = came.of === 'strong' ? inFields(came, plan) : came
+    const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
     const peer = this.peers.get(change.from)
     const grants = [peer?.given, ...(peer !== undefined && this.parts.isUnmet(change.from) ? peer.before : [])]
     const isAllowed =
@@ -114,14 +117,14 @@ class RuledAccess extends OpenAccess {
 }
 
 /** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
-function inFields(change: IncomingChange, { agreed }: Plan): IncomingChange {
+function inFields(change: IncomingChange, { agreed }: Plan, versions: OtherVersions | undefined): IncomingChange {
   const data = change.data.flatMap(key => {
     const names = agreed.filter(place => place.key === key).map(({ name }) => name)
     return names.length === 0 ? [key] : names
   })
   const look = (field: string): unknown => {
     const place = agreed.find(({ name }) => name === field)
-    return place && valueOfDatum(place.type, change.value[field] as StrongDatum | undefined)
+    return place && valueIn(place, change.value as RegisterValue, versions)
   }
   return { ...change, data, value: shownBy(data, look) }
 }

@@ -2,6 +2,7 @@
 
 import {
   addWinsSet,
+  type Edit,
   isReached,
   lwwRegister,
   type OperationId,
@@ -12,7 +13,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { valueOfDatum, withChange } from '../../src/guarantees/strong/register-value'
+import { valueIn, withChange } from '../../src/guarantees/strong/field-data'
 import type { NodeReply } from '../../src/node/node-event'
 import { receiptIn } from '../../src/node/replicated/receipts'
 import { status } from '../../src/node/status'
@@ -222,14 +223,17 @@ describe('strong data', () => {
     const add = (text: string): NodeRequest => ({
       kind: 'update',
       key: 'list',
-      change: data => ({ data: withChange(List, data, 'list', edit => edit.add(text)), result: null }),
+      change: data => ({
+        data: withChange({ name: 'list', type: List }, data, (edit: Edit<typeof List>) => edit.add(text)),
+        result: null,
+      }),
     })
     net.ask('ann', add('tea'))
     net.ask('bob', add('jam'))
     const read = net.ask('cy', { kind: 'read', key: 'list' })
     const { data } = (read as unknown as { value: Extract<NodeReply, { kind: 'data' }> }).value
-    expect([...valueOfDatum(List, data.list)].sort()).toEqual(['jam', 'tea'])
-    expect(valueOfDatum(register(10), undefined)).toBe(10)
+    expect([...(valueIn({ name: 'list', type: List }, data) as Iterable<string>)].sort()).toEqual(['jam', 'tea'])
+    expect(valueIn({ name: 'stock', type: register(10) }, {})).toBe(10)
   })
 
   test('an unknown key and a change that throws have failed', () => {

@@ -38,7 +38,9 @@ function storesIn(time: VirtualTime) {
   const random = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0)
   async function openAs(replica: string, options: StoreOptions = {}): Promise<FullStore> {
     const usual = { replica, clock: time.clock, random, peers: [hub.transport(replica)], onRefused() {} }
-    const store = await open(schema, { ...usual, onError: error => void errors.push(error), ...options })
+    const opening = open(schema, { ...usual, onError: error => void errors.push(error), ...options })
+    // It waits for the answer of a strong engine.
+    const store = await (options.engine ? time.wait(opening) : opening)
     opened.push(store)
     return store
   }

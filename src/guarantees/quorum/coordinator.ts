@@ -22,6 +22,7 @@ import type { QuorumEvent } from '../../quorum/quorum-state'
 import { quorumWrite } from '../../quorum/quorum-write'
 import { pairOf } from '../../quorum/quorums'
 import type { AnyCrdt } from '../../types/contract'
+import { conflictWithMembers } from '../membership/field-types'
 import {
   admissionProblem,
   carryOutRun,
@@ -31,13 +32,14 @@ import {
   removed,
   withRun,
 } from '../membership/operations'
-import type { QuorumMessage } from './codec'
+import type { CopyAsk } from './codec'
 import type { Copy, Made, QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
+import { datumOf, termsFor } from './hosted'
 import { quorumProblem, quorumsAmong } from './level'
 import { answerFound } from './proxy'
-import type { QuorumDatum, QuorumSettings } from './replica'
-import type { QuorumAsked, QuorumContext, QuorumRequest, QuorumRun, QuorumWork } from './state'
+import type { QuorumSettings } from './replica'
+import type { QuorumAsked, QuorumContext, QuorumData, QuorumRequest, QuorumRun, QuorumWork } from './state'
 
 /** The longest pause between two rounds of an operation that is asked until it is answered. */
 const pauseMsMax = 2000
@@ -66,10 +68,8 @@ export function requestQuorum(
   }
 }
 
-type Data = QuorumSettings['data']
-
 /** Begins the next operation of a key, if none runs. */
-function pump(context: QuorumContext, data: Data, key: string): void {
+function pump(context: QuorumContext, data: QuorumData, key: string): void {
   const { running, waiting } = context.quorum
   if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
   const next = waiting.find(each => each.key === key)
@@ -84,15 +84,19 @@ function pump(context: QuorumContext, data: Data, key: string): void {
 }
 
 /** Begins something that does not wait for what clients have asked for. */
-export function beginBeside(context: QuorumContext, data: Data, about: Pick<QuorumAsked, 'id' | 'key' | 'work'>): void {
+export function beginBeside(
+  context: QuorumContext,
+  data: QuorumData,
+  about: Pick<QuorumAsked, 'id' | 'key' | 'work'>,
+): void {
   begin(context, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
 /** The next round: what there is, or what was made of it to the members. */
-export function begin(context: QuorumContext, data: Data, between: Between): void {
+export function begin(context: QuorumContext, data: QuorumData, between: Between): void {
   const { members, moment, quorum } = context
   const { id, key, work, made } = between
-  const { declared, copies } = data.get(key) as QuorumDatum
+  const { declared, copies } = datumOf(context, data, key)
   const problem = context.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
   if (problem !== undefined) {
     finish(context, data, between, failed(problem))
@@ -107,8 +111,8 @@ export function begin(context: QuorumContext, data: Data, between: Between): voi
 }
 
 /** Lets a round hear something, and does what it asks for. */
-export function step(context: QuorumContext, data: Data, run: QuorumRun, event: QuorumEvent<Copy>): void {
-  const { copies } = data.get(run.key) as QuorumDatum
+export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, event: QuorumEvent<Copy>): void {
+  const datum = datumOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
   const { epoch, key } = run
   const next = { ...run, state }
@@ -116,30 +120,33 @@ export function step(context: QuorumContext, data: Data, run: QuorumRun, event: 
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      if (ask.kind === 'read') send<QuorumMessage>(context, to, { to: 'quorum', kind: 'read', name, epoch, key })
-      else
-        send<QuorumMessage>(context, to, {
-          to: 'quorum',
-          kind: 'write',
-          name,
-          epoch,
-          key,
-          copy: copies.encode(ask.versioned),
-        })
+      const terms = termsFor(context, to, key, datum)
+      const read: CopyAsk = { to: 'quorum', kind: 'read', name, epoch, key, ...(terms && { terms }) }
+      send<CopyAsk>(
+        context,
+        to,
+        ask.kind === 'read' ? read : { ...read, kind: 'write', copy: datum.copies.encode(ask.versioned) },
+      )
     },
     done: outcome => ended(context, data, next, outcome),
   })
 }
 
 /** A round is over: the operation is done, goes on, or is given up. */
-function ended(context: QuorumContext, data: Data, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
+function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
   const { members, isRemoved } = context
+  const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
+  const conflict = conflictOf(context, data, run, outcome)
+  if (conflict !== undefined) {
+    take(context, run)
+    finish(context, data, next, failed(conflict))
+    return
+  }
   if (outcome.kind === 'ok') {
     take(context, run)
     found(context, data, run, outcome)
     return
   }
-  const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
   if (run.epoch < members.epoch && !isRemoved) {
     take(context, run)
     // It was ended because the members are others now. What it has made it stores among them, and nothing else.
@@ -160,7 +167,18 @@ function ended(context: QuorumContext, data: Data, run: QuorumRun, outcome: Outc
   }
 }
 
-function isPatient(data: Data, { key, work }: QuorumRun): boolean {
+/** Returns why an operation ends for its type. A quorum with data of the declared type outweighs members that differ. */
+function conflictOf(
+  context: QuorumContext,
+  data: QuorumData,
+  { key, work, made, conflict }: QuorumRun,
+  outcome: Outcome<Copy | undefined>,
+): string | undefined {
+  if (work.kind !== 'quorum' || (outcome.kind === 'ok' && (made ?? outcome.value) !== undefined)) return undefined
+  return conflictWithMembers(context, { name: key, type: datumOf(context, data, key).declared.type }) ?? conflict
+}
+
+function isPatient(data: QuorumData, { key, work }: QuorumRun): boolean {
   return work.kind === 'transfer' || (work.kind === 'quorum' && data.get(key)?.declared.otherwise === 'queue')
 }
 
@@ -172,12 +190,12 @@ export function take(context: QuorumContext, { attempt }: QuorumRun): void {
 /** What a quorum holds was read, or what was made is held by one. */
 function found(
   context: QuorumContext,
-  data: Data,
+  data: QuorumData,
   run: QuorumRun,
   outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
 ): void {
   const { key, work, made } = run
-  const { copies } = data.get(key) as QuorumDatum
+  const { copies } = datumOf(context, data, key)
   const { kind: _, value: copy, ...answers } = outcome
   if (work.kind === 'transfer') {
     context.voting = votingWith(context.voting, { transferred: [...context.voting.transferred, key] })
@@ -215,13 +233,13 @@ function found(
 /** What a change writes: the same as before when it is asked for again, since another change would be one more. */
 function makeOf(
   context: QuorumContext,
-  data: Data,
+  data: QuorumData,
   { id, key, isRetry }: QuorumRun,
   copy: Copy | undefined,
   recipe: QuorumRecipe,
 ): Made | 'nothing' | 'forgotten' {
   const { quorum, moment, self } = context
-  const { copies } = data.get(key) as QuorumDatum
+  const { copies } = datumOf(context, data, key)
   const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
   if (before !== undefined) return { copy: before, shown: copies.shownAfter(copy, before), last: undefined }
   if (isRetry) return 'forgotten'
@@ -243,7 +261,7 @@ function makeOf(
 }
 
 /** Tells the client, and begins what waits. */
-export function finish(context: QuorumContext, data: Data, between: Between, outcome: Outcome<NodeReply>): void {
+export function finish(context: QuorumContext, data: QuorumData, between: Between, outcome: Outcome<NodeReply>): void {
   // Without an answer the peer asks again.
   if (between.work.kind === 'proxy') return
   const told = outcomeOf(between, outcome)

@@ -9,6 +9,8 @@ import type { OperationId } from '../../core/base/operation-id'
 import { highestOf } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
+import { DecodeError } from '../../core/codec/decode-error'
+import { isWhole } from '../../core/codec/envelope'
 import type { Limits } from '../../core/codec/format'
 import { holdsBytes } from '../../core/codec/json-bytes'
 import type { Json } from '../../core/codec/value'
@@ -26,7 +28,9 @@ import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
-import type { AnyCrdt, Edit } from '../../types/contract'
+import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
+import { namedForm } from '../../types/named-fields'
+import { hasRecords } from '../membership/field-types'
 import { plainChange, plainView } from '../strong/plain-state'
 import { isPlainDatum } from '../strong/register-value'
 
@@ -66,13 +70,13 @@ export interface Copies<C extends Copy = Copy> {
   readonly writtenBy: (found: C | undefined, operation: OperationId) => C | undefined
   /** Equal copies have equal bytes. */
   readonly encode: (copy: C) => Uint8Array
-  /** Throws `DecodeError`. */
-  readonly decode: (bytes: Uint8Array, limits?: Limits) => C
+  /** Throws `DecodeError`, with the code `type` for an intact copy of another type. */
+  readonly decode: (bytes: Uint8Array, limits?: Limits, schemas?: Schemas) => C
 }
 
-/** How copies of a datum of this type are dealt with. */
-export function copiesOf(type: AnyCrdt): Copies {
-  return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type)) as unknown as Copies
+/** How copies of a datum of this type are dealt with. Hosted ones name their fields, since no description has their layout. */
+export function copiesOf(type: AnyCrdt, isHosted = false): Copies {
+  return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type, isHosted)) as unknown as Copies
 }
 
 type Tagged = Versioned<Tag, Json>
@@ -106,14 +110,34 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
       marked.set(bytes, 1)
       return marked
     }),
-    decode: (bytes, limits = {}) =>
-      readBlobs(bytes[0] === 0 ? bytes.subarray(1) : bytes, limits, from => {
-        const version = { seq: from.head.uint(), writer: readText(from) }
-        if (!isLargerTag(version, firstTag)) from.head.refuse('the version of a write', version.seq)
-        const value = from.head.value() as Json
-        if (holdsBytes(value) !== (bytes[0] === 0)) from.head.refuse('a 0 in front of bytes only', bytes[0])
-        return { version, value }
-      }),
+    decode(bytes, limits = {}) {
+      if (isWhole(bytes)) throw new DecodeError('type', 0, 'a register', 'another type')
+      return decodeTagged(bytes, limits)
+    },
+  }
+}
+
+function decodeTagged(bytes: Uint8Array, limits: Limits): Tagged {
+  return readBlobs(bytes[0] === 0 ? bytes.subarray(1) : bytes, limits, from => {
+    const version = { seq: from.head.uint(), writer: readText(from) }
+    if (!isLargerTag(version, firstTag)) from.head.refuse('the version of a write', version.seq)
+    const value = from.head.value() as Json
+    if (holdsBytes(value) !== (bytes[0] === 0)) from.head.refuse('a 0 in front of bytes only', bytes[0])
+    return { version, value }
+  })
+}
+
+function isTagged(bytes: Uint8Array, limits: Limits): boolean {
+  return ifReadable(() => decodeTagged(bytes, limits)) !== undefined
+}
+
+/** Returns undefined in place of a `DecodeError`. */
+export function ifReadable<Result>(read: () => Result): Result | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
   }
 }
 
@@ -121,7 +145,7 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
  * A change is stored alone, so its dots must be of a writer whose earlier changes were all found: where one is missing, which may
  * still come to light, another writer goes on.
  */
-function joinedCopies<T extends AnyCrdt>(type: T): Copies<Delta<T>> {
+function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Delta<T>> {
   // What is joined into it says by absence what was removed, and keeps no marks of what everybody has seen.
   const empty: Delta<T> = { ...emptyDelta(type), names: false }
   const shown = (copy: Delta<T> = empty) => type.view(copy.state)
@@ -141,8 +165,11 @@ function joinedCopies<T extends AnyCrdt>(type: T): Copies<Delta<T>> {
       return { copy: merge(type, empty, delta), shown: type.view(after.state), last: made }
     },
     writtenBy: () => undefined,
-    encode: memoByIdentity(copy => encode(type, copy)),
-    decode: (bytes, limits = {}) => decode(type, bytes, limits),
+    encode: memoByIdentity(copy => encode(isHosted && hasRecords(type) ? (namedForm(type) as T) : type, copy)),
+    decode(bytes, limits = {}, schemas) {
+      if (!isWhole(bytes) && isTagged(bytes, limits)) throw new DecodeError('type', 0, 'an encoded replica', 'register')
+      return decode(type, bytes, schemas && hasRecords(type) ? { ...limits, schemas } : limits)
+    },
   }
 }
 

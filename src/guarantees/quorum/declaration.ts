@@ -9,6 +9,10 @@ import type { GuaranteeFacts, Unreachable } from '../facts'
 /** How many members take part. */
 export type QuorumSize = number | 'majority' | 'all'
 
+export function isQuorumSize(size: unknown): size is QuorumSize {
+  return size === 'majority' || size === 'all' || (Number.isSafeInteger(size) && (size as number) >= 1)
+}
+
 /** When a read tells members what they lack: after its answer, or before it, so that no later read is older. */
 export type QuorumRepair = 'background' | 'awaited'
 
@@ -59,8 +63,7 @@ export interface QuorumOptions {
 export function quorum<T extends AnyCrdt>(type: T, options: QuorumOptions = {}): Quorum<T> {
   const { read = 'majority', write = 'majority', repair = 'background', otherwise = 'fail' } = options
   for (const [name, size] of Object.entries({ read, write })) {
-    const isSize = size === 'majority' || size === 'all' || (Number.isSafeInteger(size) && size >= 1)
-    invariant(isSize, 'argument', () => {
+    invariant(isQuorumSize(size), 'argument', () => {
       return `Quorum: expected ${name} to be a number of members from 1, "majority" or "all", got ${show(size)}.`
     })
   }

@@ -10,9 +10,11 @@ import type { NodeOptions } from '../../node/node-state'
 import { heldLimits } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
+import { schemasOf } from '../../node/schema/state'
 import { isSameAsk } from '../../node/wire/ask-name'
 import type { QuorumAnswer } from '../../quorum/quorum-ask'
 import type { AnyCrdt } from '../../types/contract'
+import { typeConflict } from '../membership/field-types'
 import type { RunTimer } from '../membership/operations'
 import { abortOutdated, answeredRun, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
 import type { QuorumMessage } from './codec'
@@ -21,8 +23,9 @@ import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from
 import type { Copy } from './copy'
 import { copiesOf } from './copy'
 import type { Quorum } from './declaration'
+import { datumOf } from './hosted'
 import { proxyWorkFor } from './proxy'
-import { askedForCopy, loadCopies, type QuorumDatum, type QuorumSettings, understood } from './replica'
+import { askedForCopy, isOtherType, loadCopies, type QuorumSettings, understood } from './replica'
 import type { QuorumContext, QuorumProxyWork, QuorumRequest, QuorumRun, WithQuorum } from './state'
 import { emptyQuorumData } from './state'
 
@@ -64,7 +67,10 @@ export function quorumPart(
       abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
     transfers: {
       keys,
-      held: ({ quorum }) => [...keys.filter(key => champGet(quorum.replica.copies, key) !== undefined), ...quorum.lost],
+      held: ({ quorum }) => [
+        ...[...keys, ...quorum.hosted.keys()].filter(key => champGet(quorum.replica.copies, key) !== undefined),
+        ...quorum.lost,
+      ],
       start(context, key) {
         if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
         // It does not queue: operations under way may be waiting for the next members.
@@ -93,8 +99,17 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     denied(context, settings, run, message.reason)
     return
   }
-  const answer = understood(context, from, () => answerOf(settings, run, message))
-  if (answer === undefined) step(context, settings.data, run, { kind: 'failure', isCertain: true, ...came })
+  let next = run
+  const answer = understood(context, from, () => {
+    try {
+      return answerOf(context, settings, from, run, message)
+    } catch (error) {
+      const field = { name: run.key, type: datumOf(context, settings.data, run.key).declared.type }
+      if (isOtherType(error)) next = { ...run, conflict: typeConflict(field, `it has another type on ${from}`) }
+      throw error
+    }
+  })
+  if (answer === undefined) step(context, settings.data, next, { kind: 'failure', isCertain: true, ...came })
   else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
 }
 
@@ -121,14 +136,20 @@ function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun
 
 /** Undefined for a refusal. Throws what a copy throws that does not decode. */
 function answerOf(
+  context: QuorumContext,
   { data, limits }: QuorumSettings,
+  from: string,
   { key, epoch }: QuorumRun,
   message: Extract<QuorumMessage, { kind: 'found' | 'nothing' | 'stored' | 'refusal' | 'denied' }>,
 ): QuorumAnswer<Copy> | undefined {
   if (message.kind === 'refusal' || message.kind === 'denied') return undefined
   if (message.kind === 'stored') return { kind: 'stored', epoch, durability: 'durable' }
-  const { copies } = data.get(key) as QuorumDatum
-  return { kind: 'found', epoch, found: message.kind === 'found' ? copies.decode(message.copy, limits) : undefined }
+  const { copies } = datumOf(context, data, key)
+  return {
+    kind: 'found',
+    epoch,
+    found: message.kind === 'found' ? copies.decode(message.copy, limits, schemasOf(context, from)) : undefined,
+  }
 }
 
 /** A timer of a round, perhaps one that is over. */

@@ -9,10 +9,11 @@ import { champGet } from '../../core/collections/champ'
 import { shownBy } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
+import { schemasOf } from '../../node/schema/state'
 import { deny, rejectedBy } from '../membership/operations'
-import type { QuorumMessage } from './codec'
+import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
-import { type CopyAsk, type QuorumSettings, understood } from './replica'
+import { type QuorumSettings, understood } from './replica'
 import type { QuorumContext, QuorumProxyWork } from './state'
 
 /** The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it needs none. */
@@ -31,7 +32,7 @@ export function proxyWorkFor(
   const { copies, declared } = datum
   const isAwaited = declared.repair === 'awaited'
   if (ask.kind === 'read') return isAwaited ? { kind: 'proxy', from, name, offered: undefined } : undefined
-  const copy = understood(context, from, () => copies.decode(ask.copy, limits))
+  const copy = understood(context, from, () => copies.decode(ask.copy, limits, schemasOf(context, from)))
   const held = champGet(quorum.replica.copies, key)
   if (copy === undefined || holds(copies, held, copy)) return undefined
   if (copies.isMadeUp(held, copy)) {

@@ -13,25 +13,20 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { answerWhenSaved, note, persistVote, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
-import { checked, opened } from '../../node/wire/blobs'
+import { schemasOf } from '../../node/schema/state'
 import { quorumReplica } from '../../quorum/quorum-replica'
 import { ForkedReplicaError } from '../../replica/chain'
-import type { AnyCrdt } from '../../types/contract'
+import { typeConflict } from '../membership/field-types'
 import { isOfOtherEpoch } from '../membership/operations'
 import type { QuorumMessage } from './codec'
-import type { Copies, Copy } from './copy'
-import type { Quorum } from './declaration'
-import type { QuorumContext } from './state'
-
-/** A quorum datum of a node. */
-export interface QuorumDatum {
-  readonly declared: Quorum<AnyCrdt>
-  readonly copies: Copies
-}
+import { type CopyAsk, decodeRecord, encodeRecord, recordPrefix } from './codec'
+import type { Copy } from './copy'
+import { hostedFor, loadUndeclared } from './hosted'
+import type { QuorumContext, QuorumData } from './state'
 
 /** What quorum data are made of. */
 export interface QuorumSettings {
-  readonly data: ReadonlyMap<string, QuorumDatum>
+  readonly data: QuorumData
   readonly operationsMax: number
   readonly limits: Limits
   /** How much memory a copy may take. */
@@ -40,18 +35,12 @@ export interface QuorumSettings {
   readonly changeFilter: ChangeFilter | undefined
 }
 
-const prefix = 'quorum/'
-/** Tells the records of copies from others. */
-const copyMark = 0x53a3
-
-export type CopyAsk = Extract<QuorumMessage, { kind: 'read' | 'write' }>
-
 /** Another member, or this node itself, asks for a copy or brings one. */
 export function askedForCopy(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
   if (isOfOtherEpoch(context, from, epoch)) return
+  const datum = settings.data.get(key) ?? hostedFor(context, from, ask)
   const { members, quorum, voting, self } = context
-  const datum = settings.data.get(key)
   const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
   // Not refused: who is refused takes it that no copy of the ask is ever taken. It asks again.
   if (voting.held.length >= settings.operationsMax) {
@@ -67,7 +56,11 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
     const { answer } = quorumReplica<Copy>({ id: self, epoch, join: copies.join })
     const about = { key, epoch, target: self }
     if (ask.kind === 'read') return answer(quorum.replica, { ...about, kind: 'read' })
-    return answer(quorum.replica, { ...about, kind: 'write', versioned: copies.decode(ask.copy, settings.limits) })
+    return answer(quorum.replica, {
+      ...about,
+      kind: 'write',
+      versioned: copies.decode(ask.copy, settings.limits, schemasOf(context, from)),
+    })
   })
   const copy = answered && champGet(answered.state.copies, key)
   const isLarger = answered !== undefined && exceeds(settings.fieldBytesMax, copy, champGet(quorum.replica.copies, key))
@@ -79,8 +72,8 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
   if (answered.state !== quorum.replica) {
     persistVote(
       context,
-      prefix + key,
-      checked(copyMark, to => to.blob(copies.encode(copy as Copy))),
+      recordPrefix + key,
+      encodeRecord(copies.encode(copy as Copy), settings.data.has(key) ? undefined : ask.terms),
     )
     context.quorum = { ...context.quorum, replica: answered.state }
   }
@@ -97,7 +90,7 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
 }
 
 /**
- * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of a newer schema is no fault of the peer's; any
+ * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of another schema is no fault of the peer's; any
  * other that does not decode, or forks what is held, ends the connection.
  */
 export function understood<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
@@ -106,9 +99,15 @@ export function understood<Whole>(context: QuorumContext, from: string, make: ()
   } catch (error) {
     if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
     note(context, 'copy refused')
-    if (!isNewer(error)) context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+    if (!isNewer(error) && !isOtherType(error))
+      context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
     return undefined
   }
+}
+
+/** Returns true for the error that an intact copy of another type causes. */
+export function isOtherType(error: unknown): boolean {
+  return error instanceof DecodeError && error.code === 'type'
 }
 
 /** What exceeds a limit is whole, too. */
@@ -123,18 +122,23 @@ function isNewer(error: unknown): boolean {
  * @throws InvariantError `schema` when a record is of another type.
  */
 export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { records, damaged }: NodeStart): void {
-  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(prefix))]
-  for (const [key, { copies }] of data) {
-    const bytes = records.get(prefix + key)
-    if (bytes === undefined) continue
+  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(recordPrefix))]
+  for (const [record, bytes] of records) {
+    if (!record.startsWith(recordPrefix)) continue
+    const key = record.slice(recordPrefix.length)
+    const datum = data.get(key)
+    if (datum === undefined) {
+      loadUndeclared(context, key, bytes)
+      continue
+    }
     try {
-      const copy = copies.decode(opened(bytes, copyMark, from => from.blob()))
+      const copy = datum.copies.decode(decodeRecord(bytes).copy, {}, schemasOf(context))
       const { copies: before, hints } = context.quorum.replica
       context.quorum = { ...context.quorum, replica: { copies: champSet(before, key, copy), hints } }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       invariant(error.code !== 'type', 'schema', () => {
-        return `The record ${prefix}${key} on disk is of another type. ${error.message} Open it with the schema that wrote it, or give a changed datum a new name.`
+        return `${typeConflict({ name: key, type: datum.declared.type }, `the record ${record} on disk is of another type`)} ${error.message}`
       })
       lose(context, key, isNewer(error) ? 'kept' : 'damaged')
     }
@@ -143,6 +147,6 @@ export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { r
 
 function lose(context: QuorumContext, key: string, as: 'damaged' | 'kept'): void {
   context.quorum = { ...context.quorum, lost: [...context.quorum.lost, key] }
-  context[as] = [...context[as], prefix + key]
+  context[as] = [...context[as], recordPrefix + key]
   note(context, `quorum record ${as}`)
 }

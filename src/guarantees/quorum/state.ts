@@ -11,7 +11,18 @@ import type { StepContext } from '../../node/part'
 import { noHints } from '../../quorum/hints'
 import type { QuorumReplicaState } from '../../quorum/quorum-replica'
 import type { QuorumOperation } from '../../quorum/quorum-state'
-import type { Copy, Made, QuorumRecipe } from './copy'
+import type { AnyCrdt } from '../../types/contract'
+import type { Copies, Copy, Made, QuorumRecipe } from './copy'
+import type { Quorum } from './declaration'
+
+/** A quorum field of a node. */
+export interface QuorumDatum {
+  readonly declared: Quorum<AnyCrdt>
+  readonly copies: Copies
+}
+
+/** Fields by key. */
+export type QuorumData = ReadonlyMap<string, QuorumDatum>
 
 /** The quorum data of a node. */
 export interface QuorumDataState {
@@ -19,6 +30,10 @@ export interface QuorumDataState {
   readonly replica: QuorumReplicaState<Copy>
   /** Keys whose record is damaged, or of a newer schema: this node does not answer for them. */
   readonly lost: readonly string[]
+  /** The fields that it keeps for members with another schema. */
+  readonly hosted: QuorumData
+  /** The records of fields that are neither declared nor hosted. */
+  readonly unread: ReadonlyMap<string, Uint8Array>
   /** At most one operation a key, but for those that carry it over to other members. */
   readonly running: readonly QuorumRun[]
   readonly waiting: readonly QuorumAsked[]
@@ -65,6 +80,8 @@ export interface QuorumRun extends QuorumAsked {
   readonly mayHold: boolean
   /** How many rounds in a row have found no quorum. */
   readonly misses: number
+  /** Set when a member has answered with a copy of another type. */
+  readonly conflict?: string
 }
 
 /** Quorum data of which nobody has asked yet. */
@@ -72,6 +89,8 @@ export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() =>
   return {
     replica: { copies: emptyChamp(), hints: noHints() },
     lost: [],
+    hosted: new Map(),
+    unread: new Map(),
     running: [],
     waiting: [],
     made: new Map(),

@@ -14,6 +14,7 @@ import { acceptor } from '../../quorum/acceptor'
 import type { CasState } from '../../quorum/cas-state'
 import { isOfOtherEpoch } from '../membership/operations'
 import { decodeAcceptor, encodeAcceptor } from './codec'
+import { conflictIn, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
 import type { RegisterValue } from './register-value'
 import type { StrongAcceptor, StrongContext } from './state'
@@ -57,8 +58,16 @@ function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: 
   return acceptors.size < keys.length + strangersMax && key.length <= 256 && isWellFormed(key)
 }
 
-/** Reads the acceptors on disk. One whose record is damaged has no vote on its key. */
-export function loadAcceptors(context: StrongContext, { records, damaged }: NodeStart): void {
+/**
+ * Reads the acceptors on disk. One whose record is damaged has no vote on its key.
+ *
+ * @throws InvariantError `schema` when a field is stored as another type.
+ */
+export function loadAcceptors(
+  context: StrongContext,
+  { fields }: StrongSettings,
+  { records, damaged }: NodeStart,
+): void {
   const acceptors = new Map<string, StrongAcceptor>()
   const lost: string[] = []
   context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith('strong/'))]
@@ -68,6 +77,10 @@ export function loadAcceptors(context: StrongContext, { records, damaged }: Node
     const state = unlessDamaged(context, record, () => decodeAcceptor(bytes))
     if (state === undefined) lost.push(key)
     else acceptors.set(key, state)
+  }
+  for (const field of fields) {
+    const conflict = conflictIn([field], acceptors.get(field.key)?.value?.value, versionsKnownTo(context))
+    if (conflict !== undefined) throw conflict
   }
   if (acceptors.size + lost.length > 0) context.strong = strongWith(context.strong, { acceptors, lost })
 }

@@ -10,10 +10,12 @@ import { type ChangeFilter, shownBy } from '../../node/change-filter'
 import { membersKey } from '../../node/members'
 import type { CasState } from '../../quorum/cas-state'
 import { rejectedBy } from '../membership/operations'
+import { conflictIn, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
 import type { RegisterValue } from './register-value'
+import { datumIn, fieldsOfEntries } from './register-value'
 import { changedData } from './round'
-import type { StrongContext } from './state'
+import type { StrongContext, StrongSettings } from './state'
 
 type State = CasState<RegisterValue>
 
@@ -69,7 +71,25 @@ export function filteredChange(
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 
-const namesIn = (key: string, value: RegisterValue | undefined) => Object.keys(value ?? { [key]: null })
+/** Rejects a change that gives a field another type than this member declares. It could not open its storage again. */
+export function retypingChange(
+  context: StrongContext,
+  { fields }: StrongSettings,
+  { key, found, asked }: Wanted,
+): ReturnType<typeof filteredChange> | undefined {
+  const data = changedData(found.value, asked.value)
+  const changed = fields.filter(field => field.key === key && data.includes(field.name))
+  const versions = versionsKnownTo(context)
+  const conflict = conflictIn(changed, asked.value, versions)
+  // If the data did not fit before either, it is this member that has the wrong type.
+  if (conflict === undefined || conflictIn(changed, found.value, versions) !== undefined) return undefined
+  return {
+    data,
+    reason: rejectedBy(context.self, data, 'Its schema declares another type. Give the changed field a new name.'),
+  }
+}
+
+const namesIn = (key: string, value: RegisterValue | undefined) => (value ? fieldsOfEntries(Object.keys(value)) : [key])
 
 /** Whether a peer may not write to a register, whatever it writes: each field is forbidden without a look at its value. */
 export function isReadOnly(
@@ -82,7 +102,7 @@ export function isReadOnly(
   let hasLooked = false
   const look = (name: string) => {
     hasLooked = true
-    return value?.[name]
+    return value && datumIn(value, name)
   }
   const isForbidden = (name: string) =>
     changeFilter(

@@ -13,7 +13,7 @@ import { note, send } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import { applyOnce, type CasState } from '../../quorum/cas-state'
 import { deny, isOfOtherEpoch } from '../membership/operations'
-import { filteredChange, isReadOnly, standingOf } from './change-filter'
+import { filteredChange, isReadOnly, retypingChange, standingOf } from './change-filter'
 import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './client-queue'
 import { passesBack, passesOn } from './forward'
 import type { StrongMessage } from './messages'
@@ -53,7 +53,7 @@ export function servesClient(
   if (ask.kind === 'accept') {
     // A peer that has not asked for a turn builds on its last change, which was agreed on.
     const isAgreed = message.kind === 'ask' || name.call === 1
-    make(context, changeFilter, { key, client, asked: ask.value, isAgreed })
+    make(context, settings, { key, client, asked: ask.value, isAgreed })
   }
   advance(context, key)
   return true
@@ -71,12 +71,11 @@ function getsNoTurn(
 }
 
 /** Takes what peers have made without a turn, now that this member has looked. */
-export function takeEarly(context: StrongContext, changeFilter: ChangeFilter | undefined, key: string): void {
+export function takeEarly(context: StrongContext, settings: StrongSettings, key: string): void {
   const { early, newest } = queueOf(context, key)
   if (early.length === 0 || newest === undefined) return
   setQueue(context, key, { early: [] })
-  for (const { asked, ...client } of early)
-    make(context, client.via === undefined ? changeFilter : undefined, { key, client, asked, isAgreed: true })
+  for (const { asked, ...client } of early) make(context, settings, { key, client, asked, isAgreed: true })
 }
 
 /** What a peer has made of the state that it was given. */
@@ -89,13 +88,10 @@ interface Made {
 }
 
 /** Takes the state that a peer has made of the newest one, as the next one. */
-function make(
-  context: StrongContext,
-  changeFilter: ChangeFilter | undefined,
-  { key, client, asked, isAgreed }: Made,
-): void {
+function make(context: StrongContext, settings: StrongSettings, { key, client, asked, isAgreed }: Made): void {
   const queue = queueOf(context, key)
-  const { from, name } = client
+  const { from, via, name } = client
+  const changeFilter = via === undefined ? settings.changeFilter : undefined
   const { newest: found, holder } = queue
   const isTurn = holder?.from === from && holder.name.attempt === name.attempt && holder.name.call === name.call - 1
   turnTaken(context, key, from, isTurn)
@@ -107,8 +103,10 @@ function make(
   // Without a turn nobody comes before those who wait for one. What was made in a turn of another member, or in one that is over, may be
   // built on what was never agreed on, and a state does not show that.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
-  const { data = [], reason } =
-    found && standing === 'next' ? filteredChange(context, changeFilter, { key, from, found, asked }) : {}
+  const wanted = found && standing === 'next' ? { key, from, found, asked } : undefined
+  const { data = [], reason } = wanted
+    ? (retypingChange(context, settings, wanted) ?? filteredChange(context, changeFilter, wanted))
+    : {}
   // Nobody needs a turn to be told that it may only read.
   const mayPass =
     isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found?.value))
@@ -127,7 +125,7 @@ function make(
   }
   if (reason !== undefined && data.length > 0) {
     note(context, 'strong change rejected')
-    deny(context, from, 'strong', name, reason)
+    deny(context, via ?? from, 'strong', name, reason)
     return
   }
   // Whoever may not write may still find out that there is nothing to change. It is not remembered.

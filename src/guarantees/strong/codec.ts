@@ -14,10 +14,8 @@ import { type Ballot, ballotOf } from '../../quorum/ballot'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
 import type { StrongAnswer, StrongAsk, StrongMessage } from './messages'
 import type { RegisterValue, StrongDatum } from './register-value'
+import { namesMax } from './register-value'
 import type { StrongAcceptor } from './state'
-
-/** How many fields a register may have. */
-const namesMax = 1024
 
 function writeBallot(to: BlobWriter, { counter, proposer }: Ballot): void {
   to.head.uint(counter)

@@ -10,7 +10,7 @@ import type { EngineEntry } from '../../store/engine-adapter'
 import { decodeRegister, encodeRegister } from './codec'
 import type { RegisterChange } from './messages'
 import type { RegisterValue } from './register-value'
-import { checkData } from './register-value'
+import { checkData, fieldOfEntry } from './register-value'
 
 /** A register with what the engine says of it. */
 export interface Register {
@@ -57,7 +57,8 @@ export function changed(registers: readonly Register[], change: Change): readonl
         made ??= make(before, version)
         const result = checkData({ result: made.result ?? null }).result
         if (made.data === before) return { value: state.value, result }
-        const next = registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(name) === at)
+        const next =
+          registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)
         return { value: next === value ? state.value : checkData(next), result }
       },
       { id, since: since[at] as number, rowsMax },

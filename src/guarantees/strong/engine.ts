@@ -18,6 +18,8 @@ import type { Waiters } from '../../store/waiters'
 import { type CopyReader, copyReader } from './engine-copies'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
 import { type Register, registerOf } from './engine-registers'
+import { checkTypes } from './engine-types'
+import type { OtherVersions } from './field-data'
 import type { RegisterChange } from './messages'
 
 /** How long an operation without a deadline is tried, and how long one answer of the engine is awaited. */
@@ -37,6 +39,8 @@ export interface EngineAsk {
 /** The strong data of a store, in an engine. */
 export interface EngineStrong {
   readonly engine: StrongEngine
+  /** Rejects with `InvariantError` `schema` if the engine holds a field as another type. */
+  readonly checkTypes: (versions: OtherVersions) => Promise<void>
   readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
   /** Reads a register from a copy that lags behind, where the engine has some. */
   readonly copies: CopyReader | undefined
@@ -168,7 +172,13 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   }
 
   const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
-  return { engine, ask, copies: copies?.read, problem: () => problem }
+  return {
+    engine,
+    checkTypes: versions => checkTypes(parts, names, versions),
+    ask,
+    copies: copies?.read,
+    problem: () => problem,
+  }
 }
 
 /** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */

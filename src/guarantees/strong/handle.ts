@@ -2,7 +2,7 @@
  * The handles of strong data: what they ask of the members, and what they make of the answer.
  */
 
-import { invariant, named, show } from '../../core/base/error'
+import { InvariantError, invariant, named, show } from '../../core/base/error'
 import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
 import { checkValue } from '../../core/codec/check-value'
 import type { Json } from '../../core/codec/value'
@@ -17,14 +17,16 @@ import type { Runtime } from '../../store/runtime'
 import { checkDeadline } from '../../store/waiters'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import type { Unreachable } from '../facts'
+import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
 import type { Strong } from './declaration'
 import type { CopyOptions, CopyRead } from './engine-copies'
+import { isTypeConflict, valueIn, versionsKnownTo, withChange, withDatum } from './field-data'
 import { watched } from './handle-warnings'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
 import type { RegisterValue } from './register-value'
-import { checkData, checkSize, isPlainDatum, valueOfDatum, withChange } from './register-value'
+import { checkData, checkSize, datumIn, isPlainDatum } from './register-value'
 
 /** What a recipe for strong data may return: it is kept with the register, so that a resumed change is answered as the first was. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
@@ -83,7 +85,7 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
     }
   },
   part: (fields, { changeFilter, groups = {} }) =>
-    agreedPart({ keys: keysOf(fields), operationsMax: operationsMaxDefault, changeFilter }, groups),
+    agreedPart({ keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter }, groups),
   handle: (context, field) =>
     isPlainDatum(field.type) ? registerHandle(context, field) : strongHandle(context, field),
 }
@@ -97,8 +99,8 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): St
       checkFunction(`${place.name}.update`, f)
       const run = watched(`${place.name}.update`, f)
       return update(context, [place], options, data => {
-        const next = checkedFor(place.name, atOnce(run(valueOfDatum(place.type, data[place.name]) as V)))
-        return { data: withValue(data, place.name, next as Json), result: next }
+        const next = checkedFor(place.name, atOnce(run(valueIn(place, data) as V)))
+        return { data: withDatum(place, data, next as Json), result: next }
       }) as Promise<Outcome<V>>
     },
   }
@@ -107,7 +109,6 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): St
 /** The handle of any other strong datum. */
 function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): StrongHandle<T> {
   const name = place.name
-  const type = place.type as T
   return {
     read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
     readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
@@ -119,13 +120,13 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
       const watching = watched(`${name}.change`, recipe)
       return update(context, [place], options, data => {
         let result: R | undefined
-        const run = (edit: Edit<T>) => {
-          result = unheard(watching(edit, valueOfDatum(type, data[name]) as Value<T>))
+        const run = (edit: Edit<T>, value: Value<T>) => {
+          result = unheard(watching(edit, value))
           return result
         }
         const next = named(
           () => name,
-          () => withChange(type, data, name, run),
+          () => withChange(place, data, run, versionsKnownTo(context.state())),
         )
         return {
           data: next,
@@ -145,13 +146,15 @@ export async function updateGroup(
 ): Promise<Outcome<unknown>> {
   const places = groupOf(context, names)
   const run = watched(`store.update([${places.map(({ name }) => show(name)).join(', ')}], …)`, f)
+  const valuesIn = (data: RegisterValue) => Object.fromEntries(places.map(place => [place.name, valueIn(place, data)]))
   return update(context, places, options, data => {
-    const values = Object.fromEntries(places.map(({ name, type }) => [name, valueOfDatum(type, data[name])]))
-    const changed = atOnce(run(values))
+    const changed = atOnce(run(valuesIn(data)))
     let next = data
-    for (const { name } of places)
-      if (Object.hasOwn(changed, name)) next = withValue(next, name, checkedFor(name, changed[name]) as Json)
-    return { data: next, result: Object.fromEntries(places.map(({ name }) => [name, next[name] ?? values[name]])) }
+    for (const place of places) {
+      const { name } = place
+      if (Object.hasOwn(changed, name)) next = withDatum(place, next, checkedFor(name, changed[name]) as Json)
+    }
+    return { data: next, result: valuesIn(next) }
   })
 }
 
@@ -171,22 +174,33 @@ function atOnce<T>(given: T): T {
   return given
 }
 
-function withValue(data: RegisterValue, name: string, value: Json): RegisterValue {
-  return data[name] === value ? data : { ...data, [name]: value }
+/** A field without data has the type that the members declare. */
+function checkUnwritten(context: StoreContext, place: StrongField, data: RegisterValue): void {
+  if (context.strong !== undefined || datumIn(data, place.name) !== undefined) return
+  const conflict = conflictWithMembers(context.state(), place)
+  if (conflict !== undefined) throw new InvariantError('schema', conflict)
 }
 
-async function read(
-  context: StoreContext,
-  { key, name, type, datum: { otherwise } }: StrongField,
-  options: AskOptions = {},
-): Promise<Outcome<unknown>> {
-  const outcome = await ask(context, [key], undefined, otherwise, options)
-  return mapOutcome(outcome, reply => valueOfDatum(type, reply.kind === 'data' ? reply.data[name] : undefined))
+/** Data of another type makes an operation fail. Every other error is thrown. */
+function failureOf(error: unknown): Outcome<never> {
+  if (isTypeConflict(error)) return failed(error.message)
+  throw error
+}
+
+function shown(context: StoreContext, place: StrongField, data: RegisterValue): unknown {
+  checkUnwritten(context, place, data)
+  return valueIn(place, data, versionsKnownTo(context.state()))
+}
+
+function read(context: StoreContext, place: StrongField, options: AskOptions = {}): Promise<Outcome<unknown>> {
+  return ask(context, [place.key], undefined, place.datum.otherwise, options)
+    .then(outcome => mapOutcome(outcome, reply => shown(context, place, reply.kind === 'data' ? reply.data : {})))
+    .catch(failureOf)
 }
 
 async function readCopy(
   context: StoreContext,
-  { key, name, type }: StrongField,
+  place: StrongField,
   options: CopyOptions = {},
 ): Promise<Outcome<CopyRead<unknown>>> {
   context.assertOpen()
@@ -195,8 +209,9 @@ async function readCopy(
   invariant(copies !== undefined, 'argument', () => {
     return 'Reading a copy: strong data must be in an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Use read.'
   })
-  const outcome = await copies(key, options)
-  return mapOutcome(outcome, ({ value: data, token }) => ({ value: valueOfDatum(type, data[name]), token }))
+  return copies(place.key, options)
+    .then(outcome => mapOutcome(outcome, ({ value: data, token }) => ({ value: shown(context, place, data), token })))
+    .catch(failureOf)
 }
 
 /**
@@ -214,6 +229,7 @@ async function update(
   const guarded: RegisterChange = data => {
     thrown = undefined
     try {
+      for (const place of places) checkUnwritten(context, place, data)
       const { data: next, result } = change(data)
       const checked = next === data ? data : checkData(next)
       // An engine has limits of its own, and says so.
@@ -233,7 +249,7 @@ async function update(
   const result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
   if (result !== undefined) return mapOutcome(outcome, () => result[0])
   if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
-    throw (thrown as { readonly error: unknown }).error
+    return failureOf((thrown as { readonly error: unknown }).error)
   if (outcome.kind !== 'ok') return outcome
   return failed('Its function threw when it was tried before, so nothing was changed. Begin another operation.')
 }

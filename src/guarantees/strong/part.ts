@@ -46,7 +46,7 @@ export function agreedPart(
     requests: ['read', 'update'],
     initial: { strong: emptyStrong() },
     codec: strongCodec,
-    start: loadAcceptors,
+    start: (context, event) => loadAcceptors(context, settings, event),
     request(context, event) {
       if (event.request.kind === 'members' || !isHiddenRequest(context, groups, event.request.key, event))
         requestStrong(context, settings, event)

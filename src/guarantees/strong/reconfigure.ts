@@ -37,7 +37,7 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
       announce(context)
       if (members.next !== undefined) startMove(context, settings, [])
     }
-    takeEarly(context, settings.changeFilter, run.key)
+    takeEarly(context, settings, run.key)
     advance(context, run.key)
     return
   }
@@ -103,7 +103,8 @@ export function startMove(
   const isUnderWay = (key: string) =>
     [...running, ...waiting].some(each => each.key === key && each.work.kind === 'transfer')
   for (const key of left) {
-    const owner = others.find(({ keys }) => keys.includes(key))
+    const isRegister = context.strong.acceptors.get(key)?.value !== undefined || settings.keys.includes(key)
+    const owner = others.find(each => each.keys.includes(key) || (!isRegister && each.held(context).includes(key)))
     if (owner !== undefined) owner.start(context, key)
     else if (!isUnderWay(key)) enqueue(context, { id: ownId(context), key, work: { kind: 'transfer' }, isRetry: false })
   }

@@ -1,20 +1,16 @@
 /**
- * Data of any type as strong data: a plain value for a register, the encoded replica for every other type.
+ * The entries of a register: the data of its fields, and their layouts.
  *
- * Left out: agreement on it (`proposer.ts`). It writes under one name, since changes of it come one after another.
+ * Left out: what an entry means (`field-data.ts`), and agreement on it (`proposer.ts`).
  */
 
 import { InvariantError, show } from '../../core/base/error'
-import { replicaId } from '../../core/clock/replica-id'
 import { checkValue } from '../../core/codec/check-value'
 import { sizeOfValue } from '../../core/codec/size-writer'
 import type { Json } from '../../core/codec/value'
 import { recordOf } from '../../core/codec/value'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
-import { change } from '../../replica/change'
-import { decode, encode } from '../../replica/encode'
-import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
-import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import type { AnyCrdt } from '../../types/contract'
 
 /** The data with what JSON cannot hold refused. */
 export function checkData<Data extends { readonly [name: string]: unknown }>(data: Data): Data {
@@ -34,9 +30,9 @@ export function checkSize(before: RegisterValue, after: RegisterValue): void {
   const sizes = new Map(Object.entries(after).map(([name, datum]) => [name, bytesOf(datum)]))
   const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0)
   if (bytes <= messageBytesDefault) return
-  const changed = [...sizes.keys()].filter(name => after[name] !== before[name])
+  const changed = [...sizes.keys()].filter(name => name === fieldOfEntry(name) && after[name] !== before[name])
   const [largest = ''] = changed.sort((a, b) => (sizes.get(b) as number) - (sizes.get(a) as number))
-  const what = sizes.size === 1 ? show(largest) : `With ${show(largest)} its group`
+  const what = fieldsOfEntries([...sizes.keys()]).length === 1 ? show(largest) : `With ${show(largest)} its group`
   throw new InvariantError('value', tooLarge(what, bytes))
 }
 
@@ -47,25 +43,29 @@ export function isPlainDatum(type: AnyCrdt): boolean {
   return type.tag === 'register'
 }
 
-/** What a datum shows. */
-export function valueOfDatum<T extends AnyCrdt>(type: T, datum: StrongDatum | undefined): Value<T> {
-  if (datum === undefined) return type.view(type.bottom) as Value<T>
-  return (isPlainDatum(type) ? datum : type.view(decode(type, datum as Uint8Array).state)) as Value<T>
+/** How many entries a register may have. */
+export const namesMax = 1024
+
+const layoutPrefix = '\u0001type '
+
+/** Returns the name of the entry that holds the layout of a field. */
+export function layoutEntry(name: string): string {
+  return layoutPrefix + name
 }
 
-/** The data of a register after a change of one datum by its mutators. */
-export function withChange<T extends AnyCrdt>(
-  type: T,
-  data: RegisterValue,
-  name: string,
-  recipe: (edit: Edit<T>) => unknown,
-): RegisterValue {
-  const datum = data[name]
-  const version = datum === undefined || isPlainDatum(type) ? emptyDelta(type) : decode(type, datum as Uint8Array)
-  const before = replicaOf(replicaId('strong'), { ...version, names: false }, emptyDeltaLog())
-  const [after] = change(type, before, recipe)
-  if (after === before) return data
-  return { ...data, [name]: isPlainDatum(type) ? (type.view(after.state) as StrongDatum) : encode(type, after) }
+/** Returns the name of the field that an entry belongs to. */
+export function fieldOfEntry(entry: string): string {
+  return entry.startsWith(layoutPrefix) ? entry.slice(layoutPrefix.length) : entry
+}
+
+/** Returns the names of the fields that these entries belong to, each once. */
+export function fieldsOfEntries(entries: readonly string[]): readonly string[] {
+  return [...new Set(entries.map(fieldOfEntry))].sort()
+}
+
+/** Returns undefined for an entry that was never written, also if it is named like a property of all objects. */
+export function datumIn(data: RegisterValue, name: string): StrongDatum | undefined {
+  return Object.hasOwn(data, name) ? data[name] : undefined
 }
 
 /** A plain value, or the encoded replica of a data type: which of them, the type of the field tells. */

@@ -1,10 +1,12 @@
 /**
  * What a round for peers without a vote proposes, and how states of a register are compared for it.
  */
+
 import { sameBytes } from '../../core/codec/byte-values'
 import { valuesEqual } from '../../core/codec/value'
 import type { CasRow, CasState } from '../../quorum/cas-state'
 import type { RegisterValue, StrongDatum } from './register-value'
+import { datumIn, fieldsOfEntries } from './register-value'
 import type { RoundWork } from './state'
 
 /** The register that a round proposes: what was prepared if that was made of what it finds, else just what it finds. */
@@ -30,10 +32,10 @@ export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValu
   )
 }
 
-/** The data of a register that differ between two of its values. */
+/** The fields whose data or layout differs between two values of a register. */
 export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
-  return [...names].filter(name => !isSameDatum(before[name], after[name])).sort()
+  return fieldsOfEntries([...names].filter(name => !isSameDatum(datumIn(before, name), datumIn(after, name))))
 }
 
 function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {

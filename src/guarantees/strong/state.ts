@@ -10,12 +10,14 @@ import type { StepContext } from '../../node/part'
 import type { AcceptorState } from '../../quorum/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/cas-operation'
 import type { CasState } from '../../quorum/cas-state'
+import type { TypedField } from '../membership/field-types'
 import type { StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 
 /** What strong data are made of. */
 export interface StrongSettings {
   readonly keys: readonly string[]
+  readonly fields: readonly (TypedField & { readonly key: string })[]
   readonly operationsMax: number
   /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
   readonly changeFilter: ChangeFilter | undefined

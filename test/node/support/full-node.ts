@@ -85,7 +85,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       parts: [
         membershipPart(options.sync?.isReliable === true, changeFilter),
         weakPart(weak, changeFilter),
-        agreedPart({ keys: strong, operationsMax, changeFilter }, groups),
+        agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, options, operationsMax),
         agePart(bounds),
       ],

@@ -1,0 +1,75 @@
+/**
+ * Quorum fields that a member keeps although its schema lacks them.
+ *
+ * The asks of other members bring the outline of the type, to join copies, and the quorum sizes, to transfer them when the members change.
+ */
+
+import { isWellFormed } from '../../core/clock/replica-id'
+import { champGet, champSet } from '../../core/collections/champ'
+import { membersKey, votersOf } from '../../node/members'
+import { schemasOf } from '../../node/schema/state'
+import { outlineOf } from '../../types/layout'
+import { layoutAt } from '../membership/field-types'
+import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
+import { copiesOf, ifReadable } from './copy'
+import { sizeAmong } from './level'
+import type { QuorumContext, QuorumData, QuorumDatum } from './state'
+
+const hostedMax = 1024
+
+/** Returns a field that is declared or hosted. */
+export function datumOf({ quorum }: QuorumContext, data: QuorumData, key: string): QuorumDatum {
+  return (data.get(key) ?? quorum.hosted.get(key)) as QuorumDatum
+}
+
+/** Returns the terms for an ask of a member, unless its receiver is known to declare the field. */
+export function termsFor(
+  context: QuorumContext,
+  to: string,
+  key: string,
+  { declared }: QuorumDatum,
+): FieldTerms | undefined {
+  if (context.schema === undefined || layoutAt(context, to, key) !== undefined) return undefined
+  const { type, read, write } = declared
+  return votersOf(context.members).includes(context.self) ? { outline: outlineOf(type), read, write } : undefined
+}
+
+/** Returns the field for an ask that the schema does not cover; undefined to refuse it. */
+export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumDatum | undefined {
+  const { members } = context
+  // No rules exist here for what a client may do to the field.
+  if (terms === undefined || !votersOf(members).includes(from)) return undefined
+  // Its transfer would block the removal of a dead member, even after the field has left all schemas.
+  if (sizeAmong(terms.read, members.members) > sizeAmong('majority', members.members)) return undefined
+  const isKey = key !== membersKey && key.length <= 256 && isWellFormed(key)
+  return isKey && !context.damaged.includes(recordPrefix + key) ? host(context, key, terms) : undefined
+}
+
+/** Keeps a record that the schema lacks. One without terms stays unread until a member asks for it. */
+export function loadUndeclared(context: QuorumContext, key: string, record: Uint8Array): void {
+  context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, record) }
+  const terms = ifReadable(() => decodeRecord(record).terms)
+  if (terms !== undefined) host(context, key, terms)
+}
+
+function host(context: QuorumContext, key: string, { outline, read, write }: FieldTerms): QuorumDatum | undefined {
+  const { quorum } = context
+  const known = quorum.hosted.get(key)
+  const type = context.schema?.translator().carrierOf(outline)
+  if (type === undefined || (known === undefined && quorum.hosted.size >= hostedMax)) return undefined
+  const isSameType = known?.declared.type === type
+  if (isSameType && known.declared.read === read && known.declared.write === write) return known
+  if (!isSameType && champGet(quorum.replica.copies, key) !== undefined) return undefined
+  const copies = copiesOf(type, true)
+  const record = quorum.unread.get(key)
+  const copy = record && ifReadable(() => copies.decode(decodeRecord(record).copy, {}, schemasOf(context)))
+  if (record !== undefined && copy === undefined) return undefined
+  const declared = { guarantee: 'quorum', type, read, write, repair: 'background', otherwise: 'fail' } as const
+  context.quorum = {
+    ...quorum,
+    hosted: new Map(quorum.hosted).set(key, { declared, copies }),
+    unread: new Map([...quorum.unread].filter(([other]) => other !== key)),
+    replica: copy ? { ...quorum.replica, copies: champSet(quorum.replica.copies, key, copy) } : quorum.replica,
+  }
+  return { declared, copies }
+}
