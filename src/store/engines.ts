@@ -5,6 +5,7 @@
 import { type EngineRelay, engineRelay } from '../guarantees/eventual/engine'
 import { type EngineStrong, engineStrong } from '../guarantees/strong/engine'
 import { engineWeak } from '../guarantees/weak/engine'
+import type { Translator } from '../types/versions/version-reader'
 import type { StoreContext } from './context'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
@@ -23,8 +24,8 @@ export interface StoreEngines {
   readonly caughtUpWith: () => string | undefined
   /** Ends them, when the node has said its last; the stream has an end of its own. */
   readonly close: () => Promise<void>
-  /** Begins to bring data to others and back. */
-  readonly begin: () => void
+  /** Begins to bring data to others and back. With a stream, returns the check of its types. */
+  readonly begin: () => Promise<void> | undefined
   /** Looks after each batch what is new. */
   readonly look: () => void
 }
@@ -33,6 +34,7 @@ export interface StoreEngines {
 export interface EnginesParts {
   readonly options: StoreOptions
   readonly plan: Plan
+  readonly translator: () => Translator
   readonly clock: Clock
   readonly random: () => number
   readonly waiters: Waiters
@@ -64,14 +66,15 @@ export function enginesOf({ options, waiters, onError, refused, settled, ...part
       changeFilter,
       refused: reason => refused(engine.relay?.label ?? '', reason),
       settled,
+      onError,
     })
   const weak = engine.cache && engineWeak({ ...parts, engine: engine.cache, store, changeFilter })
   return {
     strong,
     relay,
     begin() {
-      relay?.begin()
       weak?.begin()
+      return relay?.begin()
     },
     look() {
       relay?.look()

@@ -50,7 +50,7 @@ import { watchers } from './watchers'
  * @throws InvariantError `replica-id` when the name of the replica or of a member is none, or `replica` is missing for the storage of a
  *   member that an earlier release wrote.
  * @throws InvariantError `schema` when a migration is impossible.
- * @throws InvariantError `schema` when the storage or the strong engine holds data of other types than the schema says; nothing is written then.
+ * @throws InvariantError `schema` when the storage or an engine holds data of other types than the schema says; nothing is written then.
  * @throws StorageError `locked` when another holds the storage and it cannot be waited for, `failed` when it cannot be opened.
  * @throws Error when the code of a guarantee or an option cannot be loaded.
  * @throws whatever a transport throws that cannot begin.
@@ -91,7 +91,10 @@ export async function open<const S>(
   const parts = new OpenStore(plan, options, onError)
   if (parts.engines.strong !== undefined) await parts.engines.strong.checkTypes(versionsOf(plan))
   await parts.supervisor.begin()
-  parts.engines.begin()
+  await parts.engines.begin()?.catch(async error => {
+    await parts.close().catch(onError)
+    throw error
+  })
   if (options.peers?.length || options.engine) parts.cancelPrefetch = prefetchTranslator(parts.clock)
   const store = storeOf(parts)
   return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
@@ -106,8 +109,8 @@ function codeFor(
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that `import` never waits.
     ...(isDownloaded() ? [] : [features.translator]),
-    // Recipes and `canApply` read such fields, and cannot wait for code.
-    ...(agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
+    // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
+    ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),
@@ -227,6 +230,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     return features.engines.get().enginesOf({
       ...{ plan: this.plan, options: this.options, clock: this.clock, random: this.random, onError: this.onError },
       waiters,
+      translator: versionsOf(this.plan).translator,
       refused: (from, reason) => this.refusals.refuse(from, reason),
       context: {
         state: <Added>() => this.context.state<Added>(),
@@ -263,7 +267,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
 const noEngines: StoreEngines = {
   strong: undefined,
   relay: undefined,
-  begin() {},
+  begin: () => undefined,
   look() {},
   status: () => ({}),
   caughtUpWith: () => undefined,

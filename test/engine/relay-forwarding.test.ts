@@ -15,7 +15,7 @@ async function world() {
   const [engine, hub, time] = [memoryEngine(), inProcessHub({ reconnectMs: 2 }), ownTime()]
   const written: string[] = []
   const reader = engine.relay()
-  const message = (bytes: Uint8Array) => void written.push(decodePart(bytes).from.split(' ')[1] as string)
+  const message = (bytes: Uint8Array) => void written.push(...decodePart(bytes).from.split(' ').slice(1))
   await reader.follow('meldkit/stream', undefined, { message, gap() {}, connected() {} })
   const openOne = (replica: string, relay?: RelayEngine) =>
     open(schema, { replica, clock: time.clock, peers: [hub.transport(replica)], ...(relay && { engine: { relay } }) })

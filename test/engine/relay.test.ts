@@ -4,6 +4,8 @@ import { addWinsSet, bounded, causal, eventual, lwwRegister, pnCounter, register
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { decodePart } from '../../src/guarantees/eventual/engine-chunks'
+import { isLayoutPart } from '../../src/guarantees/eventual/engine-layouts'
 
 const schema = { tags: eventual(addWinsSet<string>()), likes: eventual(pnCounter()), notes: causal(text()) }
 
@@ -74,7 +76,7 @@ test('changes of some moments are one message', async () => {
   for (let n = 0; n < 100; n++) store.likes.change(likes => likes.increment())
   await store.likes.change(likes => likes.increment()).reached('engine')
   const sizes: number[] = []
-  await client.follow('meldkit/stream', undefined, { message: bytes => void sizes.push(bytes.length), gap() {}, connected() {} }) // biome-ignore format: one line
+  await client.follow('meldkit/stream', undefined, { message: bytes => void (isLayoutPart(decodePart(bytes)) || sizes.push(bytes.length)), gap() {}, connected() {} }) // biome-ignore format: one line
   await expect.poll(() => sizes.length).toBe(2)
   await closeAll([store])
 })
@@ -170,13 +172,12 @@ describe('what must not be taken in', () => {
     const a = await openOne(engine, 'a', { onRefused: (label, reason) => void refused.push(`${label}: ${reason}`) })
     await a.synced()
     await client.publish('meldkit/stream', new Uint8Array([1, 2, 3]), { deadlineMs: 30_000 })
-    const other = await open({ likes: eventual(register('x')) }, { replica: 'x', engine: { relay: engine.relay() } })
-    other.likes.change(likes => likes.set('y'))
-    await other.close()
+    const other = open({ likes: eventual(register('x')) }, { replica: 'x', engine: { relay: engine.relay() } })
+    await expect(other).rejects.toMatchObject({ code: 'schema' })
     const b = await openOne(engine, 'b')
     b.likes.change(likes => likes.increment())
     await settled([a, b], 1)
-    expect(refused.length).toBe(2)
+    expect(refused.length).toBe(1)
     expect(refused[0]).toContain('memory: The stream holds what is no message of this data.')
     await closeAll([a, b])
   })
@@ -210,8 +211,10 @@ test('how old bounded data are is proven by what comes back over the stream', as
   const engine = memoryEngine()
   const bounds = { price: bounded(lwwRegister(1), { staleness: 400 }) }
   const openBounded = (replica: string) => open(bounds, { replica, engine: { relay: engine.relay() } })
+  engine.cut()
   const [a, b] = await Promise.all([openBounded('a'), openBounded('b')])
   expect(a.price.value.kind).toBe('tooStale')
+  engine.heal()
   expect(await a.price.fresh()).toMatchObject({ kind: 'ok', value: 1 })
   b.price.change(price => price.set(2))
   await expect.poll(() => a.price.value).toMatchObject({ kind: 'fresh', value: 2 })

@@ -39,7 +39,7 @@ function storesIn(time: VirtualTime) {
   async function openAs(replica: string, options: StoreOptions = {}): Promise<FullStore> {
     const usual = { replica, clock: time.clock, random, peers: [hub.transport(replica)], onRefused() {} }
     const opening = open(schema, { ...usual, onError: error => void errors.push(error), ...options })
-    // It waits for the answer of a strong engine.
+    // It waits for the answer of an engine.
     const store = await (options.engine ? time.wait(opening) : opening)
     opened.push(store)
     return store

@@ -25,18 +25,23 @@ const mark = 0x4d53
 /** What a part costs besides its bytes, at most. */
 export const partOverhead = 512
 /** After how many messages of the stream a message that was begun is given up. */
-const partsAgeMax = 10_000
+export const partsAgeMax = 10_000
 
 /** The parts of a message. */
 export function cut(from: string, number: number, bytes: Uint8Array, messageBytesMax: number): readonly Uint8Array[] {
   const size = messageBytesMax - partOverhead
   const count = Math.max(1, Math.ceil(bytes.length / size))
   return Array.from({ length: count }, (_, at) =>
-    withBlobs(to => {
-      to.head.uint(mark)
-      writePart(to, { from, number, at, count, bytes: bytes.subarray(at * size, (at + 1) * size) })
-    }),
+    encodePart({ from, number, at, count, bytes: bytes.subarray(at * size, (at + 1) * size) }),
   )
+}
+
+/** Returns a part as one message of the engine. */
+export function encodePart(part: Part): Uint8Array {
+  return withBlobs(to => {
+    to.head.uint(mark)
+    writePart(to, part)
+  })
 }
 
 /** Throws `DecodeError`. */
@@ -61,7 +66,8 @@ function readPart(from: BlobReader): Part {
   return part
 }
 
-interface Begun {
+/** The first parts of a message. */
+export interface Begun {
   readonly parts: readonly Part[]
   /** How many messages came since the first part. */
   age: number
@@ -69,11 +75,13 @@ interface Begun {
 
 /** What was begun and is not whole yet. */
 export interface Assembly {
+  /** By sender, oldest first. */
+  readonly pending: ReadonlyMap<string, Begun>
   /** The message that is whole with this part. Throws `DecodeError` when it would be too large. */
   readonly take: (part: Part) => Uint8Array | undefined
   /** Forgets what was begun: others will not read its first parts. */
   readonly clear: () => void
-  readonly write: (to: BlobWriter) => void
+  readonly write: (to: BlobWriter, more?: readonly Begun[]) => void
   readonly read: (from: BlobReader) => void
 }
 
@@ -81,6 +89,7 @@ export interface Assembly {
 export function assembly(): Assembly {
   const begun = new Map<string, Begun>()
   return {
+    pending: begun,
     take(part) {
       for (const [from, each] of begun) if (++each.age > partsAgeMax) begun.delete(from)
       const { from, number, at, count, bytes } = part
@@ -90,16 +99,16 @@ export function assembly(): Assembly {
       // A part that comes twice, or without those before it.
       if (at !== before.length) return undefined
       const parts = [...before, part]
-      const size = parts.reduce((sum, each) => sum + each.bytes.length, 0)
+      const size = sizeOf(parts)
       if (size > sizeMaxDefault) throw new DecodeError('limit', 0, `a message of at most ${sizeMaxDefault} bytes`, size)
       begun.set(from, { parts, age: before.length === 0 ? 0 : (known?.age ?? 0) })
       if (parts.length < count) return undefined
       begun.delete(from)
-      return joined(parts, size)
+      return joined(parts)
     },
     clear: () => begun.clear(),
-    write(to) {
-      to.head.list([...begun.values()], ({ parts, age }) => {
+    write(to, more = []) {
+      to.head.list([...begun.values(), ...more], ({ parts, age }) => {
         to.head.uint(age)
         to.head.list(parts, part => writePart(to, part))
       })
@@ -115,8 +124,11 @@ export function assembly(): Assembly {
   }
 }
 
-function joined(parts: readonly Part[], size: number): Uint8Array {
-  const whole = new Uint8Array(size)
+const sizeOf = (parts: readonly Part[]): number => parts.reduce((sum, { bytes }) => sum + bytes.length, 0)
+
+/** Concatenates the bytes of parts. */
+export function joined(parts: readonly Part[]): Uint8Array {
+  const whole = new Uint8Array(sizeOf(parts))
   let at = 0
   for (const { bytes } of parts) {
     whole.set(bytes, at)

@@ -14,13 +14,9 @@ import {
   joinContexts,
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
 import type { DataClass } from '../../node/node-message'
 import type { SyncView } from '../../node/sync/sync'
-import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../node/wire/blobs'
 import { changesSince, diff } from '../../replica/diff'
-import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDelta, type Replica } from '../../replica/replica'
 import type { Plan } from '../../store/plan'
@@ -110,47 +106,4 @@ export function engineStream(
 /** How many changes there are. */
 export function countOf(content: StreamContent): number {
   return classes.reduce((sum, of) => sum + countDots(content[of]?.seen ?? emptyContext()), 0)
-}
-
-/** The bytes of a message or a snapshot; `more` writes what else is in it. */
-export function encodeContent(plan: Plan, content: StreamContent, more?: (to: BlobWriter) => void): Uint8Array {
-  return withBlobs(to => {
-    for (const of of classes) {
-      const delta = content[of]
-      to.blob(delta === undefined ? new Uint8Array() : encode(plan[of], delta))
-    }
-    more?.(to)
-  })
-}
-
-/** Throws `DecodeError`. */
-export function decodeContent(
-  plan: Plan,
-  bytes: Uint8Array,
-  limits: Limits,
-  more?: (from: BlobReader) => void,
-): StreamContent {
-  return readBlobs(bytes, limits, from => {
-    const [eventual, causal] = classes.map(of => {
-      const part = from.blob()
-      return part.length === 0 ? undefined : (decode(plan[of], part, limits) as Delta<AnyCrdt>)
-    })
-    more?.(from)
-    return { eventual, causal }
-  })
-}
-
-/** What is wrong with a message for everybody, whatever program and options they have. */
-const damage: readonly string[] = ['checksum', 'malformed', 'non-canonical', 'truncated', 'type']
-
-/** Whether all who follow refuse a message alike, so that nothing rests on it. */
-export function isDamage(error: unknown): error is DecodeError {
-  return error instanceof DecodeError && damage.includes(error.code)
-}
-
-/** Why a stream is not read any further. */
-export function problemOf({ code, message }: DecodeError): string {
-  const isNewer = code === 'upgrade' || code === 'version'
-  const why = isNewer ? 'data of a newer program: update this one' : 'what this store cannot read'
-  return `The stream holds ${why}. Nothing more of it is read. ${message}`
 }

@@ -4,7 +4,8 @@
  * One message is under way at a time, and the next one has all that is here by then and not in the stream. So a message holds whatever
  * its sender had seen, or the stream has that before it: every beginning of the stream is causally closed, whoever wrote it, and it
  * does no harm when a message comes twice. Left out: what is lacking (`engine-stream.ts`), what becomes of what comes
- * (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`), messages larger than the engine takes (`engine-chunks.ts`).
+ * (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`), messages larger than the engine takes (`engine-chunks.ts`),
+ * other versions of the schema (`engine-layouts.ts`, `engine-codec.ts`).
  */
 import { InvariantError } from '../../core/base/error'
 import { DecodeError } from '../../core/codec/decode-error'
@@ -15,10 +16,13 @@ import { engineName } from '../../store/engine-adapter'
 import type { Plan } from '../../store/plan'
 import { afterTurn, type Clock } from '../../store/platform'
 import type { RelayStatus } from '../../store/status'
+import type { Translator } from '../../types/versions/version-reader'
 import type { Now } from '../bounded/age'
-import { assembly, cut, decodePart } from './engine-chunks'
+import { assembly, cut, decodePart, type Part } from './engine-chunks'
+import { isDamage, problemOf, streamCodec } from './engine-codec'
+import { isLayoutPart, streamLayouts } from './engine-layouts'
 import { type TakingParts, taking } from './engine-receive'
-import { countOf, decodeContent, type EngineStream, encodeContent, engineStream, isDamage, problemOf, type StreamContent } from './engine-stream' // biome-ignore format: one line
+import { countOf, type EngineStream, engineStream, type StreamContent } from './engine-stream'
 import { gatheringOf, type RelayOptions, snapshotDuty } from './engine-timing'
 import { streamWriters } from './engine-writers'
 
@@ -29,7 +33,11 @@ export interface EngineRelay extends Pick<EngineStream, 'hasDot'> {
   readonly provenAt: () => Now | undefined
   /** Whether the stream has all that is here, and everything that it had when the store was opened is here. */
   readonly isEqual: () => boolean
-  readonly begin: () => void
+  /**
+   * Starts to follow. Resolves once the stream was read to its end, has a problem, or takes too long.
+   * Rejects with code `schema` if it has another type for a field.
+   */
+  readonly begin: () => Promise<void>
   /** Looks after each batch whether something is to be sent. */
   readonly look: () => void
   /** Sends what is left, if that is possible soon, and ends. */
@@ -43,6 +51,7 @@ export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
   readonly engine: RelayEngine
   readonly store: string
   readonly plan: Plan
+  readonly translator: () => Translator
   readonly clock: Clock
   readonly random: () => number
   readonly limits: Limits
@@ -51,6 +60,8 @@ export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
   readonly provenMs: number | undefined
   /** Something that receipts and the status tell is another. */
   readonly settled: () => void
+  /** Receives a `schema` error that is found after `begin` has settled. */
+  readonly onError: (error: unknown) => void
 }
 
 /** How long a message, and how long a snapshot may take. */
@@ -62,8 +73,17 @@ const failureMs = 50
 const sliceMs = 8
 /** How long a store that is closed waits for what it has not sent yet. */
 const lastMs = 3_000
+/** How long `open` waits for the types of the stream. */
+const checkMs = 1_000
 
 const nothing: StreamContent = { eventual: undefined, causal: undefined }
+
+function schemaError(label: string, what: string): InvariantError {
+  return new InvariantError(
+    'schema',
+    `Schema: the stream of ${label} has another type. ${what} Declare the change with evolve() of meldkit/schema, or give the new field a new name.`,
+  )
+}
 
 /** Follows the stream of a store, and writes to it. */
 export function engineRelay(parts: EngineRelayParts): EngineRelay {
@@ -75,6 +95,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const held = engineStream(plan, of => context.state()[of].sync, writers)
   const takeIn = taking({ ...parts, label: engine.label })
   const begun = assembly()
+  const layouts = streamLayouts(plan, begun, engine.messageBytesMax)
+  const codec = streamCodec(plan, limits, layouts, parts.translator)
   const duty = snapshotDuty(options)
   const gathering = gatheringOf(clock, random, options, () => {
     const behind = held.isBehind()
@@ -94,13 +116,30 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   /** What that message says, so that it need not be decoded when it is read back. */
   let own: { readonly number: number; readonly read: () => ReturnType<typeof read> } | undefined
   let provenAt: Now | undefined
+  /** The last message that was preceded by the own layout. */
+  let describedAt = 0
+  /** Set while content is not read, since it may depend on something unreadable. Layouts still are: one may explain it. */
+  let blocked: InvariantError | DecodeError | undefined
+  /** What the status says about it, once the end of the stream was reached. */
+  let blockedProblem: string | undefined
+  let checking: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined
 
   function clockNow(): Now {
     return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() }
   }
 
+  function endCheck(): void {
+    checking?.resolve()
+    checking = undefined
+  }
+
   function become(change: Partial<RelayStatus>): void {
-    status = { ...status, ...change }
+    status = {
+      ...status,
+      ...change,
+      ...(blockedProblem !== undefined && { problem: blockedProblem, isConnected: false }),
+    }
+    if (status.isCaughtUp || status.problem !== undefined) endCheck()
     settled()
   }
   const pause = (ms: number, holds = false) => new Promise<void>(resolve => void clock.after(ms, resolve, holds))
@@ -114,6 +153,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       const loaded = await engine.loadSnapshot(stream, { deadlineMs: snapshotMs })
       if (isOver) return
       if (loaded.kind === 'ok') {
+        blocked = undefined
+        describedAt = 0
         if (loaded.value !== undefined) takeSnapshot(loaded.value)
         firstSince = sent + 1
         unfollow = await engine.follow(stream, loaded.value?.upTo, { message, gap, connected })
@@ -131,6 +172,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     gaps++
     held.forget()
     begun.clear()
+    layouts.update()
     upTo = undefined
     void attempt(async () => {
       await join()
@@ -140,25 +182,68 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const connected = (isConnected: boolean, problem?: string) => become({ isConnected, problem })
 
   function takeSnapshot(snapshot: RelaySnapshot): void {
-    const content = decodeContent(plan, snapshot.bytes, limits, begun.read)
-    if (!isEnding) takeIn(content)
-    held.holds(content)
-    upTo = snapshot.upTo
-    duty.saved(snapshot.bytes.length)
+    try {
+      const content = codec.decode(snapshot.bytes, from => {
+        begun.read(from)
+        updateLayouts()
+      })
+      if (blocked !== undefined) return
+      if (!isEnding) takeIn(content)
+      held.holds(content)
+      upTo = snapshot.upTo
+      duty.saved(snapshot.bytes.length)
+    } catch (error) {
+      blockAt(error)
+    }
+  }
+
+  /** Returns true if there is a new layout, and no conflict. */
+  function updateLayouts(): boolean {
+    const isNew = layouts.update()
+    const conflict = layouts.conflict()
+    if (conflict !== undefined) block(schemaError(engine.label, conflict))
+    return isNew && conflict === undefined
+  }
+
+  /** Rethrows errors that no layout could resolve. */
+  function blockAt(error: unknown): void {
+    if (!(error instanceof DecodeError) || (error.code !== 'type' && error.code !== 'upgrade')) throw error
+    block(error.code === 'type' ? schemaError(engine.label, error.message) : error)
+  }
+
+  function block(error: InvariantError | DecodeError): void {
+    blocked ??= error
+    if (status.isCaughtUp) reportBlocked(blocked)
+  }
+
+  function reportBlocked(error: InvariantError | DecodeError): void {
+    const isUnknown = error instanceof DecodeError
+    const problem = isUnknown ? problemOf(error) : error.message
+    if (problem === blockedProblem) return
+    blockedProblem = problem
+    const report = checking?.reject ?? parts.onError
+    if (!isUnknown) report(error)
+    // A store that is not caught up writes no content.
+    become({ isCaughtUp: status.isCaughtUp && isUnknown })
   }
 
   async function message(bytes: Uint8Array, position: EnginePosition): Promise<void> {
     if (isOver) return
     await attempt(async () => {
+      let part: Part | undefined
+      isLastOwn = false
       try {
-        hear(bytes)
+        part = decodePart(bytes)
+        hear(part)
       } catch (error) {
-        // All who follow refuse it alike, so nothing rests on it.
-        if (!isDamage(error)) throw error
-        parts.refused(`The stream holds what is no message of this data. ${error.message}`)
+        if (error instanceof DecodeError && (isDamage(error) || isStray(error, part)))
+          parts.refused(`The stream holds what is no message of this data. ${error.message}`)
+        else blockAt(error)
       }
+      if (blocked !== undefined) return
       upTo = position
-      if (duty.read(bytes.length) && isLastOwn) void attempt(save)
+      // A closing store no longer applies what it reads, so its snapshot would lack that.
+      if (duty.read(bytes.length) && isLastOwn && !isEnding) void attempt(save)
       look()
     })
     if (clock.monotonicMs() < sliceEndMs) return
@@ -166,20 +251,35 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     sliceEndMs = clock.monotonicMs() + sliceMs
   }
 
-  function hear(bytes: Uint8Array): void {
-    isLastOwn = false
-    const part = decodePart(bytes)
+  /** Release 4cafbd4, whose senders have no name, may write a second type to a field. Its readers skip that, so nothing depends on it. */
+  function isStray({ code }: DecodeError, part: Part | undefined): boolean {
+    return code === 'type' && part?.from.includes(' ') === false && codec.failedAtFieldOf(held.versions())
+  }
+
+  function hear(part: Part): void {
     const isOwn = part.from.startsWith(self)
     isLastOwn = isOwn
-    if (!isOwn) writers.add(part.from.slice(part.from.indexOf(' ') + 1))
     const whole = begun.take(part)
+    if (isLayoutPart(part)) {
+      if (updateLayouts() && blocked !== undefined) gap()
+      return
+    }
+    if (!isOwn) writers.add(part.from.slice(part.from.indexOf(' ') + 1))
     if (whole === undefined) return
+    if (isOwn) readBack = part.number
+    if (blocked !== undefined) {
+      if (isOwn && part.number >= firstSince) reportBlocked(blocked)
+      return
+    }
     if (isOwn) {
-      readBack = part.number
       if (part.number === sent) provenAt = sentAt
       // What was sent first has come back: all that was there before it was read.
-      if (!status.isCaughtUp && part.number >= firstSince) become({ isCaughtUp: true, isConnected: true })
-      else if (parts.provenMs !== undefined) settled()
+      if (!status.isCaughtUp && part.number >= firstSince) {
+        blockedProblem = undefined
+        // Claims the types at once. If this is lost, the first message with content repeats it.
+        for (const each of layouts.renewal()) void engine.publish(stream, each, { deadlineMs: messageMs })
+        become({ isCaughtUp: true, isConnected: true, problem: undefined })
+      } else if (parts.provenMs !== undefined) settled()
     }
     const { content, hasSnapshot } = isOwn && own?.number === part.number ? own.read() : read(whole)
     if (!isOwn && !isEnding) takeIn(content)
@@ -190,7 +290,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
 
   function read(whole: Uint8Array) {
     let hasSnapshot = false
-    const content = decodeContent(plan, whole, limits, from => {
+    const content = codec.decode(whole, from => {
       hasSnapshot = from.head.uint() === 1
     })
     return { content, hasSnapshot }
@@ -198,7 +298,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
 
   async function save(): Promise<void> {
     if (upTo === undefined) return
-    const snapshot = { upTo, bytes: encodeContent(plan, held.versions(), begun.write) }
+    const snapshot = { upTo, bytes: codec.encode(held.versions(), to => begun.write(to, layouts.forSnapshot())) }
     const outcome = await engine.saveSnapshot(stream, snapshot, { deadlineMs: snapshotMs })
     if (outcome.kind !== 'ok') return
     duty.saved(snapshot.bytes.length)
@@ -213,15 +313,18 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     for (let failures = 1; !isOver; failures++) {
       // Before all is read, nobody can say what is lacking: a message without content finds the end.
       const { content, versions } = status.isCaughtUp ? held.lacking() : { content: nothing, versions: nothing }
-      gathering.sent(countOf(content))
+      const count = countOf(content)
+      gathering.sent(count)
       const isTelling = !isToldOfSnapshot
       const gapsBefore = gaps
       const isKnown = () => gaps === gapsBefore
       sentAt = clockNow()
-      const body = encodeContent(plan, content, to => to.head.uint(isTelling ? 1 : 0))
+      const body = codec.encode(content, to => to.head.uint(isTelling ? 1 : 0))
       own = { number: ++sent, read: () => ({ content: isKnown() ? versions : content, hasSnapshot: isTelling }) }
-      const problem = await publish(sent, body)
+      const layout = count > 0 && readBack >= describedAt ? layouts.renewal() : []
+      const problem = await publish(sent, layout, body)
       if (problem === undefined) {
+        if (layout.length > 0 && isKnown()) describedAt = sent
         if (isTelling) isToldOfSnapshot = true
         // After a gap it may be lost in spite of the answer; else it is read once more.
         if (isKnown()) held.holds(versions)
@@ -237,9 +340,9 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   }
 
   /** Whether a message is in the stream; else why that is not known. */
-  async function publish(number: number, body: Uint8Array): Promise<string | undefined> {
+  async function publish(number: number, layout: readonly Uint8Array[], body: Uint8Array): Promise<string | undefined> {
     const messages = cut(`${self}${context.self()}`, number, body, engine.messageBytesMax)
-    for (const each of messages) {
+    for (const each of [...layout, ...messages]) {
       const outcome = await engine.publish(stream, each, { deadlineMs: messageMs })
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason
     }
@@ -269,7 +372,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     clock.after(everyMs, again, false)
   }
 
-  /** What is of a newer schema, or damaged, ends the following: what comes later may rest on it. */
+  /** What is of a newer format, or too large, ends the following: what comes later may rest on it. */
   async function attempt(work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -286,9 +389,14 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     provenAt: () => provenAt,
     isEqual: () => status.isCaughtUp && held.isBehind() === 'no',
     look,
-    begin() {
+    async begin() {
+      const checked = new Promise<void>((resolve, reject) => {
+        checking = { resolve, reject }
+      })
+      const cancel = clock.after(checkMs, endCheck, true)
       void attempt(join)
       if (parts.provenMs !== undefined) prove(parts.provenMs)
+      await checked.finally(cancel)
     },
     async end() {
       const endMs = clock.monotonicMs() + lastMs
