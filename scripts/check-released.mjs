@@ -1,6 +1,6 @@
 // `npm run check:released`: programs written for each released version (a folder in test/released, named after its commit)
 // work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and runs them with their
-// `// =>` values.
+// `// =>` values. Its stores also sync with today's (released-mix.mjs).
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,6 +9,7 @@ import { build } from 'esbuild'
 import ts from 'typescript'
 import { ensureBuilt } from './build.mjs'
 import { root } from './ensure-install.mjs'
+import { checkMix } from './released-mix.mjs'
 import { importTs } from './run-ts.mjs'
 
 await ensureBuilt()
@@ -20,12 +21,15 @@ for (const { name: commit } of versions) {
   // Below the project and without a package.json, so that `meldkit` resolves through our `exports` to dist/.
   const folder = join(root, '.generated', 'released', commit)
   extract(commit, folder)
+  await checkMix(folder)
   allowChanges(commit, folder)
   const { paths, ...options } = ts.readConfigFile(join(folder, 'tsconfig.json'), ts.sys.readFile).config.compilerOptions
   const names = writeNames(folder, paths)
   compile(folder, options)
   const examples = await runExamples(folder)
-  console.log(`${commit}: its ${names} names are exported, and its ${examples} examples compile and run.`)
+  console.log(
+    `${commit}: its stores sync with today's, its ${names} names are exported, and its ${examples} examples compile and run.`,
+  )
 }
 
 function extract(commit, folder) {

@@ -1,6 +1,7 @@
 // What released versions have written opens completely. A folder for each version with another format, named after its first commit:
 // the storages of three members, in written.json what they showed, an export, and encoded replicas and deltas, and in visits the storage of
-// a server with 300 page views.
+// a server with 300 page views. stream.json has a snapshot of an engine's stream and the messages after it, with the data of the export and,
+// last, a change that gives a field another type.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,17 +14,21 @@ import {
   merge,
   type Outcome,
   openStruct,
+  type PnCounter,
   pnCounter,
   replica,
+  type Schema,
   view,
 } from 'meldkit'
+import { memoryEngine } from 'meldkit/engine/memory'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
-import { open } from 'meldkit/store'
+import { type LocalHandle, open, type Store } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { type Clock, systemClock } from '../../src/store/platform'
 import { network } from '../node/support/pair'
 import { root } from '../support/source'
-import { schema, types } from './schema'
+import { changedSchema, schema, todoFields, types } from './schema'
 
 const folder = join(root, 'test/released')
 const versions = readdirSync(folder, { withFileTypes: true }).filter(entry => entry.isDirectory())
@@ -136,5 +141,89 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
     store.import(bytes(exported))
     expect(plain(handleOf(store, 'eventual text').value)).toEqual(shown['eventual text'])
     await store.close()
+  })
+
+  /** Opens the same data again and again. `use` may change it. */
+  type Session = (of: Schema, use: (store: Store<Schema>) => unknown) => Promise<void>
+  const sessionOf =
+    (openOne: (of: Schema) => Promise<Store<Schema>>): Session =>
+    async (of, use) => {
+      const store = await openOne(of)
+      try {
+        await use(store)
+      } finally {
+        await store.close()
+      }
+    }
+
+  const sources: Record<string, () => Promise<Session>> = {
+    async storage() {
+      const copy = mkdtempSync(join(tmpdir(), 'meldkit-released-'))
+      onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
+      cpSync(join(folder, version, 'disk/a'), copy, { recursive: true })
+      return sessionOf(of => open(of, { replica: 'a', members: ['a', 'b', 'c'], storage: classicLevelStorage(copy) }))
+    },
+    async export() {
+      let last: Uint8Array = bytes(exported)
+      return (of, use) =>
+        sessionOf(open)(of, async store => {
+          store.import(last)
+          await use(store)
+          last = store.export()
+        })
+    },
+    async stream() {
+      const { snapshot, messages } = JSON.parse(readFileSync(join(folder, version, 'stream.json'), 'utf8'))
+      const engine = memoryEngine()
+      const [relay, name, deadline] = [engine.relay(), 'meldkit/stream', { deadlineMs: 30_000 }]
+      for (const message of ['', ...messages]) await relay.publish(name, bytes(message), deadline)
+      await relay.saveSnapshot(name, { upTo: '1', bytes: bytes(snapshot) }, deadline)
+      // Timers run slowly, so that `open` reads the whole stream on a busy machine, too.
+      const clock: Clock = { ...systemClock, after: (ms, run, holds) => systemClock.after(20 * ms, run, holds) }
+      return sessionOf(of => open(of, { clock, engine: { relay: engine.relay() }, onRefused() {} }))
+    },
+  }
+
+  describe.each(Object.entries(sources))('%s under another schema', (_, source) => {
+    const local = Object.keys(shown).filter(name => /^(eventual|causal) (?!presence)/.test(name))
+    const withRecords = local.filter(name => / (orMap|struct|listOfStructs)$/.test(name))
+    const showsAll = (store: object, names = local) => {
+      for (const name of names) expect([plain(handleOf(store, name).value)], name).toMatchObject([shown[name]])
+    }
+    const added = (store: object) => handleOf(store, 'added') as unknown as LocalHandle<PnCounter>
+
+    test.each([
+      ['records gain fields', { ...todoFields, amount: lwwRegister(1), views: pnCounter() }, []],
+      [
+        'fields are removed',
+        todoFields,
+        local.filter(name => /text|tree|Set|Map|Counter/.test(name) && !withRecords.includes(name)),
+      ],
+    ])('%s', async (_, fields, removed: readonly string[]) => {
+      const session = await source()
+      await session(changedSchema(fields, removed), store => {
+        showsAll(
+          store,
+          local.filter(name => !removed.includes(name)),
+        )
+        added(store).change(counter => counter.increment())
+      })
+      await session(changedSchema(todoFields), store => {
+        showsAll(store)
+        expect(added(store).value).toBe(1)
+      })
+    })
+
+    test('records that lose a field are refused until the old schema was opened once', async () => {
+      const session = await source()
+      const narrow = changedSchema({ title: todoFields.title })
+      await expect(session(narrow, () => {})).rejects.toMatchObject({ code: expect.stringMatching(/schema|type/) })
+      await session(schema, showsAll)
+      await session(narrow, store => {
+        expect(handleOf(store, 'eventual struct').value).toEqual({ title: shown['eventual struct'].title })
+        added(store).change(counter => counter.increment())
+      })
+      await session(schema, showsAll)
+    })
   })
 })

@@ -2,7 +2,8 @@
 
 import * as m from 'meldkit'
 
-const todo = m.struct({ title: m.lwwRegister(''), done: m.enableWinsFlag(), votes: m.pnCounter() })
+export const todoFields = { title: m.lwwRegister(''), done: m.enableWinsFlag(), votes: m.pnCounter() }
+const todo = m.struct(todoFields)
 
 export const types = {
   pnCounter: m.pnCounter(),
@@ -47,3 +48,17 @@ export const schema = {
   'strong register': m.strong(m.register(10)),
   'strong lwwMap': m.strong(types.lwwMap),
 } as m.Schema
+
+/** Returns the schema with other fields in its records, one field more, and without the removed ones. */
+export function changedSchema(fields: Record<string, m.AnyCausalCrdt>, removed: readonly string[] = []): m.Schema {
+  const record = m.struct(fields)
+  const changed = {
+    ...schema,
+    'eventual struct': m.eventual(record),
+    'eventual orMap': m.eventual(m.orMap(record)),
+    'eventual listOfStructs': m.eventual(m.list(record)),
+    'causal orMap': m.causal(m.orMap(record)),
+    added: m.eventual(m.pnCounter()),
+  }
+  return Object.fromEntries(Object.entries(changed).filter(([name]) => !removed.includes(name))) as m.Schema
+}

@@ -1,0 +1,184 @@
+// Runs stores of a released version together with those of dist/, over connections and over an engine. Part of `npm run check:released`.
+
+import { deepStrictEqual, match, rejects } from 'node:assert'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
+
+const entries = ['meldkit', 'meldkit/store', 'meldkit/engine/memory', 'meldkit/transport/in-process']
+const deadline = { deadline: '30s' }
+const trimming = { stream: { gatherMs: 0, snapshotMessages: 4 } }
+const opened = []
+
+/** `folder` holds the version's src/ and tsconfig.json. Throws if a scenario fails. */
+export async function checkMix(folder) {
+  const outfile = join(folder, 'library.mjs')
+  const stdin = { contents: entries.map(entry => `export * from '${entry}'`).join('\n'), resolveDir: folder }
+  await build({
+    stdin,
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    tsconfig: join(folder, 'tsconfig.json'),
+  })
+  const released = await import(pathToFileURL(outfile))
+  const current = Object.assign({}, ...(await Promise.all(entries.map(entry => import(entry)))))
+  const [old, same, wider] = [program(released), program(current), program(current, unwritten(current))]
+  // Connections within a process do not keep it alive.
+  const alive = setInterval(() => {}, 1000)
+  const run = async (scenario, ...programs) => {
+    await scenario(current, ...programs)
+    await Promise.all(opened.splice(0).map(store => store.close()))
+  }
+  for (const now of [same, wider])
+    for (const scenario of [asMembers, asClients, overEngine]) {
+      await run(scenario, old, now)
+      await run(scenario, now, old)
+    }
+  await run(weakThroughServer, old)
+  await run(streamWithNewRecords, old)
+  clearInterval(alive)
+}
+
+const unwritten = m => ({
+  extra: m.eventual(m.orMap(m.struct({ n: m.pnCounter() }))),
+  extraCausal: m.causal(m.text()),
+  extraWeak: m.weak(m.presence()),
+  extraStrong: m.strong(m.register(0)),
+})
+
+const start = (m, schema) => async (replica, options) => {
+  const onRefused = (peer, reason) => {
+    console.error(`${replica} refuses ${peer}: ${reason}`)
+    process.exitCode = 1
+  }
+  const store = await m.open(schema, { replica, onRefused, ...options })
+  opened.push(store)
+  return store
+}
+
+/** Returns a function that opens a store with records under every guarantee. */
+function program(m, more) {
+  const record = m.struct({ title: m.lwwRegister(''), votes: m.pnCounter() })
+  const records = m.orMap(record)
+  return start(m, {
+    map: m.eventual(records),
+    list: m.causal(m.list(record)),
+    tree: m.eventual(m.tree(record)),
+    mine: m.session(records),
+    recent: m.bounded(records, { staleness: '1s' }),
+    here: m.weak(m.presence()),
+    agreed: m.strong(records),
+    voted: m.quorum(records),
+    ...more,
+  })
+}
+
+/** Repeats a check until it passes, for up to 30 s. */
+async function eventually(check) {
+  for (let tries = 0; tries < 3000; tries++) {
+    try {
+      return await check()
+    } catch {
+      await sleep(10)
+    }
+  }
+  return check()
+}
+
+function ok(outcome) {
+  deepStrictEqual(outcome.kind, 'ok', JSON.stringify(outcome))
+  return outcome.value
+}
+
+const vote = records => void records.at('a').votes.increment()
+
+/** Each store changes every field. Then all of them, and the stores that `openLate` returns, must show all changes. */
+async function exchange(stores, agreed, openLate = () => []) {
+  for (const store of stores) {
+    for (const name of ['map', 'mine', 'recent']) await store[name].change(vote)
+    store.list.change(list => list.push().votes.increment())
+    store.tree.change(tree => tree.at(tree.create(null)).votes.increment())
+    store.here.change(here => here.set(1))
+    for (const name of agreed) ok(await store[name].change(vote, deadline))
+  }
+  const { length } = stores
+  for (const store of [...stores, ...(await openLate())])
+    await eventually(async () => {
+      const maps = [store.map.value, ok(await store.mine.read(deadline)).value, ok(await store.recent.fresh(deadline))]
+      for (const name of agreed) maps.push(ok(await store[name].read(deadline)))
+      for (const map of maps) deepStrictEqual(map.get('a').votes, length)
+      for (const name of ['list', 'tree'])
+        deepStrictEqual(JSON.stringify(store[name].value).match(/"votes":1/g).length, length)
+      deepStrictEqual(store.here.value.size, length)
+    })
+}
+
+async function asMembers(m, most, one) {
+  const [hub, members] = [m.inProcessHub(), ['a', 'b', 'c']]
+  const stores = members.map((name, i) => (i === 0 ? one : most)(name, { members, peers: [hub.transport(name)] }))
+  await exchange(await Promise.all(stores), ['agreed', 'voted'])
+}
+
+/** Returns the options of a server and its clients, which are not connected to each other. */
+function star(m, names) {
+  const hubs = names.map(() => m.inProcessHub())
+  const members = ['server']
+  const clients = names.map((name, i) => [name, { members, peers: [hubs[i].transport(name)] }])
+  return { server: { members, peers: hubs.map(hub => hub.transport('server')) }, ...Object.fromEntries(clients) }
+}
+
+async function asClients(m, serving, other) {
+  const { server, a, b, late } = star(m, ['a', 'b', 'late'])
+  const stores = [await serving('server', server), await other('a', a), await serving('b', b)]
+  await exchange(stores, ['agreed', 'voted'], async () => [await other('late', late)])
+}
+
+/** Writes until the engine has dropped the earlier messages. */
+async function trim(store) {
+  for (let n = 0; n < 20; n++) {
+    ok(await store.map.change(map => map.at('b').votes.increment()).reached('engine', deadline))
+    await sleep(2)
+  }
+}
+
+async function overEngine(m, trimmer, other) {
+  const server = m.memoryEngine()
+  const on = () => ({ engine: { relay: server.relay(), strong: server.strong(), cache: server.cache() } })
+  const stores = [await trimmer('a', { ...on(), ...trimming }), await other('b', on())]
+  await exchange(stores, ['agreed'], async () => {
+    await trim(stores[0])
+    return [await other('late', on())]
+  })
+  // No guess finds the records of this stream, so their layout must have outlasted the snapshots.
+  const narrow = start(m, { map: m.eventual(m.orMap(m.struct({ votes: m.pnCounter() }))) })
+  const reader = await narrow('narrow', on())
+  await eventually(() => deepStrictEqual(reader.map.value.get('b'), { votes: 20 }))
+}
+
+async function weakThroughServer(m, old) {
+  const { server, a, b } = star(m, ['a', 'b'])
+  await start(m, { likes: m.eventual(m.pnCounter()) })('server', server)
+  const [writer, reader] = [await old('a', a), await old('b', b)]
+  writer.here.change(here => here.set(1))
+  await eventually(() => deepStrictEqual(reader.here.value.get('a'), 1))
+}
+
+/** The release cannot read a record with a new field. It must stop at it, and not leave it out of a snapshot. */
+async function streamWithNewRecords(m, old) {
+  const server = m.memoryEngine()
+  const on = () => ({ engine: { relay: server.relay() } })
+  const first = await old('old', { ...on(), ...trimming })
+  await trim(first)
+  await rejects(start(m, { map: m.eventual(m.pnCounter()) })('wrong', on()), { code: 'schema' })
+  const record = m.struct({ title: m.lwwRegister(''), votes: m.pnCounter(), note: m.lwwRegister('') })
+  const now = start(m, { map: m.eventual(m.orMap(record)) })
+  const writer = await now('new', on())
+  writer.map.change(map => map.at('b').note.set('kept'))
+  await eventually(() => match(first.status().engines.relay.problem, /newer program/))
+  await trim(first)
+  const late = await now('late', on())
+  await eventually(() => deepStrictEqual(late.map.value.get('b'), { title: '', votes: 40, note: 'kept' }))
+}
