@@ -31,42 +31,46 @@ export type TypeOfField<Field> = Field extends { readonly type: infer T extends 
 /** The value that `mapped` converts: that of a register, or of one writer in a presence. */
 export type MappedValue<T extends AnyCrdt> = T extends Presence<infer V> ? V : Value<T>
 
-/** The fields of a schema, or of the record inside a type. */
+/** The fields of a schema, or of the record inside a type. `AnyCrdt` matches every container, so it ends the search. */
 export type FieldsIn<T> = T extends AnyCrdt
-  ? T extends OrMap<infer Child>
-    ? FieldsIn<Child>
-    : T extends MovableListOf<infer Child>
+  ? unknown extends T['bottom']
+    ? unknown
+    : T extends OrMap<infer Child>
       ? FieldsIn<Child>
-      : T extends ListOf<infer Child>
+      : T extends MovableListOf<infer Child>
         ? FieldsIn<Child>
-        : T extends Tree<infer Child>
+        : T extends ListOf<infer Child>
           ? FieldsIn<Child>
-          : T extends Struct<infer F> | OpenStruct<infer F>
-            ? F
-            : unknown
+          : T extends Tree<infer Child>
+            ? FieldsIn<Child>
+            : T extends Struct<infer F> | OpenStruct<infer F>
+              ? F
+              : unknown
   : T
 
 /** A schema or a type after the steps `S`. */
 export type Evolved<T, S> = T extends AnyCrdt
-  ? T extends OrMap<infer Child>
-    ? Evolved<Child, S> extends infer Next extends AnyCausalCrdt
-      ? OrMap<Next>
-      : never
-    : T extends MovableListOf<infer Child>
+  ? unknown extends T['bottom']
+    ? T
+    : T extends OrMap<infer Child>
       ? Evolved<Child, S> extends infer Next extends AnyCausalCrdt
-        ? MovableListOf<Next>
+        ? OrMap<Next>
         : never
-      : T extends ListOf<infer Child>
-        ? Evolved<Child, S> extends infer Next extends AnyCrdt
-          ? ListOf<Next>
+      : T extends MovableListOf<infer Child>
+        ? Evolved<Child, S> extends infer Next extends AnyCausalCrdt
+          ? MovableListOf<Next>
           : never
-        : T extends Tree<infer Child>
-          ? Evolved<Child, S> extends infer Next extends AnyCausalCrdt
-            ? Tree<Next>
+        : T extends ListOf<infer Child>
+          ? Evolved<Child, S> extends infer Next extends AnyCrdt
+            ? ListOf<Next>
             : never
-          : EvolvedFields<FieldsIn<T>, S> extends infer Next extends Fields
-            ? Struct<Next>
-            : never
+          : T extends Tree<infer Child>
+            ? Evolved<Child, S> extends infer Next extends AnyCausalCrdt
+              ? Tree<Next>
+              : never
+            : EvolvedFields<FieldsIn<T>, S> extends infer Next extends Fields
+              ? Struct<Next>
+              : never
   : EvolvedFields<T, S>
 
 type EvolvedFields<F, S> = {
