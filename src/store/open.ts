@@ -256,7 +256,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       heardMs: peer => supervisor.current().heardMs(peer),
       refused: () => refusals.now(),
       readOnly: () => rights.readOnly(),
-      schema: () => schemaStatus(context.state(), plan, versionsOf(plan).usedTranslator()),
+      schema: () => schemaStatus(context.state(), plan, versionsOf(plan).usedTranslator(), name => labelOf(plan, name)),
       engines: engines.status,
       isInStream: () => engines.relay?.isEqual() ?? false,
     })

@@ -10,10 +10,15 @@ import {
   movableList,
   orMap,
   pnCounter,
+  presence,
+  quorum,
+  register,
   session,
+  strong,
   struct,
   text,
   tree,
+  weak,
 } from 'meldkit'
 import { added, evolve, inside, mapped, removed, renamed, retyped, withGuarantee } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -117,6 +122,70 @@ test(
     expect(JSON.stringify(old.boards.value.get('y'))).toContain('{"euros":3}')
     expect(now.dump.value).toBe(JSON.stringify(old.boards.value))
     expect(now.export()).toEqual(old.export())
+  }),
+)
+
+test(
+  'strong, quorum and weak fields',
+  withVersions(async ({ start, pass, wait }) => {
+    const v1 = {
+      euros: strong(register(1), { group: 'till' }),
+      name: strong(register(''), { group: 'till' }),
+      sold: strong(pnCounter()),
+      stock: strong(register(5)),
+      row: strong(struct({ euros: lwwRegister(0) })),
+      fee: quorum(register(0)),
+      motd: quorum(register('')),
+      bids: weak(presence<number>()),
+    }
+    const v2 = evolve(v1, {
+      cents: mapped('euros', inCents),
+      title: renamed('name'),
+      sold: retyped('sold', register(0)),
+      left: retyped('stock', pnCounter()),
+      row: inside('row', { cents: mapped('euros', inCents) }),
+      feeCents: mapped('fee', inCents),
+      motd: retyped('motd', text()),
+      offers: mapped('bids', inCents),
+    })
+    const [members, seen] = [['new'], {}]
+    const old = await start(v1, 'old', { members })
+    const now = await start(v2, 'new', { members, canApply: ({ value }) => Boolean(Object.assign(seen, value)) })
+    await pass(500)
+    const values = async (...asked: Promise<unknown>[]) =>
+      (await wait(Promise.all(asked))).map(outcome => Object(outcome).value)
+    old.bids.change(bid => bid.set(2))
+    await values(
+      old.euros.update(n => n + 1),
+      old.fee.write(3),
+      old.motd.write('hi'),
+    )
+    expect(seen).toMatchObject({ offers: 200, feeCents: 300, cents: 200 })
+    now.offers.change(offer => offer.set(700))
+    await values(
+      old.sold.change(n => n.increment(5)),
+      now.sold.update(n => n + 1),
+      old.stock.update(n => n - 1),
+      now.left.change(n => n.decrement()),
+      now.row.change(row => row.cents.set(50)),
+    )
+    expect(
+      await values(
+        now.update(['cents', 'title'], ({ cents }) => ({ cents: cents + 50, title: 'tea' })),
+        now.feeCents.write(400),
+        now.motd.change(motd => motd.insert(2, '!')),
+        now.left.read(),
+      ),
+    ).toEqual([{ cents: 250, title: 'tea' }, 400, 'hi!', 3])
+    expect(
+      await values(
+        ...[old.euros, old.name, old.sold, old.stock, old.row, old.fee, old.motd].map(field => field.read()),
+      ),
+    ).toEqual([2.5, 'tea', 6, 3, { euros: 0.5 }, 4, 'hi!'])
+    expect([[...old.bids.value.values()].sort(), [...now.offers.value.values()].sort()]).toEqual([
+      [2, 7],
+      [200, 700],
+    ])
   }),
 )
 

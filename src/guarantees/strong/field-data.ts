@@ -10,6 +10,7 @@ import { replicaId } from '../../core/clock/replica-id'
 import { uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isWhole } from '../../core/codec/envelope'
+import { valuesEqual } from '../../core/codec/value'
 import type { NodeState } from '../../node/node-state'
 import { layoutOfAll, parseDescription } from '../../node/schema/description'
 import { change } from '../../replica/change'
@@ -17,9 +18,11 @@ import { decode, encode } from '../../replica/encode'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
+import type { RegisterEdit } from '../../types/register'
 import { fingerprintOf } from '../../types/shape'
 import { schemasWith, type Translator } from '../../types/versions/version-reader'
 import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } from '../membership/field-types'
+import { plainChange, plainView } from './plain-state'
 import type { RegisterValue, StrongDatum } from './register-value'
 import { datumIn, fieldOfEntry, isPlainDatum, layoutEntry, namesMax } from './register-value'
 
@@ -89,8 +92,7 @@ function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions
 export function valueIn(field: TypedField, data: RegisterValue, versions?: OtherVersions): unknown {
   const { type } = field
   if (!isPlainDatum(type)) return type.view(decoded(field, data, versions).state)
-  const datum = checkedDatum(field, data)
-  return datum === undefined ? type.view(type.bottom) : datum
+  return plainView(type, checkedDatum(field, data))
 }
 
 /** Returns true for the error that data of another type causes. */
@@ -136,7 +138,20 @@ export function withDatum({ name, type }: TypedField, data: RegisterValue, datum
   return next
 }
 
-/** Returns the data after a recipe has changed an encoded field. All changes have one writer, since they come one after another. */
+/** Returns the data with another value for a field that the application sees as a register. */
+export function withValue(
+  field: TypedField,
+  data: RegisterValue,
+  value: StrongDatum,
+  versions?: OtherVersions,
+): RegisterValue {
+  if (field.type.lens === undefined) return withDatum(field, data, value)
+  // Converting an unchanged value back could lose precision.
+  const set = (edit: RegisterEdit<unknown>, now: unknown): unknown => valuesEqual(now, value) || edit.set(value)
+  return withChange(field, data, set, versions)
+}
+
+/** Returns the data after a recipe has changed a field. All changes have one writer, since they come one after another. */
 export function withChange(
   field: TypedField,
   data: RegisterValue,
@@ -144,6 +159,10 @@ export function withChange(
   versions?: OtherVersions,
 ): RegisterValue {
   const { type } = field
+  if (isPlainDatum(type)) {
+    const next = plainChange(type, checkedDatum(field, data), edit => recipe(edit, valueIn(field, data) as never))
+    return next === undefined ? data : withDatum(field, data, next)
+  }
   const found = decoded(field, data, versions)
   const value = type.view(found.state) as never
   const before = replicaOf(replicaId('strong'), { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())

@@ -11,17 +11,18 @@ import { askMembers } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
 import { checkFunction, refusePromise, unheard } from '../../store/context'
 import type { Field } from '../../store/plan'
-import { containsType, fieldsWith, keysOf } from '../../store/plan'
+import { containsType, fieldsWith, keysOf, shownFields } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
 import { checkDeadline } from '../../store/waiters'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import { shownType } from '../../types/contract'
 import type { Unreachable } from '../facts'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
 import type { Strong } from './declaration'
 import type { CopyOptions, CopyRead } from './engine-copies'
-import { isTypeConflict, valueIn, versionsKnownTo, withChange, withDatum } from './field-data'
+import { isTypeConflict, valueIn, versionsKnownTo, withChange, withValue } from './field-data'
 import { watched } from './handle-warnings'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
@@ -87,7 +88,7 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
   part: (fields, { changeFilter, groups = {} }) =>
     agreedPart({ keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter }, groups),
   handle: (context, field) =>
-    isPlainDatum(field.type) ? registerHandle(context, field) : strongHandle(context, field),
+    isPlainDatum(shownType(field.type)) ? registerHandle(context, field) : strongHandle(context, field),
 }
 
 /** The handle of a strong register. */
@@ -96,11 +97,13 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): St
     read: options => read(context, place, options) as Promise<Outcome<V>>,
     readCopy: options => readCopy(context, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
     async update(f, options) {
-      checkFunction(`${place.name}.update`, f)
-      const run = watched(`${place.name}.update`, f)
+      checkFunction(`${place.label}.update`, f)
+      const run = watched(`${place.label}.update`, f)
       return update(context, [place], options, data => {
-        const next = checkedFor(place.name, atOnce(run(valueIn(place, data) as V)))
-        return { data: withDatum(place, data, next as Json), result: next }
+        const versions = isPlainDatum(place.type) ? undefined : versionsKnownTo(context.state())
+        const value = checkedFor(place.label, atOnce(run(valueIn(place, data, versions) as V)))
+        const next = withValue(place, data, value as Json, versions)
+        return { data: next, result: valueIn(place, next, versions) }
       }) as Promise<Outcome<V>>
     },
   }
@@ -108,7 +111,7 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): St
 
 /** The handle of any other strong datum. */
 function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): StrongHandle<T> {
-  const name = place.name
+  const name = place.label
   return {
     read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
     readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
@@ -145,14 +148,17 @@ export async function updateGroup(
   options?: AskOptions,
 ): Promise<Outcome<unknown>> {
   const places = groupOf(context, names)
-  const run = watched(`store.update([${places.map(({ name }) => show(name)).join(', ')}], …)`, f)
-  const valuesIn = (data: RegisterValue) => Object.fromEntries(places.map(place => [place.name, valueIn(place, data)]))
+  const run = watched(`store.update([${places.map(({ label }) => show(label)).join(', ')}], …)`, f)
+  const versions = () => versionsKnownTo(context.state())
+  const valuesIn = (data: RegisterValue) =>
+    Object.fromEntries(places.map(place => [place.label, valueIn(place, data, versions())]))
   return update(context, places, options, data => {
     const changed = atOnce(run(valuesIn(data)))
     let next = data
     for (const place of places) {
-      const { name } = place
-      if (Object.hasOwn(changed, name)) next = withDatum(place, next, checkedFor(name, changed[name]) as Json)
+      const name = place.label
+      if (Object.hasOwn(changed, name))
+        next = withValue(place, next, checkedFor(name, changed[name]) as Json, versions())
     }
     return { data: next, result: valuesIn(next) }
   })
@@ -260,8 +266,8 @@ function resultOf(reply: NodeReply): readonly unknown[] | undefined {
 }
 
 function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
-  const fields = fieldsWith(plan, 'strong')
-  const places = names.map(name => fields.find(place => place.name === name && isPlainDatum(place.type)))
+  const fields = shownFields(fieldsWith(plan, 'strong'))
+  const places = names.map(name => fields.find(place => place.label === name && isPlainDatum(shownType(place.type))))
   const keys = new Set(places.map(place => place?.key))
   const canBeMany = strong?.engine.isTransactional === true
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {

@@ -68,6 +68,7 @@ export function schemaStatus(
   node: NodeState,
   types: Pick<NodeOptions, DataClass>,
   translator: Translator | undefined,
+  labelOf: (name: string) => string,
 ): SchemaStatus {
   const sizes = new Map<string, number>()
   const count = (name: string, part: unknown): void => {
@@ -78,11 +79,13 @@ export function schemaStatus(
     const state = node[of].sync.replica.state as StructState
     for (const field of carriedIn(types[of], state)) count(field.name, field)
     types[of].children.forEach(([name, type], at) => {
-      if (layoutOf(type)[1] !== undefined) count(name, state[at])
+      if (layoutOf(type)[1] !== undefined) count(labelOf(name), state[at])
     })
   }
+  const peers = peersOf(node.schema as SchemaState)
   return {
-    ...peersOf(node.schema as SchemaState),
+    ...peers,
+    conflicts: peers.conflicts.map(labelOf),
     unknownBytes: [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0),
     unknownFields: Object.fromEntries(sizes),
   }
