@@ -4,6 +4,7 @@
  * Whoever compacts says that nothing can hang on them any more. If that is not true, what hangs on them waits for a parent
  * that never comes, on every replica alike.
  */
+
 import {
   addRange,
   type CausalContext,
@@ -15,9 +16,11 @@ import {
   subtractContexts,
   subtractRuns,
 } from '../../core/clock/causal-context'
+import { compareDots } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { mapReplicas } from '../../core/clock/replica-map'
 import type { Seen } from '../contract'
+import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
 import { partOfPiece } from './integrate'
 import { eachRange } from './pending'
@@ -25,7 +28,7 @@ import { type Run, right, rootRun } from './run'
 import { runIndexOf } from './run-index'
 import { type Content, continues, joined, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makePending, makePiece, type Piece } from './state'
+import { makePending, makePiece, type Patch, type Piece } from './state'
 import { within } from './tombstones'
 
 /** Drops the elements of a context. O(n). */
@@ -34,11 +37,13 @@ export function dropElements<C extends Content>(
   dots: CausalContext,
   seenByA: Seen,
   seenByB: Seen,
+  rules: ElementRules<C> | null = null,
 ): void {
   flush(editor)
   const spans: Span<C>[] = []
   let found: CollectedDots
   const orphans: Piece<C>[] = []
+  const held: Patch[] = []
   let cut = dots
   eachSpan(editor.path.root, span => {
     const first = span.run.start + span.offset
@@ -58,12 +63,18 @@ export function dropElements<C extends Content>(
     const stays: Span<C>[] = []
     for (const span of kept) {
       if (hasParentIn(span, cut)) {
-        const { run, offset, length, content } = span
+        const { run, offset, length } = span
+        // A pending element holds no replicated data: that waits as a patch.
+        const content = rules === null || span.content === null ? span.content : rules.blank(length)
         orphans.push(
           offset === 0
             ? makePiece(run.id, run.start, length, parentOf(run).id, parentOf(run).counter, run.side, content)
             : makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content),
         )
+        if (rules !== null && span.isLive)
+          (span.content as readonly unknown[]).forEach((delta, i) => {
+            if (delta !== rules.nothing) held.push({ id: run.id, counter: run.start + offset + i, delta })
+          })
         cut = addRange(cut, run.id, run.start + offset, run.start + offset + length - 1)
       } else stays.push(span)
     }
@@ -112,7 +123,10 @@ export function dropElements<C extends Content>(
     gone === null ? null : subtractContexts(gone, dots),
     subtractContexts(lost, dots),
     rest,
-    patches.filter(({ id, counter }) => !hasSeen(dots, id, counter)),
+    patches
+      .filter(({ id, counter }) => !hasSeen(dots, id, counter))
+      .concat(held)
+      .sort(compareDots),
   )
 }
 
@@ -121,7 +135,8 @@ function parentOf({ parent, parentOffset }: Run): { readonly id: Run['id']; read
   return { id: run.id, counter: run === rootRun ? 0 : run.start + parentOffset }
 }
 
-function hasParentIn({ run, offset }: Span<unknown>, dots: CausalContext): boolean {
+/** Returns true if the first element of a span hangs on one of these dots. */
+export function hasParentIn({ run, offset }: Span<unknown>, dots: CausalContext): boolean {
   if (offset > 0) return hasSeen(dots, run.id, run.start + offset - 1)
   const { id, counter } = parentOf(run)
   return counter > 0 && hasSeen(dots, id, counter)

@@ -27,7 +27,7 @@ import {
   partOfDeletion,
   withoutDeletions,
 } from './delete-log'
-import { dropElements } from './drop'
+import { dropElements, hasParentIn } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
 import { partOfPiece, placePiece, seekPlace } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
@@ -58,8 +58,10 @@ export function joinSequences<C extends Content>(
   if (edited !== null) return edited
   const editor = edit(a, owner)
   raiseFloor(editor, b.floor)
-  joinTrees(editor, a, b, seenByA, seenByB, rules)
+  const missing = joinTrees(editor, a, b, seenByA, seenByB, rules)
   joinParts(editor, b, seenByA, seenByB, rules)
+  // What hangs on them becomes pending, as it does when it arrives in a delta.
+  if (missing !== undefined) dropElements(editor, missing, missing, emptyContext(), rules)
   return finish(editor)
 }
 
@@ -108,6 +110,7 @@ export function raiseFloor<C extends Content>(editor: Editor<C>, to: VersionVect
   })
 }
 
+/** Returns the elements that were dropped here, if new ones hang on them. */
 function joinTrees<C extends Content>(
   editor: Editor<C>,
   a: SequenceState<C>,
@@ -115,17 +118,17 @@ function joinTrees<C extends Content>(
   seenByA: Seen,
   seenByB: Seen,
   rules: ElementRules<C> | null,
-): void {
+): CausalContext | undefined {
   const dropsFromB = removes(seenByA, editor)
   const dropsFromA = removes(seenByB, editor)
   const looksIntoShared = rules !== null && !keepsShared(seenByA, seenByB)
   const losesFromA = rules !== null && mayLose(seenByB, seenByA)
   const isShared = b.root === a.root && (isEmptyTree(a.root) || !looksIntoShared)
-  if (isShared || (isEmptyTree(b.root) && !dropsFromA && !losesFromA)) return
+  if (isShared || (isEmptyTree(b.root) && !dropsFromA && !losesFromA)) return undefined
   const joinsFresh = rules !== null && (a.pending.patches.length > 0 || mayLose(seenByA, seenByB))
   if (isEmptyTree(a.root) && !dropsFromB && !joinsFresh && a.pending.dropped.ids.length === 0) {
     takeTree(editor, b)
-    return
+    return undefined
   }
   const fresh: Span<C>[] = []
   const dead: Span<C>[] = []
@@ -169,8 +172,23 @@ function joinTrees<C extends Content>(
   if (dropped.length > 0) {
     const seen = dropped.reduce((all, span) => joinContexts(all, seenPart(span, seenByB)), emptyContext())
     const dots = settledDots(seen, b)
-    if (countReplicas(dots) > 0) dropElements(editor, dots, seenByA, seenByB)
+    if (countReplicas(dots) > 0) dropElements(editor, dots, seenByA, seenByB, rules)
   }
+  return absent.ids.length > 0 ? missingParents(fresh, absent) : undefined
+}
+
+/** Only an undo that is concurrent with a compaction hangs elements on dropped ones. */
+function missingParents<C extends Content>(
+  fresh: readonly Span<C>[],
+  absent: CausalContext,
+): CausalContext | undefined {
+  const offered = dotsOfPieces(
+    fresh.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })),
+  )
+  const skipped = subtractContexts(offered, subtractContexts(offered, absent))
+  return fresh.some(span => [...unseenParts(span, skipped)].some(part => hasParentIn(part, skipped)))
+    ? skipped
+    : undefined
 }
 
 /** The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their parent. */
@@ -262,7 +280,7 @@ function joinPending<C extends Content>(
   markAllDeleted(editor, lost, false)
   const drops = joinContexts(known, dropped)
   if (drops.ids.length > 0 && (drops !== known || isEmptyTree(editor.start.root)))
-    dropElements(editor, drops, seenByA, seenByB)
+    dropElements(editor, drops, seenByA, seenByB, rules)
 }
 
 // What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped it.
