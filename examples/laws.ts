@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { assertLaws, assertReplicas, checkLaws, exhaustive, issueText, type Write } from 'meldkit/laws'
+import { assertLaws, assertReplicas, checkLaws, exhaustive, issueText, twoVersions, type Write } from 'meldkit/laws'
 import { dotEntry, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
 // #region type
@@ -64,4 +64,8 @@ assertReplicas(subject, { runs: 50 })
 
 // The same fault, found by partitions, crashes and late messages.
 assert.throws(() => assertReplicas({ ...subject, type: forgetful }), /shows "bb", expected "a"/)
+// #endregion
+
+// #region versions
+assertLaws(subject, { laws: [twoVersions], histories: 10 })
 // #endregion

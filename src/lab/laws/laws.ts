@@ -1,6 +1,7 @@
 /**
  * All laws, in the order in which their failures are worth reading: what cannot run first, what is merely not minimal last.
  */
+
 import { codecLaws } from './codec-laws'
 import { deltaLaws, exchangeLaws } from './delta-laws'
 import { editLaws } from './edit-laws'
@@ -9,8 +10,9 @@ import { joinLaws } from './join-laws'
 import type { Law } from './law'
 import { meaningLaws } from './meaning-laws'
 import { type Trial, trialOf } from './trial'
+import { twoVersions } from './version-law'
 
-/** Every law of the kit. */
+/** The laws that the runners check by default. */
 export const laws: readonly Law[] = [
   ...editLaws,
   ...deltaLaws,
@@ -36,7 +38,8 @@ export function brokenLaws(world: World, among: readonly Law[] = laws): readonly
   })
 }
 
-const lawsOfFailure: readonly Law[] = editLaws.slice(0, 2)
+/** The last one runs the history itself. */
+const lawsOfFailure: readonly Law[] = [...editLaws.slice(0, 2), twoVersions]
 
 function complaintOf(law: Law, trial: Trial): string | undefined {
   try {
