@@ -9,6 +9,7 @@ import { InvariantError, show } from '../core/base/error'
 import { heapPart } from '../core/base/heap-size'
 import { withPrototype } from '../core/base/prototype'
 import type { CausalContext } from '../core/clock/causal-context'
+import type { Reader } from '../core/codec/format'
 import { type AnyCrdt, keepsShared } from './contract'
 import { outlineOf } from './layout'
 import type { ProductParts, ProductState } from './product'
@@ -46,6 +47,17 @@ const FieldRecord = /* @__PURE__ */ withPrototype(
 
 export function carriedField({ name, type }: FieldKey, state: unknown): CarriedField {
   return new FieldRecord(name, type, state)
+}
+
+/** About what a carried field takes in memory, besides its state. */
+const carriedBytes = 96
+const carriedNameMax = 1024
+
+/** Counts the memory of a carried field, and limits its name: that is sent once, but compared and hashed for every row. */
+export function admitCarried(reader: Reader, name: string): void {
+  if (name.length > carriedNameMax)
+    reader.refuse(`a field name of at most ${carriedNameMax} characters`, name.length, 'limit')
+  reader.memory?.take(carriedBytes)
 }
 
 export function isCarriedField(value: unknown): value is CarriedField {

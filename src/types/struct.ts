@@ -6,7 +6,7 @@ import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { Reader } from '../core/codec/format'
 import type { CarriedField } from './carried'
-import { carriedField, carriedIn, carryingParts, withCarried } from './carried'
+import { admitCarried, carriedField, carriedIn, carryingParts, withCarried } from './carried'
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
 import { isFieldName } from './layout'
@@ -246,6 +246,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
         : (schemas?.().fieldReader(own?.type, identity) ?? refuseOther(reader, name, own?.type, identity))
     const { type } = (other ?? own) as Pick<FieldReader, 'type'>
     reader.memory?.field(name)
+    if (own === undefined) admitCarried(reader, name)
     const part: unknown = (other ?? type).read(reader)
     if (part === type.bottom) reader.refuse('a field that holds something', name, 'non-canonical')
     if (own === undefined) carried.push(carriedField({ name, type }, part))

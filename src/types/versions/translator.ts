@@ -6,7 +6,7 @@ import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { Reader } from '../../core/codec/format'
 import type { CarriedField } from '../carried'
-import { carriedField, withCarried } from '../carried'
+import { admitCarried, carriedField, withCarried } from '../carried'
 import type { AnyCrdt } from '../contract'
 import type { FieldLayout, Layout } from '../layout'
 import { layoutOf, outlineOf, recordDepthMax } from '../layout'
@@ -17,7 +17,7 @@ import { carriedSize } from './carried-size'
 import { commonLeaves, rebuild } from './catalog'
 import { commonLayouts, knownLayouts, narrowerLayouts } from './identities'
 import type { Translator } from './version-reader'
-import { carriedBytes, refuseType } from './version-reader'
+import { refuseType } from './version-reader'
 
 /** Peers choose outlines, and carriers are never dropped. Beyond this number only short ones are made, of which there are few. */
 const carriersMax = 1024
@@ -81,7 +81,7 @@ export function translatorOf(types: readonly AnyCrdt[]): Translator {
       const isOwn = own !== undefined && outlineOf(own.type) === layout[0]
       const type = isOwn ? own.type : (carrierOf(layout[0]) ?? refuseUnknown(reader, name))
       // Also for empty fields: an empty `struct` takes no bytes, so the message does not bound the work.
-      if (!isOwn) reader.memory?.take(carriedBytes)
+      if (!isOwn) admitCarried(reader, name)
       const part = readAs(type, layout, reader)
       if (part === type.bottom) continue
       if (isOwn) state[own.at] = part

@@ -5,7 +5,7 @@
 import { show } from '../../core/base/error'
 import type { Reader } from '../../core/codec/format'
 import { hashKey } from '../../core/collections/key'
-import { type CarriedField, carriedField, compareFields, type FieldKey, withCarried } from '../carried'
+import { admitCarried, type CarriedField, carriedField, compareFields, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'
 import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../layout'
 import { namedMark } from '../named-fields'
@@ -49,8 +49,8 @@ interface Introduced {
   readonly isShared: boolean
 }
 
-/** About what a carried field takes in memory, besides its state. */
-export const carriedBytes = 96
+/** What was read by position is saved by name, and there the declared records around it were not counted. */
+const namedDepthMax = 2 * recordDepthMax
 
 function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, isStrict: boolean): unknown {
   const start = reader.offset?.() ?? 0
@@ -67,11 +67,11 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
   }
   function carrier({ name, outline, isShared }: Introduced, own: AnyCrdt | undefined): AnyCrdt {
     if (own !== undefined && isStrict && !isShared) refuseType(reader, `the field ${show(name)}`, own, outline)
-    reader.memory?.take(carriedBytes)
+    admitCarried(reader, name)
     return translator().carrierOf(outline) ?? refuseUnknown(reader, name)
   }
   function readRecord(record: AnyCrdt): StructState {
-    if (++depth > recordDepthMax) reader.refuse(`at most ${recordDepthMax} nested records`, depth, 'limit')
+    if (++depth > namedDepthMax) reader.refuse(`at most ${namedDepthMax} nested records`, depth, 'limit')
     const state = (record.bottom as StructState).slice()
     const carried: CarriedField[] = []
     let last: FieldKey | undefined
