@@ -22,7 +22,9 @@ import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
+import { declaredField } from '../types/struct'
 import type { DataClass } from './node-message'
+import { fieldsAcross } from './sync/leaf-fields'
 
 /** A change that somebody else wants to make. `Values` is what fields show, by name. */
 export interface IncomingChange<Values = { readonly [field: string]: unknown }> {
@@ -32,9 +34,9 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
   readonly from: string
   /** The names of the stores that made it. */
   readonly writers: readonly string[]
-  /** Every field that it would change. */
+  /** Every field that it would change, including fields of other schema versions. */
   readonly data: readonly string[]
-  /** What these fields would show with it; of weak data, what the writer would show there. */
+  /** What these fields would show with it; of weak data, what the writer would show there. Undefined for unknown fields. */
   readonly value: Values
 }
 
@@ -71,22 +73,29 @@ export function incomingOf(
 ): IncomingChange {
   const news = subtractContexts(after.seen, before.seen)
   const writers = [...new Set(news.ids.map(id => replicaIdParts(id).name))]
-  const [old, next] = [before.state as StructState, after.state as StructState]
-  const changed = type.children.map((_, at) => old[at] !== next[at])
+  const fields = fieldsAcross(type, before.state, after.state, delta?.state ?? type.bottom)
+  const changed = fields.map(({ parts: [old, next] }) => old !== next)
   const changeOf = (are: readonly boolean[]): IncomingChange => {
-    const data = type.children.flatMap(([name], at) => (are[at] ? [name] : []))
-    const view = (field: string): unknown => {
-      const at = type.children.findIndex(([name]) => name === field)
-      return fieldView(type, next, at)
+    const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
+    const view = (name: string): unknown => {
+      const field = declaredField(type, name)
+      return field && fieldView(type, after.state as StructState, field.at)
     }
     return { of, from, writers, data, value: shownBy(data, view) }
   }
   if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
-  const named = type.children.map(([, child], at) => dotsIn(child, (delta.state as StructState)[at]))
-  const touched = changed.map((is, at) => is || !contextsDisjoint(named[at] as CausalContext, news))
-  const isVague = type.children.some(([, child], at) => changed[at] && !namesDots(child))
+  const named = fields.map(field => dotsIn(field.type, field.parts[2]))
+  const touched = changed.map((is, at) => is || !contextsDisjoint(named[at]?.dots as CausalContext, news))
+  const isVague = fields.some((field, at) => changed[at] && !(namesDots(field.type) && named[at]?.namesAll))
   // Who only forwards has removed nothing.
-  const isHidden = !isVague && writers.includes(from) && hasLost(news, named.reduce(joinContexts, emptyContext()), from)
+  const isHidden =
+    !isVague &&
+    writers.includes(from) &&
+    hasLost(
+      news,
+      named.reduce((all, { dots }) => joinContexts(all, dots), emptyContext()),
+      from,
+    )
   return changeOf(isHidden ? changed.map(() => true) : touched)
 }
 
@@ -103,10 +112,10 @@ function namesDots({ tag, children }: AnyCrdt): boolean {
   return naming.test(tag) && children.every(([, child]) => namesDots(child))
 }
 
-/** The dots that a state names one by one, live or gone. */
-function dotsIn(type: AnyCrdt, state: unknown): CausalContext {
+/** The dots that a state names one by one, live or gone. `namesAll` is false if it carries fields, which may be of any type. */
+function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
   let dots: CollectedDots
-  if (state === type.bottom) return emptyContext()
+  if (state === type.bottom) return { dots: emptyContext(), namesAll: true }
   const writer: Writer = Object.assign(sizeWriter(), {
     dot(id: ReplicaId, counter: number) {
       dots = collectDot(dots, id, counter)
@@ -122,5 +131,5 @@ function dotsIn(type: AnyCrdt, state: unknown): CausalContext {
     },
   })
   type.write(writer, state)
-  return contextOfDots(dots)
+  return { dots: contextOfDots(dots), namesAll: writer.needsForm === undefined }
 }

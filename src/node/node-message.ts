@@ -34,7 +34,7 @@ export interface FieldMessage {
   readonly key: string
 }
 
-export type ReplicatedMessage = ClassMessage | PartialMessage | RetiredMessage
+export type ReplicatedMessage = ClassMessage | PartialMessage | WithheldMessage | RetiredMessage
 
 /** The ask would have changed what its sender may not change, or returned what it may not read. */
 export interface DeniedMessage<To = 'strong' | 'quorum'> {
@@ -87,6 +87,12 @@ export interface PartialMessage {
   readonly isAnswer: boolean
   readonly lacks: readonly string[]
   readonly writers: readonly { readonly writer: string; readonly without: readonly string[] }[]
+}
+
+/** The sender leaves out fields of a class that the receiver may not read. It names none: the receiver may not know of them. */
+export interface WithheldMessage {
+  readonly to: 'withheld'
+  readonly of: DataClass
 }
 
 export const classes: readonly DataClass[] = ['eventual', 'causal']

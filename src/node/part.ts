@@ -8,6 +8,7 @@ import type { Moment } from '../core/base/protocol'
 import type { Limits } from '../core/codec/format'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
+import type { FieldSet } from './field-set'
 import type { NodeEffect, NodeReply, NodeRequest, NodeStart, PeerEvent, RequestEvent } from './node-event'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
@@ -115,12 +116,13 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
 /** What a class of data has gained. */
 export interface Gained {
   readonly of: DataClass
-  readonly delta: Delta<AnyCrdt>
+  /** Undefined if the news is that the class has unknown fields. */
+  readonly delta: Delta<AnyCrdt> | undefined
 }
 
 /** A class that has taken the copy of a peer. */
 export interface Taken {
   readonly of: DataClass
   /** The fields that are not in it, if they may be others than before. */
-  readonly without: readonly string[] | undefined
+  readonly without: FieldSet | undefined
 }

@@ -5,8 +5,8 @@
  */
 import { invariant } from '../core/base/error'
 import type { ChangeFilter } from '../node/change-filter'
-import type { Permissions } from './connections/grant'
-import { type Grant, includes } from './connections/grant'
+import { isHidden, ruleOf } from '../node/field-set'
+import type { Grant, Permissions } from './connections/grant'
 import type { LinkedPeer, Links, LinksOptions } from './connections/links'
 import { FewMap } from './few'
 import type { StoreOptions } from './options'
@@ -83,14 +83,13 @@ export class OpenAccess implements Access {
 
 const none: readonly (Grant | undefined)[] = []
 
-/** The fields that one of the two does not receive from the other. */
+/** The fields that one of the two does not receive from the other, with a rule for those of other schema versions. */
 export function hiddenOf(
   { given, received }: Pick<LinkedPeer, 'given' | 'received'>,
   { fields }: Plan,
 ): readonly string[] {
-  const isHidden = (name: string): boolean =>
-    [given, received].some(grant => grant !== undefined && !includes(grant.read, name))
-  return fields.flatMap(({ name }) => (isHidden(name) ? [name] : []))
+  const rules = [given?.read, received?.read].flatMap(read => (Array.isArray(read) ? [ruleOf('read', read)] : []))
+  return [...rules, ...fields.flatMap(({ name }) => (isHidden(rules, name) ? [name] : []))]
 }
 
 /** The fields that a peer does not let this store read; undefined if it does not decide about that, as a client. */

@@ -12,10 +12,13 @@ import { joinContexts } from '../core/clock/causal-context'
 import { countReplicas } from '../core/clock/replica-map'
 import { DecodeError } from '../core/codec/decode-error'
 import { incomingOf } from '../node/change-filter'
+import { covers, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
+import { classes } from '../node/node-message'
 import { heldLimits, type StoreLimits } from '../node/node-state'
 import { offerAgain } from '../node/replicated/class-data'
 import { joinProblem } from '../node/replicated/memory-limits'
+import { fieldsOf, lacksOf } from '../node/replicated/partial-state'
 import { schemasOf } from '../node/schema/state'
 import { encodePartial, readRecord } from '../node/wire/partial-codec'
 import { joinChains } from '../replica/chain'
@@ -96,10 +99,14 @@ export function imported(context: StoreContext, bytes: Uint8Array, limits: Store
 
 /** A store that has more fields than an export would take them for emptied. */
 function checkFields(context: StoreContext, without: readonly string[]): void {
-  const { eventual, causal, partial } = context.state()
+  const state = context.state()
+  const { eventual, causal } = state
+  const lacksAll = classes
+    .map(of => ({ of, type: context.plan[of] }))
+    .every(part => covers(lacksOf(state, part), fieldsOf(state, part, without)))
   const isEmpty = countReplicas(eventual.sync.replica.seen) + countReplicas(causal.sync.replica.seen) === 0
-  invariant(isEmpty || without.every(name => partial.lacks.includes(name)), 'permission', () => {
-    return `Import: this export is of a store that could not read ${without.join(', ')}, which would be emptied here. Import it into an empty store, or connect the store that it is of.`
+  invariant(isEmpty || lacksAll, 'permission', () => {
+    return `Import: this export is of a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or connect the store that it is of.`
   })
 }
 

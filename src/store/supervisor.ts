@@ -9,8 +9,8 @@
 import { invariant, show } from '../core/base/error'
 import { countDots, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
 import type { NodeState } from '../node/node-state'
+import { namesHeld } from '../node/sync/leaf-fields'
 import { changesSince } from '../replica/diff'
-import type { StructState } from '../types/struct'
 import type { StorageSession, WaitingForLock } from './adapter'
 import { StorageError } from './adapter'
 import { withCode } from './lazy'
@@ -320,9 +320,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     writes += count
     isElsewhere &&= countDots(subtractContexts(missing, known)) === 0
     const { delta } = changesSince(plan[of], replica, subtractContexts(replica.seen, missing))
-    plan[of].children.forEach(([field, type], at) => {
-      if ((delta.state as StructState)[at] !== type.bottom) names.push(show(labelOf(plan, field)))
-    })
+    names.push(...namesHeld(plan[of], delta.state).map(field => show(labelOf(plan, field))))
   }
   if (writes === 0) return undefined
   return new StorageError(

@@ -7,6 +7,7 @@
 
 import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
 import { send, setTimer } from '../../node/effects'
+import { isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import type { SaidSlot, WeakMessage, WeakNews } from './codec'
@@ -75,7 +76,7 @@ export function write(context: WeakContext, to: string, { life: by }: WeakPeer, 
 
 /** The news without those of hidden fields. */
 export function newsFor(hidden: readonly string[], news: readonly WeakNews[]): readonly WeakNews[] {
-  return hidden.length === 0 ? news : news.filter(({ datum }) => !hidden.includes(datum))
+  return hidden.length === 0 ? news : news.filter(({ datum }) => !isHidden(hidden, datum))
 }
 
 function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[] {

@@ -16,7 +16,7 @@ import {
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
-import { decode, encode } from '../../replica/encode'
+import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -36,8 +36,10 @@ import {
   translated,
   withoutEdition,
 } from '../replicated/edition'
-import { peersOf, roleAt } from '../replicated/partial-state'
+import { lacksOf, peersOf, roleAt } from '../replicated/partial-state'
 import { withoutFields } from '../replicated/partial-type'
+import { pastOfPeer } from '../replicated/retired-queries'
+import { versionOfPeer } from '../schema/state'
 import { changesOf, isReachable } from '../sync/queries'
 import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
@@ -111,9 +113,11 @@ export function receivePast(context: StepContext, settings: ClassSettings, from:
     // With changes that the server lacks, the client needs the retired counts.
     if (!followServer(context, settings, retake, edition, gone)) ask(context, settings, retake, edition, true)
   } else {
+    const past = pastOfPeer(context, type, from, answer.past)
+    if (past === undefined) return
     const known = {
       ...edition,
-      past: withoutFields(type, decode(type, answer.past), context.partial.lacks),
+      past: withoutFields(type, past, lacksOf(context, settings)),
       needed: answer.needed,
     }
     if (retake.sync.session === 0) fetchCopy(context, settings, from, { edition: known })
@@ -150,7 +154,12 @@ function followServer(
   const pasts = pastsAfter(context, settings, editionOf(seen), parted.past)
   beginWith(context, settings, { peer, role, copy, made, gone: parted.past.seen, peers: sync.peers, pasts })
   // It is not said again to who was said it a moment ago.
-  tell(context, settings, { kind: 'message', from: peer, message: hello })
+  tell(context, settings, {
+    kind: 'message',
+    from: peer,
+    message: hello,
+    readsNames: versionOfPeer(context, peer) !== undefined,
+  })
   return true
 }
 
@@ -196,7 +205,7 @@ export function takeEdition(context: StepContext, settings: ClassSettings): void
   const { peer, sync, edition } = running
   const { peers } = sync
   // Fields that have become readable are fetched afterwards: here their absence would count as removal.
-  const copy = withoutFields(type, sync.replica, context.partial.lacks)
+  const copy = withoutFields(type, sync.replica, lacksOf(context, settings))
   if (!contextLeq(edition.needed, copy.seen)) return
   if (!isAsked(before.replica, edition)) {
     ask(context, settings, running, edition, true)

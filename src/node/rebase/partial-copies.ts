@@ -6,31 +6,37 @@
  * Left out: who lacks what (`partial-peers.ts`).
  */
 
-import { type CausalContext, subtractContexts } from '../../core/clock/causal-context'
+import { subtractContexts } from '../../core/clock/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { note } from '../effects'
+import { declaredField } from '../../types/struct'
+import { note, send } from '../effects'
+import { covers, type FieldSet, hasField, minus, parseList, sameFields } from '../field-set'
 import type { NodeEffect } from '../node-event'
 import type { DataClass, NodeMessage } from '../node-message'
-import { classes } from '../node-message'
-import type { Gained, StepContext } from '../part'
+import { classes, type WithheldMessage } from '../node-message'
+import type { StepContext } from '../part'
 import type { Classes } from '../replicated/class-data'
 import { type ClassSettings, carryOut, keepOwn, type Told, tell } from '../replicated/class-data'
 import type { Groups } from '../replicated/partial-state'
 import {
   copyFor,
+  fieldsOf,
   hiddenFor,
   holdsHidden,
-  isSame,
+  isDeclared,
+  lacksOf,
   type PartialCopy,
   type PartialPeer,
   partialWith,
   syncWith,
 } from '../replicated/partial-state'
-import { joinPart, partialReplica, partialType, partOf } from '../replicated/partial-type'
+import { heldOf, joinPart, partialReplica, partialType, partOf } from '../replicated/partial-type'
+import { versionOfPeer } from '../schema/state'
 import type { SyncEvent, SyncView } from '../sync/sync'
 
 /** A connection that has opened, for a sync machine. */
@@ -39,7 +45,6 @@ export type Way = Extract<Told, { kind: 'connected' }>
 /** Synchronizes with a connected peer everything but the hidden fields. */
 export function share(context: StepContext, settings: Classes, way: Way, hidden: readonly string[]): void {
   const { peer } = way
-  const { lacks } = context.partial
   for (const of of classes) {
     const { retake } = context[of]
     if (retake?.peer === peer) continue
@@ -49,13 +54,14 @@ export function share(context: StepContext, settings: Classes, way: Way, hidden:
       unshareClass(context, settings, of, peer)
       continue
     }
+    const fields = fieldsOf(context, part, hidden)
+    if (fields.isInverse && parseList(hidden).read && way.role !== 'server')
+      send<WithheldMessage>(context, peer, { to: 'withheld', of })
     // What this node lacks is in no copy: it has nothing of it.
-    const apart = part.type.children
-      .map(([name]) => name)
-      .filter(name => hidden.includes(name) && !lacks.includes(name))
+    const apart = minus(fields, lacksOf(context, part))
     const before = copyFor(context, of, peer)
-    if (before !== undefined && !isSame(before.hidden, apart)) leave(context, settings, before, peer)
-    if (apart.length === 0) tell(context, part, { ...way })
+    if (before !== undefined && !sameFields(before.type.hidden, apart)) leave(context, settings, before, peer)
+    if (isOutside(context, part, apart)) tell(context, part, { ...way })
     else {
       tell(context, part, { kind: 'disconnected', peer })
       const copy = copyWithout(context, part, apart)
@@ -63,6 +69,12 @@ export function share(context: StepContext, settings: Classes, way: Way, hidden:
       tellCopy(context, settings, put(context, joined), { ...way })
     }
   }
+}
+
+/** Returns true if none of some fields can be in a class. A `read` list also names fields of other guarantees. */
+function isOutside(context: StepContext, { of, type }: ClassSettings, { names, isInverse }: FieldSet): boolean {
+  if (isInverse || (names.size > 0 && context.partial.withUnknown.includes(of))) return false
+  return [...names].every(name => isDeclared(context, name) && !declaredField(type, name))
 }
 
 /** Synchronizes nothing with a peer any more. */
@@ -90,12 +102,11 @@ function leave(context: StepContext, settings: Classes, copy: PartialCopy, peer:
 }
 
 /** The copy of a class without some fields: there is one for all peers that share the same. */
-function copyWithout(context: StepContext, part: ClassSettings, hidden: readonly string[]): PartialCopy {
+function copyWithout(context: StepContext, part: ClassSettings, hidden: FieldSet): PartialCopy {
   const { of } = part
   const { copies, count } = context.partial
-  for (const copy of copies.values()) if (copy.of === of && isSame(copy.hidden, hidden)) return copy
+  for (const copy of copies.values()) if (copy.of === of && sameFields(copy.type.hidden, hidden)) return copy
   const type = partialType(part.type, hidden)
-  if (type === undefined) throw new Error(`No field of ${of} data is hidden.`)
   const { sync, disk } = context[of]
   const machine = part.machineOf(type.part)
   const replica = partialReplica(type, sync.replica)
@@ -103,7 +114,7 @@ function copyWithout(context: StepContext, part: ClassSettings, hidden: readonly
   const start = { kind: 'start', replica, members: [], epoch: context.members.epoch, saved: disk.saved } as const
   const { state } = machine.step(machine.initial, { ...start, ...context.moment })
   context.partial = partialWith(context.partial, { count: count + 1 })
-  return put(context, { number: count + 1, of, hidden, type, machine, sync: state, peers: new Set() })
+  return put(context, { number: count + 1, of, type, machine, sync: state, peers: new Set() })
 }
 
 /** Lets the machine of a copy hear something, and does what it asks for. */
@@ -132,7 +143,7 @@ export function tellCopies(context: StepContext, settings: Classes, of: DataClas
 }
 
 /** The whole has grown, so its copies do. */
-export function followGain(context: StepContext, settings: Classes, { of, delta }: Gained): void {
+export function followGain(context: StepContext, settings: Classes, of: DataClass, delta: Delta<AnyCrdt>): void {
   for (const copy of context.partial.copies.values()) {
     if (copy.of !== of) continue
     const { replica } = copy.sync
@@ -160,20 +171,36 @@ function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delt
  * The machine of a copy for what peers send. A change that may concern hidden fields is not taken from who cannot have all of it: it stays
  * with its sender, like one of a newer schema, until somebody has brought it in full.
  */
-function hearing(context: StepContext, { machineOf }: ClassSettings, copy: PartialCopy): PartialCopy['machine'] {
-  return machineOf(copy.type.part, ({ seen }, _, { before }) => {
-    if (isWithout(context, copy, subtractContexts(seen, before.seen))) return true
+function hearing(context: StepContext, settings: ClassSettings, { type }: PartialCopy): PartialCopy['machine'] {
+  return settings.machineOf(type.part, (delta, from, { before }) => {
+    const isWhole = (id: ReplicaId): boolean =>
+      neverChanges(context, settings, id, type.hidden) || isOwnWithoutRules(context, settings, id, from)
+    // The copy would carry a hidden field like any unknown one.
+    const holdsNone = heldOf(type.part, delta, type.hidden).length === 0
+    if (holdsNone && subtractContexts(delta.seen, before.seen).ids.every(isWhole)) return true
     note(context, 'change waits for hidden fields')
     throw new DecodeError('upgrade', 0, 'changes with all their fields', 'a part of them')
   })
 }
 
-/** Whether changes are by writers that never change the hidden fields of a copy. */
-function isWithout({ partial }: StepContext, { hidden }: PartialCopy, { ids }: CausalContext): boolean {
-  return ids.every(id => {
-    const without = partial.writers.get(id)
-    return without !== undefined && hidden.every(name => without.includes(name))
-  })
+/** Returns true if a writer is known never to change some fields. */
+export function neverChanges(context: StepContext, settings: ClassSettings, writer: string, fields: FieldSet): boolean {
+  const list = context.partial.writers.get(writer)
+  const without = fieldsOf(context, settings, list ?? [])
+  const rest = minus(fields, without)
+  if (list === undefined || without.isInverse) return isOutside(context, settings, rest)
+  // Release 4cafbd4 names only declared fields, and changes no others.
+  return !settings.type.children.some(([name]) => hasField(rest, name))
+}
+
+/** Returns true if a peer of release 4cafbd4 has all that its own writer changed. It cannot name hidden fields that it does not declare. */
+function isOwnWithoutRules(context: StepContext, settings: ClassSettings, writer: ReplicaId, from: string): boolean {
+  const { peers, writers } = context.partial
+  if (context.schema === undefined || versionOfPeer(context, from) || replicaIdParts(writer).name !== from) return false
+  return covers(
+    fieldsOf(context, settings, writers.get(writer) ?? []),
+    fieldsOf(context, settings, peers.get(from)?.reported ?? []),
+  )
 }
 
 /** A peer has brought changes that others know otherwise: the copy begins anew with the whole when its peers come back. */

@@ -5,28 +5,31 @@
  * believe that the missing fields were emptied.
  */
 
-import {
-  type CausalContext,
-  contextLeq,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
 import { mapReplicas } from '../../core/clock/replica-map'
-import { loggedDeltas, type Replica } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
-import type { StructState } from '../../types/struct'
+import { loggedDeltas } from '../../replica/replica'
 import { note } from '../effects'
+import { covers, type FieldSet, hasField, isEmpty, minus, sameFields } from '../field-set'
 import type { DataClass, PartialMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext, Taken } from '../part'
-import { type Classes, tell } from '../replicated/class-data'
-import { followWriters, isIn, lacksFor, lacksOf, learn, setLacks, tellLacks, union } from '../replicated/hidden-fields'
-import { isSame, type PartialPeer, partialWith, peersOf, type Rights, syncWith } from '../replicated/partial-state'
+import { type Classes, type ClassSettings, noteUnknown, tell } from '../replicated/class-data'
+import { followWriters, lacksFor, learn, listOf, setLacks, tellLacks, union } from '../replicated/hidden-fields'
+import {
+  fieldsOf,
+  hiddenFor,
+  lacksOf,
+  type PartialPeer,
+  partialWith,
+  peersOf,
+  type Rights,
+  syncWith,
+} from '../replicated/partial-state'
+import { heldOf } from '../replicated/partial-type'
 import { broughtBy, isReachable } from '../sync/queries'
 import type { PeerRole } from '../sync/sync'
-import { endCopies, share, unshare } from './partial-copies'
+import { endCopies, neverChanges, share, unshare } from './partial-copies'
 import { endRetake, retake } from './take-snapshot'
 
 /** With how many peers known it is forgotten what those lack that are gone. */
@@ -51,9 +54,35 @@ export function connectPeer(context: StepContext, settings: Classes, { peer, rol
 function introduce(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
   const { denied, lacks } = known
   const told = lacksFor(context, settings, peer)
-  const isSilent = known.isSilent || !told.every(name => denied.includes(name))
+  const isSilent = known.isSilent || !holdsInClasses(context, settings, covers, denied, told)
   meet(context, settings, peer, { ...known, hidden: union(denied, told, lacks), isSilent })
   if (told.length > 0 || isSilent || context.partial.writers.size > 0) tellLacks(context, settings, peer, !isSilent)
+}
+
+/** Compares two lists of fields in each class. */
+function holdsInClasses(
+  context: StepContext,
+  settings: Classes,
+  holds: typeof covers,
+  a: readonly string[],
+  b: readonly string[],
+): boolean {
+  return classes.every(of => holds(fieldsOf(context, settings[of], a), fieldsOf(context, settings[of], b)))
+}
+
+/** A peer leaves out fields of a class. That is news if this schema has none that the peer hides. */
+export function receiveWithheld(context: StepContext, settings: ClassSettings, from: string): void {
+  const known = context.partial.peers.get(from)
+  if (known !== undefined && known.role !== 'client' && !fieldsOf(context, settings, known.denied).isInverse)
+    noteUnknown(context, settings.of)
+}
+
+/** A class turns out to have unknown fields, so `read` lists hide more than before. */
+export function followUnknown(context: StepContext, settings: Classes): void {
+  const { rights } = context.partial
+  if (rights !== undefined && isReachable(syncWith(context, 'eventual', rights.peer), rights.peer))
+    followRights(context, settings, rights)
+  refresh(context, settings)
 }
 
 /** Other fields are lacking here than before: all peers are told, and share others. */
@@ -99,8 +128,9 @@ export function receivePartial(
   const { role, denied } = before ?? { role: roleOf(context, from), denied: [] }
   const hidden = union(denied, lacks, lacksFor(context, settings, from))
   if (!isAnswer) tellLacks(context, settings, from, true)
-  if (before?.isSilent || !isSame(before?.hidden ?? [], hidden))
-    meet(context, settings, from, { role, denied, lacks, hidden, isSilent: false })
+  if (before?.isSilent || !holdsInClasses(context, settings, sameFields, hiddenFor(context, from), hidden))
+    meet(context, settings, from, { role, denied, lacks, reported: lacks, hidden, isSilent: false })
+  else if (before !== undefined) remember(context, from, { ...before, reported: lacks })
 }
 
 function roleOf(context: StepContext, peer: string): PeerRole | undefined {
@@ -163,31 +193,54 @@ function followRights(context: StepContext, settings: Classes, rights: Rights): 
   context.partial = partialWith(context.partial, { rights })
   let isChanged = false
   for (const of of classes) {
-    const before = lacksOf(context, settings, of)
-    const fields = denied.filter(name => isIn(settings, of, name))
+    const before = lacksOf(context, settings[of])
+    const fields = fieldsOf(context, settings[of], denied)
     const { replica } = context[of].sync
     // A record that only a newer program can read would be lost.
     const isKept = context.kept.some(key => key.startsWith(`${of}/`))
-    if (isSame(before, fields) || context[of].retake !== undefined || isKept) continue
+    if (sameFields(before, fields) || context[of].retake !== undefined || isKept) continue
     isChanged = true
-    const more = before.filter(name => !fields.includes(name))
-    if (more.length === 0 && neverHeld(replica, settings[of].type, fields)) {
+    const more = minus(before, fields)
+    const writers = isEmpty(more) ? unaffectedWriters(context, settings[of], before, fields) : undefined
+    if (writers !== undefined) {
+      const without = listOf(settings[of], fields)
       setLacks(context, settings, of, fields)
       learn(
         context,
-        ownWriters(context, of).map(writer => ({ writer, without: fields })),
+        writers.map(writer => ({ writer, without })),
       )
       continue
     }
     // What writers did who may have changed these fields is complete there only.
-    const isWhole = (id: string) => more.every(name => context.partial.writers.get(id)?.includes(name))
-    const awaited = mapReplicas(replica.seen, (runs, id) => (more.length === 0 || isWhole(id) ? undefined : runs))
+    const awaited = mapReplicas(replica.seen, (runs, id) =>
+      neverChanges(context, settings[of], id, more) ? undefined : runs,
+    )
     tell(context, settings[of], { kind: 'connected', peer, role })
     retake(context, settings[of], peer, undefined, { fields, awaited })
   }
   if (!isChanged) return
   followWriters(context, settings)
   refresh(context, settings, peer)
+}
+
+/** Returns the own writers that never changed `fields`, if the replica can stay although it now lacks more than `before`. */
+function unaffectedWriters(
+  context: StepContext,
+  settings: ClassSettings,
+  before: FieldSet,
+  fields: FieldSet,
+): readonly string[] | undefined {
+  const { of, type } = settings
+  const { replica } = context[of].sync
+  const deltas = [...loggedDeltas(replica.log)]
+  if ([replica, ...deltas].some(version => heldOf(type, version, fields).length > 0)) return undefined
+  // Only fields of other versions are newly hidden, and none of them is here.
+  if (type.children.every(([name]) => hasField(before, name) || !hasField(fields, name)))
+    return replica.seen.ids.filter(
+      id => replicaIdParts(id).name === context.self && neverChanges(context, settings, id, before),
+    )
+  const logged = deltas.reduce((all, { seen }) => joinContexts(all, seen), emptyContext())
+  return contextLeq(replica.seen, logged) ? ownWriters(context, of) : undefined
 }
 
 /** The writers that this node has used since its start: a page takes a new one each time it is hidden. */
@@ -198,15 +251,4 @@ function ownWriters(context: StepContext, of: DataClass): readonly string[] {
     broughtBy(sync, () => true),
   ).ids
   return made.filter(id => id !== sync.replica.id && replicaIdParts(id).name === context.self)
-}
-
-/** Whether no change of a replica concerns these fields, as far as its log tells. */
-function neverHeld({ seen, log }: Replica<AnyCrdt>, { children }: AnyCrdt, fields: readonly string[]): boolean {
-  const places = children.flatMap(([name], at) => (fields.includes(name) ? [at] : []))
-  let known: CausalContext = emptyContext()
-  for (const delta of loggedDeltas(log)) {
-    if (places.some(at => (delta.state as StructState)[at] !== children[at]?.[1].bottom)) return false
-    known = joinContexts(known, delta.seen)
-  }
-  return contextLeq(seen, known)
 }

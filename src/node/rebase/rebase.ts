@@ -8,7 +8,15 @@ import type { ReplicatedSettings } from '../replicated/settings'
 import type { SyncExtensions } from '../sync/extensions'
 import { follow, followAgain, followAny, receivePast, stopFollowing, takeEdition } from './follow-edition'
 import { followGain, permitted, tellCopies, tellCopy } from './partial-copies'
-import { connectPeer, disconnectPeer, followCopy, isSilent, receivePartial } from './partial-peers'
+import {
+  connectPeer,
+  disconnectPeer,
+  followCopy,
+  followUnknown,
+  isSilent,
+  receivePartial,
+  receiveWithheld,
+} from './partial-peers'
 import { beginEdition, beginPlanned, followMembers, planEdition, rememberAll } from './retire'
 import { receiveForRetake, receiveRejection, tellFetching } from './take-snapshot'
 
@@ -34,6 +42,8 @@ export const rebase = {
   connectPeer,
   disconnectPeer,
   receivePartial,
+  receiveWithheld,
+  followUnknown,
   isSilent,
   tellCopy,
   tellCopies,

@@ -27,8 +27,9 @@ import { reconcileBy } from '../../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { undo } from '../../replica/undo'
 import type { AnyCrdt } from '../../types/contract'
+import { type FieldSet, hasField } from '../field-set'
 import type { Dropped, GivenUp, RejectedRow } from '../replicated/class-state'
-import { type Place, placesOf } from '../sync/leaf-fields'
+import { namesHeld, type Place, placesOf } from '../sync/leaf-fields'
 import type { OutboxEntry } from '../sync/outbox'
 import { changesOf } from '../sync/queries'
 import type { Rejected, Rejection } from '../sync/rejection'
@@ -54,7 +55,7 @@ export interface Remaking {
   /** Whether the copy has other fields, so that a change may not be whole any more. */
   readonly isPart: boolean
   /** Fields that the old replica did not have: it has removed nothing there. */
-  readonly lacks: readonly string[]
+  readonly lacks: FieldSet
   readonly peer: string
   /** Whether a peer that had sent a change will send it again. */
   readonly isReachable: (peer: string) => boolean
@@ -166,7 +167,7 @@ function remakeAll({ type, old, copy, dropped, lacks, peer, isReachable, brought
   const fields = new Map<string, Place[]>()
   for (const place of touched(type, all)) {
     const [field = ''] = place.names
-    if (data.includes(field) || lacks.includes(field)) continue
+    if (data.includes(field) || hasField(lacks, field)) continue
     if (place.get(all.state) !== place.get(copy.state)) fields.set(field, [...(fields.get(field) ?? []), place])
   }
   let replica = copy
@@ -196,7 +197,7 @@ function withoutDots(type: AnyCrdt, copy: Delta<AnyCrdt>, old: Delta<AnyCrdt>, t
     all,
     theirs.ids.map(id => ({ before: copy, after, delta: { ...all, seen: { ids: [id], values: [[]] } } })),
   )
-  const state = placesOf(type).reduce(
+  const state = placesOf(type, left.state, taken.state).reduce(
     (whole: unknown, place) => (isBound(place.type) ? place.put(whole, place.get(taken.state)) : whole),
     left.state,
   )
@@ -205,7 +206,7 @@ function withoutDots(type: AnyCrdt, copy: Delta<AnyCrdt>, old: Delta<AnyCrdt>, t
 
 /** A state whose sequences are as they were when just these dots had been seen, where that is known. */
 function pastOf(type: AnyCrdt, state: unknown, seen: CausalContext): unknown {
-  return placesOf(type).reduce((whole: unknown, place) => {
+  return placesOf(type, state).reduce((whole: unknown, place) => {
     try {
       return place.type.at ? place.put(whole, place.type.at(place.get(state), seen, false)) : whole
     } catch (error) {
@@ -300,7 +301,7 @@ function isTouched(place: Place, gone: readonly Gone[]): boolean {
 }
 
 function touched(type: AnyCrdt, { state }: Delta<AnyCrdt>): readonly Place[] {
-  return placesOf(type).filter(place => place.get(state) !== place.type.bottom)
+  return placesOf(type, state).filter(place => place.get(state) !== place.type.bottom)
 }
 
 /** Whether a change names at a place what some of these writers made there, as a letter names the one before it. */
@@ -358,6 +359,6 @@ export function withPresumed(
 
 /** Whether a change is about all of these fields. */
 function concerns(type: AnyCrdt, { state }: Delta<AnyCrdt>, fields: readonly string[]): boolean {
-  const places = placesOf(type).filter(place => place.get(state) !== place.type.bottom)
-  return fields.length > 0 && fields.every(field => places.some(({ names }) => names[0] === field))
+  const held = namesHeld(type, state)
+  return fields.length > 0 && fields.every(field => held.includes(field))
 }

@@ -101,6 +101,8 @@ function currentWriters(
 /** Retiring writers needs a disk, and no other member or engine. */
 function mayRetire(context: StepContext, { of, isVolatile, isLasting }: ClassSettings): boolean {
   if (isVolatile || isLasting || !isAlone(context) || context.kept.length > 0) return false
+  // An unknown causal field may be a session field, whose tokens name their writers.
+  if (of === 'causal' && context.partial.withUnknown.includes(of)) return false
   for (const { role } of peersOf(context, of).values()) if (role !== 'client') return false
   return true
 }

@@ -18,6 +18,7 @@ import { countReplicas, mapReplicas } from '../../core/clock/replica-map'
 import { emptyDeltaLog, type Replica, replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn, note } from '../effects'
+import { noFields } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -33,8 +34,9 @@ import {
 } from '../replicated/class-data'
 import type { Dropped, Fewer, GivenUp, RejectedRow, Retake, Retired } from '../replicated/class-state'
 import { replaced } from '../replicated/disk'
-import { roleOf } from '../replicated/partial-state'
-import { withoutFields } from '../replicated/partial-type'
+import { lacksOf, roleOf } from '../replicated/partial-state'
+import { heldOf, withoutFields } from '../replicated/partial-type'
+import { schemasOf, versionOfPeer } from '../schema/state'
 import { stampTime } from '../steady-clock'
 import { broughtBy, changesBeyond, copyOf, isReachable, isStopped, sessionOf } from '../sync/queries'
 import type { Barred, Copied, Rejected } from '../sync/rejection'
@@ -179,7 +181,11 @@ export function endRetake(context: StepContext, settings: ClassSettings, peer: s
 /** Lets the machine that fetches the copy hear something. What it joins is on no disk before all is here. */
 export function tellFetching(context: StepContext, { of, machine }: ClassSettings, told: Told): void {
   const running = context[of].retake as Retake<AnyCrdt>
-  const step = machine.step(running.sync, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
+  const version = {
+    schemas: schemasOf(context, running.peer),
+    readsNames: versionOfPeer(context, running.peer) !== undefined,
+  }
+  const step = machine.step(running.sync, Object.assign(told, context.moment, version) as SyncEvent<AnyCrdt>)
   context[of] = { ...context[of], retake: { ...running, sync: step.state as SyncView<AnyCrdt> } }
   for (const effect of step.effects)
     if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(context, of, 'retake', effect)
@@ -216,15 +222,14 @@ function replace(
 ): void {
   const { of, type } = settings
   const { sync, givenUp: before } = context[of]
-  const fields = fewer?.fields ?? []
+  const fields = fewer?.fields ?? noFields
   // Of a change that only concerned fields which are not here any more, nothing is left.
   const ended: GivenUp[] = []
   const unreadable = new Set<string>()
   const known = dropped.rejected?.origin === 'mixed' ? undefined : changesBeyond(sync, copy.seen)
   const pending = known?.flatMap(each => {
     const delta = withoutFields(type, each.delta, fields)
-    if (each.from === undefined)
-      for (const name of fields) if (withoutFields(type, each.delta, [name]) !== each.delta) unreadable.add(name)
+    if (each.from === undefined) for (const name of heldOf(type, each.delta, fields)) unreadable.add(name)
     if (delta === each.delta || delta.state !== type.bottom) return [{ ...each, delta }]
     ended.push({ dots: delta.seen, peer, reason: '', data: [], again: undefined })
     return []
@@ -256,7 +261,7 @@ function replace(
     pending,
     dropped: { ...dropped, rejected },
     isPart: fewer !== undefined,
-    lacks: context.partial.lacks,
+    lacks: lacksOf(context, settings),
     peer,
     isReachable: isThere,
     // Equals could each leave a change to the other, and nobody would make it again.

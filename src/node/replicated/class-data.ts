@@ -11,7 +11,9 @@ import { merge } from '../../replica/merge'
 import { reconcile } from '../../replica/reconcile'
 import { type Delta, deltaOf, type Replica, replica } from '../../replica/replica'
 import { view } from '../../replica/views/view'
+import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
+import type { StructState } from '../../types/struct'
 import { cancelTimer, note, persist, send, setTimer } from '../effects'
 import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
@@ -23,6 +25,7 @@ import type { ClassState, Retired } from './class-state'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
 import { editionOf } from './edition'
 import { load, numbersOf } from './load'
+import { lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './partial-type'
 
 /** What a class of data is made of. */
@@ -60,9 +63,12 @@ export function startClass(
   const { of, type } = settings
   const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
   const writer = writerIn(context, of, context.life)
-  const own = replica(type, writer, withoutFields(type, loaded.version, context.partial.lacks))
+  const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
   context[of] = { ...classOf(settings.machine.initial as SyncView<AnyCrdt>, disk), retired: storedPasts(of, records) }
+  // An import reads the retired parts, and cannot wait for the code that reads those of another version.
+  if (context[of].retired.pasts.size > 0 && context.schema?.stored.some(text => text !== context.schema?.own.text))
+    context.schema.translator()
   for (const key of loaded.marks) persist(context, key, new Uint8Array())
   for (const key of loaded.useless) persist(context, key, undefined)
   if (loaded.kept.length > 0) {
@@ -112,6 +118,7 @@ export function tell(context: StepContext, settings: ClassSettings, told: Told):
 export function hear(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
   const { of, machine } = settings
   const { sync, disk } = context[of]
+  if (event.kind === 'start') noteCarried(context, settings, event.replica)
   const step = machine.step(sync, event)
   context[of] = classWith(context[of], step.state as SyncView<AnyCrdt>, disk)
   for (const effect of step.effects) {
@@ -203,6 +210,7 @@ function keep(
   const { of, groupMs, isVolatile } = settings
   const { sync, disk } = context[of]
   if (context.partial.copies.size > 0) context.gained.push({ of, delta })
+  noteCarried(context, settings, delta)
   if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
     // Nothing is safer than it is now.
     const { seen } = sync.replica
@@ -215,6 +223,18 @@ function keep(
     setTimer(context, [of, 'disk'], groupMs)
   }
   context[of] = classWith(context[of], sync, gather(disk, delta, bytes, isVolatile))
+}
+
+function noteCarried(context: StepContext, { of, type }: ClassSettings, { state }: Delta<AnyCrdt>): void {
+  if (carriedIn(type, state as StructState).length > 0) noteUnknown(context, of)
+}
+
+/** Records that a class has unknown top-level fields. Peers with a `read` list move to a partial copy before the step sends anything. */
+export function noteUnknown(context: StepContext, of: DataClass): void {
+  const { withUnknown, peers } = context.partial
+  if (withUnknown.includes(of)) return
+  context.partial = partialWith(context.partial, { withUnknown: [...withUnknown, of] })
+  if (peers.size > 0) context.gained.push({ of, delta: undefined })
 }
 
 /** Why a local change is refused; undefined if it is not. */

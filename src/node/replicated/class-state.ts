@@ -6,6 +6,7 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import type { VersionVector } from '../../core/clock/version-vector'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { FieldSet } from '../field-set'
 import type { Barred, Rejected } from '../sync/rejection'
 import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncMessage } from '../sync/sync-message'
@@ -108,7 +109,7 @@ export interface OtherEdition<T extends AnyCrdt> {
 /** What is special about a copy with other fields than the replica has. */
 export interface Fewer {
   /** Fields that it lacks: what is here of them is not taken over. */
-  readonly fields: readonly string[]
+  readonly fields: FieldSet
   /** Changes that are here without some fields of the copy: it must have them before it takes the replica's place. */
   readonly awaited: CausalContext
 }

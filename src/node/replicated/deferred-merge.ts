@@ -11,20 +11,21 @@ import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { StructState } from '../../types/struct'
 import { lifeIn, note, persist, send, setTimer } from '../effects'
 import type { ReplicatedRequest } from '../node-event'
 import type { DataClass, RetiredAnswer } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
+import { schemasOf } from '../schema/state'
 import { readBlobs, readText, withBlobs } from '../wire/blobs'
 import { type ClassSettings, keepOwn } from './class-data'
 import type { Aside } from './class-state'
 import { adopted, editionOf } from './edition'
 import { isUnsent } from './edition-handshake'
 import { noLimits, numbersOf } from './load'
-import { withoutFields } from './partial-type'
+import { fieldsOf, lacksOf } from './partial-state'
+import { withFieldsOf, withoutFields } from './partial-type'
 
 const askMs = 2000
 
@@ -70,7 +71,11 @@ export function loadAside(
     const key = asideKey(of, number)
     try {
       const aside = readBlobs(records.get(key) as Uint8Array, noLimits, from => {
-        return { number, lacks: from.head.list(() => readText(from)), version: decode(type, from.blob(), noLimits) }
+        return {
+          number,
+          lacks: from.head.list(() => readText(from)),
+          version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
+        }
       })
       keepAside(context, of, [...context[of].retired.aside, aside])
     } catch (error) {
@@ -98,13 +103,11 @@ export function takeAside(context: StepContext, settings: ClassSettings, answer:
   const { replica } = sync
   const aside = retired.aside.find(({ number }) => number === answer.number)
   if (aside === undefined || answer.past === undefined || !contextLeq(answer.needed, replica.seen)) return
-  const past = decode(type, answer.past, noLimits)
+  const past = decode(type, answer.past, { ...noLimits, schemas: schemasOf(context) })
   const all = adopted(type, replica, past, aside.version)
   // Nothing was removed from the fields that it did not have.
-  const state = (): StructState =>
-    type.children.map(([name], at) => ((aside.lacks.includes(name) ? replica : all).state as StructState)[at])
-  const whole = aside.lacks.length === 0 ? all : { ...all, state: state() }
-  const delta = diff(type, withoutFields(type, whole, context.partial.lacks), replica)
+  const state = withFieldsOf(type, all.state, replica.state, fieldsOf(context, settings, aside.lacks))
+  const delta = diff(type, withoutFields(type, { ...all, state }, lacksOf(context, settings)), replica)
   const next = merge(type, replica, delta)
   if (next !== replica) keepOwn(context, settings, next, delta)
   else if (contextsDisjoint(subtractContexts(replica.seen, disk.saved), aside.version.seen)) {

@@ -62,7 +62,7 @@ export function finishedWriters(
   })
   if (quiet.length < least) return []
   const named = new Set<ReplicaId>(ahead.ids)
-  for (const place of placesOf(type))
+  for (const place of placesOf(type, state))
     if (!isFoldable(place.type)) collectIds(named, writer => place.type.write(writer, place.get(state)))
   return quiet.filter(id => !named.has(id))
 }
@@ -82,7 +82,7 @@ export function part(type: AnyCrdt, version: Delta<AnyCrdt>, writers: readonly R
     mapReplicas(map, (value, id) => (gone.has(id) ? value : undefined)),
   ]
   let [rest, past]: [unknown, unknown] = [version.state, type.bottom]
-  for (const { type: of, get, put } of placesOf(type)) {
+  for (const { type: of, get, put } of placesOf(type, rest)) {
     if (!isFoldable(of)) continue
     const [stay, go] = split(get(version.state) as CounterState)
     rest = put(rest, stay)
@@ -109,7 +109,7 @@ export function pastOf(type: AnyCrdt, past: Delta<AnyCrdt>, named: CausalContext
 /** The version with a summary writer in place of the retired ones; undefined if their sum is not a safe integer. */
 export function summed(type: AnyCrdt, { rest, past }: Parted, summary: ReplicaId): Delta<AnyCrdt> | undefined {
   let { state } = rest
-  for (const { type: of, get, put } of placesOf(type)) {
+  for (const { type: of, get, put } of placesOf(type, state, past.state)) {
     if (!isFoldable(of)) continue
     const rows = withSum(get(state) as CounterState, get(past.state) as CounterState, summary)
     if (rows === undefined) return undefined
@@ -182,7 +182,7 @@ function withCounts(
   make: (rows: CounterState) => CounterState,
 ): Delta<AnyCrdt> {
   let { state } = version
-  for (const { type: of, get, put } of placesOf(type))
+  for (const { type: of, get, put } of placesOf(type, state))
     if (isFoldable(of)) state = put(state, make(get(state) as CounterState))
   return { ...version, state }
 }

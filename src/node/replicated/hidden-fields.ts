@@ -7,7 +7,9 @@
 import type { Delta } from '../../replica/replica'
 import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { declaredField } from '../../types/struct'
 import { persist, send } from '../effects'
+import { covers, type FieldSet, hasField, noFields, ruleOf, unite } from '../field-set'
 import type { ReplicatedRequest } from '../node-event'
 import type { DataClass, PartialMessage } from '../node-message'
 import { classes } from '../node-message'
@@ -15,8 +17,8 @@ import type { StepContext } from '../part'
 import { encodePartial, partialRecord, readRecord } from '../wire/partial-codec'
 import type { Classes, ClassSettings } from './class-data'
 import { tell } from './class-data'
-import { emptyPartial, isSame, partialWith } from './partial-state'
-import { withoutFields } from './partial-type'
+import { emptyPartial, fieldsOf, isSame, lacksOf, partialWith } from './partial-state'
+import { heldOf, withoutFields } from './partial-type'
 
 /** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
 const writersMax = 1000
@@ -29,7 +31,10 @@ export function startPartial(context: StepContext, records: ReadonlyMap<string, 
 /** After each step: a new life writes under new names, and its changes never concern what it lacks. */
 export function followWriters(context: StepContext, settings: Classes): void {
   if (context.partial.lacks.length === 0) return
-  const own = classes.map(of => ({ writer: context[of].sync.replica.id, without: lacksOf(context, settings, of) }))
+  const own = classes.map(of => ({
+    writer: context[of].sync.replica.id,
+    without: listOf(settings[of], lacksOf(context, settings[of])),
+  }))
   if (!learn(context, own)) return
   for (const [name, { isSilent }] of context.partial.peers) if (!isSilent) tellLacks(context, settings, name, true)
 }
@@ -52,13 +57,11 @@ export function learn(context: StepContext, told: PartialMessage['writers']): bo
   return true
 }
 
-/** The fields of a class that this node lacks. */
-export function lacksOf({ partial }: StepContext, settings: Classes, of: DataClass): readonly string[] {
-  return partial.lacks.filter(name => isIn(settings, of, name))
+/** Returns some fields of a class as a list, for messages and records. */
+export function listOf({ of, type }: ClassSettings, fields: FieldSet): readonly string[] {
+  if (!fields.isInverse) return [...fields.names]
+  return [ruleOf(of, fields.names), ...type.children.flatMap(([name]) => (hasField(fields, name) ? [name] : []))]
 }
-
-export const isIn = (settings: Classes, of: DataClass, name: string): boolean =>
-  settings[of].type.children.some(([field]) => field === name)
 
 /**
  * The fields that this node lacks as far as a peer is concerned: not those whose copy it fetches there, but those that it may not read
@@ -67,16 +70,18 @@ export const isIn = (settings: Classes, of: DataClass, name: string): boolean =>
 export function lacksFor(context: StepContext, settings: Classes, peer: string): readonly string[] {
   return classes.flatMap(of => {
     const { retake } = context[of]
-    return retake?.peer === peer ? [] : union(lacksOf(context, settings, of), retake?.fewer?.fields ?? [])
+    return retake?.peer === peer
+      ? []
+      : listOf(settings[of], unite(lacksOf(context, settings[of]), retake?.fewer?.fields ?? noFields))
   })
 }
 
-export function setLacks(context: StepContext, settings: Classes, of: DataClass, denied: readonly string[]): void {
-  const others = context.partial.lacks.filter(name => !isIn(settings, of, name))
-  const lacks = union(
-    others,
-    denied.filter(name => isIn(settings, of, name)),
-  )
+export function setLacks(context: StepContext, settings: Classes, of: DataClass, fields: FieldSet): void {
+  const other = settings[of === 'eventual' ? 'causal' : 'eventual']
+  const rest = lacksOf(context, other)
+  // A name of neither class counts for both, and would never leave the list.
+  const others = listOf(other, rest).filter(name => rest.isInverse || declaredField(other.type, name))
+  const lacks = union(others, listOf(settings[of], fields))
   if (isSame(lacks, context.partial.lacks)) return
   context.partial = partialWith(context.partial, { lacks })
   persist(context, partialRecord, lacks.length === 0 ? undefined : encodePartial(context.partial))
@@ -93,22 +98,23 @@ export function joinable(
 ): Delta<AnyCrdt> {
   const { of, delta, without = [] } = asked
   const { type } = settings[of]
-  const more = without.filter(name => !context.partial.lacks.includes(name))
-  if (more.some(name => isIn(settings, of, name))) {
-    setLacks(context, settings, of, union(context.partial.lacks, more))
-    const replica = withoutFields(type, context[of].sync.replica, context.partial.lacks)
+  const before = lacksOf(context, settings[of])
+  const lacks = unite(before, fieldsOf(context, settings[of], without))
+  if (!covers(before, lacks)) {
+    setLacks(context, settings, of, lacks)
+    const replica = withoutFields(type, context[of].sync.replica, lacks)
     tell(context, settings[of], { kind: 'made', replica, delta: emptyDelta(type) })
   }
-  return withoutFields(type, delta, context.partial.lacks)
+  return withoutFields(type, delta, lacks)
 }
 
 /** Why a local change is not made: others would not get it. */
 export function lackingProblem(
-  { partial }: StepContext,
-  { type }: ClassSettings,
+  context: StepContext,
+  settings: ClassSettings,
   delta: Delta<AnyCrdt>,
 ): string | undefined {
-  const name = partial.lacks.find((_, i) => withoutFields(type, delta, partial.lacks.slice(i, i + 1)) !== delta)
+  const [name] = heldOf(settings.type, delta, lacksOf(context, settings))
   return (
     name && `${name}: it cannot be changed here, since this store cannot read it. Ask its server for the permission.`
   )

@@ -15,13 +15,16 @@ import { removesOnly } from '../../core/codec/removal-writer'
 import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
+import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import type { DataClass } from '../node-message'
 import type { HeldLimits } from '../node-state'
 import type { StepContext } from '../part'
+import { versionOfPeer } from '../schema/state'
 import type { Room } from '../sync/decode-limit'
 import { bytesOf } from '../sync/item-size'
+import { fieldsAcross, placesOf } from '../sync/leaf-fields'
 
 /** A change of one class of data. */
 export interface Growth {
@@ -44,11 +47,19 @@ const marksShare = 1.25
 const marksBytes = 4096
 /** What a message may always take while it is read: it may only remove. */
 const removalBytes = 4 * 1024 * 1024
+/** Each unknown field outside maps and lists slows down every change, however small it is. */
+const unknownFieldsMax = 2000
 
 /** Why a change does not fit; undefined if it does. What only removes fits always. O(change). */
 export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefined {
   const { type, before, after, delta, elsewhere } = growth
   const { state, seen } = after
+  if (
+    countUnknown(type, delta) > 0 &&
+    countUnknown(type, after) > unknownFieldsMax &&
+    countUnknown(type, after) > countUnknown(type, before)
+  )
+    return `This store keeps at most ${unknownFieldsMax} fields that its schema does not declare. Nothing was changed. Upgrade it.`
   const known = latest.get(before.state as object)
   if (known !== undefined) {
     const added = bytesPerChange + bytesPerByte * bytesOf(type, delta.state) + historyBytes(delta.seen)
@@ -58,6 +69,10 @@ export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefi
   const bytes = heapSize(state)
   const all = bytes + historyBytes(seen)
   return fits(limits, bytes, all, seen, elsewhere) ? remember(growth, all) : problemOf(limits, growth, bytes)
+}
+
+function countUnknown(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
+  return placesOf(type, state).length - placesOf(type).length
 }
 
 function remember({ before, after }: Growth, bytes: number): undefined {
@@ -85,8 +100,8 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   const { type, before, after, elsewhere } = growth
   const { fieldBytesMax, storeBytesMax, writersMax } = limits
   const [old, next] = [before.state as StructState, after.state as StructState]
-  const over: Over[] = type.children.map(([name], at) => {
-    const [had, has] = [heapSize(old[at]), heapSize(next[at])]
+  const over: Over[] = fieldsAcross(type, old, next).map(({ name, parts }) => {
+    const [had, has] = [heapSize(parts[0]), heapSize(parts[1])]
     return { what: `${show(name)} would take ${has} bytes of memory, and a field`, had, has, most: fieldBytesMax, option: 'fieldBytesMax' } // biome-ignore format: one line
   })
   const had = heapSize(old) + historyBytes(before.seen) + elsewhere
@@ -114,10 +129,9 @@ interface Over {
 function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): boolean {
   if (has > marksShare * most && has > had + marksBytes) return false
   const news = diff(type, after, before)
-  return type.children.every(([, child], at) => {
-    const part = (news.state as StructState)[at]
-    return part === child.bottom || removesOnly(writer => child.write(writer, part))
-  })
+  return fieldsAcross(type, news.state).every(
+    ({ type: child, parts: [part] }) => part === child.bottom || removesOnly(writer => child.write(writer, part)),
+  )
 }
 
 /** The bytes of memory that a node's data take but for one class; weak data have bounds of their own. */
@@ -144,12 +158,17 @@ export function joinProblem(
 /** The memory that a message about a class may take, which may repeat what is here; and what the other data take. */
 export function memoryFor(
   { fieldBytesMax, storeBytesMax }: HeldLimits,
-  data: DataOf,
+  data: StepContext,
   of: DataClass,
-  { children }: AnyCrdt,
+  type: AnyCrdt,
+  from: string,
 ): { readonly elsewhere: number; readonly room: Room } {
   const others = elsewhere(data, of)
-  const ofFields = fieldBytesMax * Math.max(1, children.length)
+  const held = type.children.length + carriedIn(type, data[of].sync.replica.state as StructState).length
+  const version = versionOfPeer(data, from)
+  const announced =
+    version === data.schema?.own ? undefined : version?.description.fields.filter(field => field[2] === of)
+  const ofFields = fieldBytesMax * Math.max(1, held, announced?.length ?? 0)
   const ofStore = storeBytesMax - others
   const bytes = Math.max(removalBytes, Math.min(ofFields, ofStore))
   return { elsewhere: others, room: { bytes, option: ofFields < ofStore ? 'limits.fieldBytesMax' : 'limits.storeBytesMax' } } // biome-ignore format: one line

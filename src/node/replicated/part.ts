@@ -44,7 +44,7 @@ export function replicatedPart(
 ): Part<unknown, ReplicatedMessage, ReplicatedRequest, ReplicatedTimer> {
   return {
     name: 'replicated',
-    addresses: [...classes, 'partial', 'retired'],
+    addresses: [...classes, 'partial', 'withheld', 'retired'],
     requests: ['change', 'join', 'offer', 'attest', 'save', 'flush', 'leave'],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
@@ -179,6 +179,7 @@ function ownProblem(
 
 function receive(context: StepContext, settings: Replicated, from: string, message: ReplicatedMessage): void {
   if (message.to === 'partial') settings.rebase().receivePartial(context, settings, from, message)
+  else if (message.to === 'withheld') settings.rebase().receiveWithheld(context, settings[message.of], from)
   else if (message.to === 'retired') {
     const part = settings[message.of]
     if (message.kind === 'ask') answerPast(context, part, from, message)
@@ -208,7 +209,7 @@ function receiveSync(
     return
   }
   const hasData = 'bytes' in message
-  const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type) : noMemory
+  const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type, from) : noMemory
   const time = hasData ? timeSpan(context.clock, context.moment) : undefined
   const { wallMs, monotonicMs, random } = context.moment
   const schemas = hasData ? schemasOf(context, from) : undefined
@@ -321,7 +322,10 @@ function followUp(context: StepContext, settings: Replicated): boolean {
     const { of, told } = context.rejected.shift() as StepContext['rejected'][number]
     settings.rebase().receiveRejection(context, settings[of], told)
   } else if (context.taken.length > 0) settings.rebase().followCopy(context, settings, context.taken.shift() as Taken)
-  else if (context.gained.length > 0) settings.rebase().followGain(context, settings, context.gained.shift() as Gained)
-  else return false
+  else if (context.gained.length > 0) {
+    const { of, delta } = context.gained.shift() as Gained
+    if (delta === undefined) settings.rebase().followUnknown(context, settings)
+    else settings.rebase().followGain(context, settings, of, delta)
+  } else return false
   return true
 }

@@ -3,12 +3,15 @@
  */
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
+import { declaredField } from '../../types/struct'
+import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite } from '../field-set'
 import type { DataClass } from '../node-message'
+import type { SchemaState } from '../schema/state'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
 import type { ClassState, Retake } from './class-state'
 import type { PartialType } from './partial-type'
 
-/** What is known of peers that lack some fields, and of what this node lacks itself. */
+/** What is known of peers that lack some fields, and of what this node lacks itself. Lists of fields may hold rules (`field-set.ts`). */
 export interface PartialState {
   /** Fields that this node does not get: its server does not let it read them. Ascending. */
   readonly lacks: readonly string[]
@@ -22,6 +25,8 @@ export interface PartialState {
   readonly copies: ReadonlyMap<number, PartialCopy>
   /** How many copies there were in this life. */
   readonly count: number
+  /** The classes with top-level fields that this schema lacks: they were carried since the start, or a peer withholds them. */
+  readonly withUnknown: readonly DataClass[]
 }
 
 /** Which fields a peer does not let this node read. */
@@ -38,6 +43,8 @@ export interface PartialPeer {
   readonly denied: readonly string[]
   /** The fields that the peer lacks. */
   readonly lacks: readonly string[]
+  /** What it last reported to lack on this connection, even if that hides nothing more. */
+  readonly reported?: readonly string[]
   /** All fields that one of the two does not get from the other. Ascending. */
   readonly hidden: readonly string[]
   /** Whether nothing is synchronized with it yet: it has not said whether it knows of partial copies. */
@@ -48,8 +55,6 @@ export interface PartialPeer {
 export interface PartialCopy {
   readonly number: number
   readonly of: DataClass
-  /** The fields that this node has and these peers do not get, or the other way round. */
-  readonly hidden: readonly string[]
   readonly type: PartialType
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machine: SyncMachine<AnyCrdt, any>
@@ -59,7 +64,15 @@ export interface PartialCopy {
 
 /** Everything is shared with everybody. */
 export const emptyPartial: () => PartialState = /* @__PURE__ */ once(() => {
-  return { lacks: [], writers: new Map(), peers: new Map(), rights: undefined, copies: new Map(), count: 0 }
+  return {
+    lacks: [],
+    writers: new Map(),
+    peers: new Map(),
+    rights: undefined,
+    copies: new Map(),
+    count: 0,
+    withUnknown: [],
+  }
 })
 
 /** A node, or one in the middle of a step. */
@@ -88,19 +101,57 @@ export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKn
   return all
 }
 
-/** The fields that are not shared with a peer. */
+/** The fields that are not shared with a peer. Look into the list with `isHidden`. */
 export function hiddenFor({ partial }: Pick<OfNode, 'partial'>, peer: string): readonly string[] {
   return partial.peers.get(peer)?.hidden ?? none
 }
 
 const none: readonly string[] = []
 
+interface WithFields {
+  readonly partial: PartialState
+  readonly schema: SchemaState | undefined
+}
+
+interface OfClass {
+  readonly of: DataClass
+  readonly type: AnyCrdt
+}
+
+/**
+ * Returns the fields of a class that a list stands for.
+ *
+ * A `read` rule counts only once the class has a field that it may hide. Until then the peer has the whole class, and can forward all of it.
+ */
+export function fieldsOf(node: WithFields, { of, type }: OfClass, list: readonly string[]): FieldSet {
+  if (list.length === 0) return noFields
+  const { names, read, eventual, causal, [of]: rule = noFields } = parseList(list)
+  // Release 4cafbd4 has no rules, and does not say which class a name is of.
+  const isUnplaced = (name: string): boolean => (eventual ?? causal) === undefined && isDeclared(node, name) === false
+  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name) || isUnplaced(name))))
+  if (read === undefined) return fields
+  const { withUnknown, lacks } = node.partial
+  const counts =
+    withUnknown.includes(of) || parseList(lacks)[of] || type.children.some(([name]) => hasField(read, name))
+  return counts ? unite(fields, read) : fields
+}
+
+/** Returns true if the schema has a field, under any guarantee; undefined for a node without a description. */
+export function isDeclared({ schema }: WithFields, name: string): boolean | undefined {
+  return schema?.own.description.fields.some(field => field[0] === name)
+}
+
+/** The fields of a class that this node lacks. */
+export function lacksOf(node: WithFields, settings: OfClass): FieldSet {
+  return fieldsOf(node, settings, node.partial.lacks)
+}
+
 /** The fields of registers whose name is not that of a field. */
 export type Groups = { readonly [key: string]: readonly string[] }
 
 /** Whether a register holds a field of a list. Its data are read and changed together. */
 export function holdsHidden(groups: Groups, key: string, hidden: readonly string[]): boolean {
-  return hidden.length > 0 && fieldsIn(groups, key).some(name => hidden.includes(name))
+  return hidden.length > 0 && fieldsIn(groups, key).some(name => isHidden(hidden, name))
 }
 
 /** The state with some parts changed. */

@@ -15,51 +15,67 @@ import {
   type Replica,
   replicaOf,
 } from '../../replica/replica'
+import { carriedIn, compareFields, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import { openStruct, type StructState } from '../../types/struct'
+import { type FieldSet, hasField, isEmpty } from '../field-set'
 import { newsFor } from '../sync/apply-delta'
+import { namesHeld } from '../sync/leaf-fields'
 
 /** A type, and the same without some fields. */
 export interface PartialType {
   readonly whole: AnyCrdt
   readonly part: AnyCrdt
+  readonly hidden: FieldSet
   /** Where the fields of the part are in the whole. */
   readonly places: readonly number[]
 }
 
-/**
- * The type without some fields; undefined if it has none of them. Of a type that is no open record nothing is left, since its bytes
- * would be of another type.
- */
-export function partialType(whole: AnyCrdt, hidden: readonly string[]): PartialType | undefined {
+/** The type without some fields. Of a type that is no open record nothing is left, since its bytes would be of another type. */
+export function partialType(whole: AnyCrdt, hidden: FieldSet): PartialType {
   const { children } = whole
-  if (!children.some(([name]) => hidden.includes(name))) return undefined
-  const shown = whole.isOpen === true ? children.filter(([name]) => !hidden.includes(name)) : []
-  return { whole, part: openStruct(Object.fromEntries(shown)), places: shown.map(each => children.indexOf(each)) }
+  const shown = whole.isOpen === true ? children.filter(([name]) => !hasField(hidden, name)) : []
+  return {
+    whole,
+    part: openStruct(Object.fromEntries(shown)),
+    hidden,
+    places: shown.map(each => children.indexOf(each)),
+  }
 }
 
 /** The version without the hidden fields. O(fields). */
-export function partOf({ part, places }: PartialType, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+export function partOf({ whole, part, hidden, places }: PartialType, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const { names, seen, ahead, chains, stamp } = version
-  const whole = version.state as StructState
-  const state = places.map(at => whole[at])
-  const isEmpty = state.every((field, i) => field === part.children[i]?.[1].bottom)
-  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, isEmpty ? part.bottom : state)
+  const all = version.state as StructState
+  const declared = places.map(at => all[at])
+  const carried = carriedIn(whole, all).filter(({ name }) => !hasField(hidden, name))
+  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, withCarried(part, declared, carried))
+}
+
+/** Returns those of some fields in which a version holds something. */
+export function heldOf(type: AnyCrdt, { state }: Delta<AnyCrdt>, fields: FieldSet): readonly string[] {
+  return isEmpty(fields) ? [] : namesHeld(type, state).filter(name => hasField(fields, name))
 }
 
 /** The same version with nothing in some fields. */
 export function withoutFields<Version extends Delta<AnyCrdt>>(
-  { children, bottom }: AnyCrdt,
+  type: AnyCrdt,
   version: Version,
-  fields: readonly string[],
+  fields: FieldSet,
 ): Version {
-  if (fields.length === 0) return version
-  const before = version.state as StructState
-  if (children.every(([name, child], i) => before[i] === child.bottom || !fields.includes(name))) return version
-  const state = before.map((field, i) =>
-    fields.includes(children[i]?.[0] as string) ? children[i]?.[1].bottom : field,
-  )
-  return { ...version, state: state.every((field, i) => field === children[i]?.[1].bottom) ? bottom : state }
+  if (heldOf(type, version, fields).length === 0) return version
+  return { ...version, state: withFieldsOf(type, version.state, type.bottom, fields) }
+}
+
+/** Returns a state with some fields taken from another one. */
+export function withFieldsOf(type: AnyCrdt, state: unknown, other: unknown, fields: FieldSet): StructState {
+  const [ours, theirs] = [state as StructState, other as StructState]
+  const declared = type.children.map(([name], at) => (hasField(fields, name) ? theirs : ours)[at])
+  const carried = [
+    ...carriedIn(type, ours).filter(({ name }) => !hasField(fields, name)),
+    ...carriedIn(type, theirs).filter(({ name }) => hasField(fields, name)),
+  ]
+  return withCarried(type, declared, carried.sort(compareFields))
 }
 
 /** The replica without the hidden fields, and with its log. O(fields × log entries), of which there are at most 1,024. */
@@ -70,14 +86,19 @@ export function partialReplica(type: PartialType, replica: Replica<AnyCrdt>): Re
 }
 
 /** A version of the part as one of the whole, with the hidden fields of `rest`. */
-function within({ whole, places }: PartialType, part: Delta<AnyCrdt>, rest: StructState): Delta<AnyCrdt> {
-  const { names, seen, ahead, chains, stamp } = part
+function within(
+  { whole, part, hidden, places }: PartialType,
+  version: Delta<AnyCrdt>,
+  rest: StructState,
+): Delta<AnyCrdt> {
+  const { names, seen, ahead, chains, stamp } = version
+  const shown = version.state as StructState
   const state = rest.slice()
   places.forEach((at, i) => {
-    state[at] = (part.state as StructState)[i]
+    state[at] = shown[i]
   })
-  const isEmpty = state.every((field, i) => field === whole.children[i]?.[1].bottom)
-  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, isEmpty ? whole.bottom : state)
+  const all = withFieldsOf(whole, withCarried(whole, state, carriedIn(part, shown)), rest, hidden)
+  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, all)
 }
 
 /**

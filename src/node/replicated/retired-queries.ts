@@ -5,6 +5,7 @@
 import { emptyContext } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
+import { DecodeError } from '../../core/codec/decode-error'
 import { diff } from '../../replica/diff'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
@@ -12,13 +13,15 @@ import type { Delta } from '../../replica/replica'
 import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
+import { noFields, parseList, unite } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass, RetiredAnswer, RetiredAsk } from '../node-message'
 import type { StepContext } from '../part'
+import { schemasOf } from '../schema/state'
 import type { ClassSettings } from './class-data'
 import { adopted, editionNumber, editionOf, isAncestor, isSummary, pastOf } from './edition'
 import { noLimits } from './load'
-import { hiddenFor, peersOf } from './partial-state'
+import { fieldsOf, hiddenFor, peersOf } from './partial-state'
 import { withoutFields } from './partial-type'
 
 /** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
@@ -47,8 +50,7 @@ export function answerPast(context: StepContext, settings: ClassSettings, from: 
     return theirs.length === 2 && theirs[1] === past.seen.values[i]?.at(-1)
   })
   const known = pastOf(type, past, seen)
-  const bytes =
-    isWhole || !isSince || !isSame ? encode(type, withoutFields(type, known, hiddenFor(context, from))) : undefined
+  const bytes = isWhole || !isSince || !isSame ? encodeFor(context, settings, from, known) : undefined
   const needed = isAncestor(edition, past) ? emptyContext() : own
   send(context, from, {
     to: 'retired',
@@ -69,21 +71,43 @@ function isAbove(context: StepContext, of: DataClass, peer: string): boolean {
 }
 
 /** Passes the answer of a server on to the client that has asked, unless this replica has another edition by now. */
-export function passAnswer(
-  context: StepContext,
-  { of, type }: ClassSettings,
-  from: string,
-  answer: RetiredAnswer,
-): void {
+export function passAnswer(context: StepContext, settings: ClassSettings, from: string, answer: RetiredAnswer): void {
+  const { of, type } = settings
   const client = answer.via.at(-1) as string
   const isExpected = isAbove(context, of, from) && (client === context.self || peersOf(context, of).has(client))
   if (!isExpected || answer.edition !== editionOf(context[of].sync.replica.seen)) return
-  const hidden = hiddenFor(context, client)
-  const past =
-    answer.past === undefined || hidden.length === 0
-      ? answer.past
-      : encode(type, withoutFields(type, decode(type, answer.past), hidden))
-  send(context, client, { ...answer, past, via: answer.via.slice(0, -1) })
+  // The client knows only the schema of this node, so the bytes are never passed on as they are.
+  const past = answer.past && pastOfPeer(context, type, from, answer.past)
+  if (answer.past !== undefined && past === undefined) return
+  send(context, client, {
+    ...answer,
+    past: past && encodeFor(context, settings, client, past),
+    via: answer.via.slice(0, -1),
+  })
+}
+
+/** Encodes a retired part without the fields that are hidden from a peer. */
+function encodeFor(context: StepContext, settings: ClassSettings, peer: string, past: Delta<AnyCrdt>): Uint8Array {
+  const list = hiddenFor(context, peer)
+  // An answer that is passed on may hold unknown fields before the replica does.
+  const hidden = unite(fieldsOf(context, settings, list), parseList(list).read ?? noFields)
+  return encode(settings.type, withoutFields(settings.type, past, hidden))
+}
+
+/** Decodes the retired part in an answer. If it is unreadable, disconnects the peer and returns undefined. */
+export function pastOfPeer(
+  context: StepContext,
+  type: AnyCrdt,
+  peer: string,
+  bytes: Uint8Array,
+): Delta<AnyCrdt> | undefined {
+  try {
+    return decode(type, bytes, { schemas: schemasOf(context, peer) })
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    context.effects.push({ kind: 'disconnect', peer, reason: error.message })
+    return undefined
+  }
 }
 
 /**
@@ -123,7 +147,7 @@ export function pastSince(
   for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
     const bytes = retired.pasts.get(editionNumber(at))
     if (bytes === undefined) return undefined
-    const past = decode(type, bytes, noLimits)
+    const past = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
     all = merge(type, all, past)
     at = editionOf(past.seen)
   }

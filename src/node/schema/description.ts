@@ -4,6 +4,7 @@
 
 import type { Layout } from '../../types/layout'
 import { isLayout, recordOutline } from '../../types/layout'
+import { isHidden } from '../field-set'
 
 /** A version of a schema. Its JSON is the stored and sent format. */
 export interface Description {
@@ -44,5 +45,5 @@ export function hasMoreFields([, fields = []]: Layout, [, others = []]: Layout):
 
 /** Returns the description without some fields. */
 export function withoutNames({ version, fields }: Description, names: readonly string[]): Description {
-  return { version, fields: fields.filter(([name]) => !names.includes(name)) }
+  return { version, fields: fields.filter(([name]) => !isHidden(names, name)) }
 }

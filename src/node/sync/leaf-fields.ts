@@ -3,7 +3,7 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
-import type { FieldKey } from '../../types/carried'
+import type { CarriedField, FieldKey } from '../../types/carried'
 import { carriedField, carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import { outlineOf } from '../../types/layout'
@@ -29,6 +29,38 @@ export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly
   if (!states.some(state => carries(type, state))) return declared
   const carried = states.flatMap(state => pathsIn(type, state, false)).map(path => placeAlong(type, path))
   return [...declared, ...new Map(carried.map(place => [placeId(place), place])).values()]
+}
+
+/** A top-level field, with its part of each of some states. */
+export interface FieldParts extends FieldKey {
+  readonly parts: readonly unknown[]
+}
+
+/** Returns the declared fields of a record, and then those that any of `states` carries. */
+export function fieldsAcross(record: AnyCrdt, ...states: readonly unknown[]): readonly FieldParts[] {
+  const all = states as readonly ProductState[]
+  const fields = record.children.map(([name, type], at) => ({ name, type, parts: all.map(state => state[at]) }))
+  const carried = all.map(state => carriedIn(record, state))
+  for (const key of carried.reduce((keys, more) => combineCarried(keys, more, () => true)))
+    fields.push({ name: key.name, type: key.type, parts: carried.map(list => carriedState(list, key)) })
+  return fields
+}
+
+/** Returns the names of the top-level fields that hold something. */
+export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
+  return fieldsAcross(record, state).flatMap(({ name, type, parts }) => (parts[0] === type.bottom ? [] : [name]))
+}
+
+/** Searches by halving: a peer decides how many fields there are. */
+function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
+  for (let low = 0, high = fields.length; low < high; ) {
+    const middle = (low + high) >> 1
+    const order = compareFields(fields[middle] as CarriedField, key)
+    if (order === 0) return fields[middle]?.state
+    if (order < 0) low = middle + 1
+    else high = middle
+  }
+  return key.type.bottom
 }
 
 /** Identifies a place in all versions of a schema. */
@@ -63,8 +95,7 @@ export function placeAlong(type: AnyCrdt, [step, ...rest]: readonly FieldKey[]):
   const at = type.children.findIndex(([name, child]) => compareFields({ name, type: child }, step) === 0)
   const inner = placeAlong(type.children[at]?.[1] ?? step.type, rest)
   const isStep = (field: FieldKey): boolean => compareFields(field, step) === 0
-  const get = (whole: ProductState): unknown =>
-    at >= 0 ? whole[at] : (carriedIn(type, whole).find(isStep)?.state ?? step.type.bottom)
+  const get = (whole: ProductState): unknown => (at >= 0 ? whole[at] : carriedState(carriedIn(type, whole), step))
   return {
     names: [step.name, ...inner.names],
     type: inner.type,

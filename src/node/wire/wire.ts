@@ -15,6 +15,7 @@ import type {
   NodeMessage,
   PartialMessage,
   RetiredMessage,
+  WithheldMessage,
 } from '../node-message'
 import type { MessageCodec } from '../part'
 import { readName, writeName } from './ask-name'
@@ -158,11 +159,12 @@ function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void
 }
 
 /** The other messages that need no codec of a part. */
-type CommonMessage = PartialMessage | RetiredMessage | MembersMessage | DeniedMessage
+type CommonMessage = PartialMessage | WithheldMessage | RetiredMessage | MembersMessage | DeniedMessage
 
 /** Returns false for any other message. */
 function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
   if (message.to === 'partial') writePartial(writeKind(to, 'partial').head, message)
+  else if (message.to === 'withheld') writeKind(to, 'withheld').head.uint(message.of === 'causal' ? 1 : 0)
   else if (message.to === 'retired') writeRetired(writeKind(to, 'retired'), message)
   else if (message.to === 'members') {
     if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
@@ -177,6 +179,7 @@ function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
 
 function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
   if (name === 'partial') return readPartial(from.head)
+  if (name === 'withheld') return { to: 'withheld', of: readFlag(from) ? 'causal' : 'eventual' }
   if (name === 'retired') return readRetired(from)
   if (name === 'rejected') return readRejected(from)
   if (name === 'part') return readPart(from)

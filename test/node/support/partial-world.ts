@@ -2,6 +2,7 @@
 // Every word says of which field it is, so that messages can be searched for what they must not hold.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
+import { fieldSet } from '../../../src/node/field-set'
 import { partialType, partOf } from '../../../src/node/replicated/partial-type'
 import type { NodeMachine, NodeMessage } from './full-node'
 import { encodeMessage } from './full-node'
@@ -216,10 +217,8 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     sure: words => words.filter(word => !unsure.has(word)),
     bytes(name, of, without) {
       const { replica } = net.state(name)[of].sync
-      const type = partialType(boards[of], namesOf(without))
-      return Buffer.from(
-        type === undefined ? encode(boards[of] as never, replica as never) : encode(type.part, partOf(type, replica)),
-      ).toString('hex')
+      const type = partialType(boards[of], fieldSet(namesOf(without)))
+      return Buffer.from(encode(type.part, partOf(type, replica))).toString('hex')
     },
   }
 }

@@ -16,6 +16,7 @@ import {
   view,
 } from 'meldkit'
 import { hasSeen } from '../../../src/core/clock/causal-context'
+import { fieldSet } from '../../../src/node/field-set'
 import type { DataClass } from '../../../src/node/node-message'
 import { withoutFields } from '../../../src/node/replicated/partial-type'
 import { type connections, dataClasses } from './connections'
@@ -106,7 +107,7 @@ export function retiringEdits(net: ReturnType<typeof connections>, draw: (below:
       for (const of of dataClasses) {
         const first = replicaAt(names[0] as string, of)
         const other = names.find(name => {
-          const right = withoutFields(pages[of], first, name === guest && isRestricted ? [tagsIn[of]] : [])
+          const right = withoutFields(pages[of], first, fieldSet(name === guest && isRestricted ? [tagsIn[of]] : []))
           return Buffer.compare(encode(pages[of], right), encode(pages[of], replicaAt(name, of))) !== 0
         })
         if (other !== undefined) return `the ${of} data of ${names[0]} and ${other} differ`

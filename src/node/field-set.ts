@@ -1,0 +1,80 @@
+/**
+ * Sets of top-level fields, which may include all fields that other versions of the schema have.
+ *
+ * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these". Release 4cafbd4 takes
+ * a rule for the name of a field that it does not have, so lists also name the declared fields that their rules cover.
+ */
+
+import { memoByIdentity } from '../core/base/memo'
+import type { DataClass } from './node-message'
+
+/** Some names, or with `isInverse` all others. */
+export interface FieldSet {
+  readonly names: ReadonlySet<string>
+  readonly isInverse: boolean
+}
+
+/** What a rule applies to: one class of data, or all guarantees, as a `read` permission does. */
+type RuleScope = DataClass | 'read'
+
+const ruleMark = '\u0001'
+
+export const noFields: FieldSet = /* @__PURE__ */ fieldSet([])
+
+export function fieldSet(names: Iterable<string>, isInverse = false): FieldSet {
+  return { names: new Set(names), isInverse }
+}
+
+export function hasField({ names, isInverse }: FieldSet, name: string): boolean {
+  return names.has(name) !== isInverse
+}
+
+export function isEmpty({ names, isInverse }: FieldSet): boolean {
+  return names.size === 0 && !isInverse
+}
+
+function combine(a: FieldSet, b: FieldSet, holds: (inA: boolean, inB: boolean) => boolean): FieldSet {
+  const isInverse = holds(a.isInverse, b.isInverse)
+  const names = [...a.names, ...b.names].filter(name => holds(hasField(a, name), hasField(b, name)) !== isInverse)
+  return fieldSet(names, isInverse)
+}
+
+export const unite = (a: FieldSet, b: FieldSet): FieldSet => combine(a, b, (inA, inB) => inA || inB)
+export const minus = (a: FieldSet, b: FieldSet): FieldSet => combine(a, b, (inA, inB) => inA && !inB)
+export const covers = (a: FieldSet, b: FieldSet): boolean => isEmpty(minus(b, a))
+export const sameFields = (a: FieldSet, b: FieldSet): boolean => covers(a, b) && covers(b, a)
+
+/** Returns the entry that stands for all fields except some. */
+export function ruleOf(scope: RuleScope, except: Iterable<string>): string {
+  return ruleMark + JSON.stringify([scope, ...[...except].sort()])
+}
+
+/** The plain names of a list, and its rules by scope. */
+type ParsedList = { names: string[] } & { [Scope in RuleScope]?: FieldSet }
+
+/** Splits a list into names and rules. A malformed rule counts as a name. */
+export const parseList: (list: readonly string[]) => Readonly<ParsedList> = /* @__PURE__ */ memoByIdentity(
+  (list: readonly string[]) => {
+    const parsed: ParsedList = { names: [] }
+    for (const entry of list) {
+      const [scope, ...except] = wordsOf(entry)
+      if (scope !== 'read' && scope !== 'eventual' && scope !== 'causal') parsed.names.push(entry)
+      else parsed[scope] = unite(parsed[scope] ?? noFields, fieldSet(except, true))
+    }
+    return parsed
+  },
+)
+
+function wordsOf(entry: string): readonly string[] {
+  try {
+    const words: unknown = entry.startsWith(ruleMark) && JSON.parse(entry.slice(1))
+    return Array.isArray(words) && words.every(word => typeof word === 'string') ? words : []
+  } catch {
+    return []
+  }
+}
+
+/** Returns true if a list hides a field of any guarantee, declared or not. */
+export function isHidden(list: readonly string[], name: string): boolean {
+  return list.length > 0 && (list.includes(name) || hasField(parseList(list).read ?? noFields, name))
+}
