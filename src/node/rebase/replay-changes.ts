@@ -34,6 +34,10 @@ import type { OutboxEntry } from '../sync/outbox'
 import { changesOf } from '../sync/queries'
 import type { Rejected, Rejection } from '../sync/rejection'
 import type { SyncView } from '../sync/sync'
+import { carriedIn } from '../../types/carried'
+import { type StructState } from '../../types/struct'
+import { isStruct } from '../../types/shape'
+import { withSource } from '../../types/view-source'
 
 /** A change on top of the copy. `from` is the peer that had sent it, if it is taken over as it was. */
 export interface Remade {
@@ -264,23 +268,22 @@ function changed(
   nowMs: number,
   delta?: Delta<AnyCrdt>,
 ): Pick<Remade, 'replica' | 'delta'> | undefined {
-  let next: unknown
+  let { state } = replica
   const keys = new Map<unknown, readonly Scalar[]>()
   for (const place of places) {
     // Types that cannot forget are as if nothing had been taken back. Their deltas hold nothing of earlier changes.
     const isStuck = place.get(left.state) === place.get(all.state) && isTouched(place, gone)
     const part = place.get((isStuck ? allowed : left).state)
-    const view = place.type.view(part)
-    next = withPart(next, place.names, view)
+    state = place.put(state, part)
     // Of a large map only the keys are compared that the change was about.
     if (delta && place.type.isKeyed === true)
       keys.set(
-        view,
+        place.type.view(part),
         Array.from(champEntries(place.get(delta.state) as AnyChamp), ([key]) => key),
       )
   }
   try {
-    const [after, delta] = reconcileBy(type, replica, next, { now: nowMs }, () => undefined, {
+    const [after, delta] = reconcileBy(type, replica, changedView(type, replica.state, state), { now: nowMs }, () => undefined, {
       changed: (_, wanted) => keys.get(wanted),
     })
     return { replica: after, delta }
@@ -290,10 +293,12 @@ function changed(
   }
 }
 
-function withPart(whole: unknown, [name, ...names]: readonly string[], part: unknown): unknown {
-  if (name === undefined) return part
-  const fields = (whole ?? {}) as Readonly<Record<string, unknown>>
-  return { ...fields, [name]: withPart(fields[name], names, part) }
+/** Returns the view of `after` for `reconcile`, with carried fields, and without the declared fields that are as `before`. */
+function changedView(type: AnyCrdt, before: unknown, after: unknown): unknown {
+  if (!isStruct(type)) return type.view(after)
+  const [old, next] = [before as StructState, after as StructState]
+  const fields = type.children.flatMap(([name, child], at) => (old[at] === next[at] ? [] : [[name, changedView(child, old[at], next[at])]]))
+  return withSource(Object.fromEntries(fields), { bottom: type.bottom, carried: carriedIn(type, next) })
 }
 
 function isTouched(place: Place, gone: readonly Gone[]): boolean {
