@@ -78,3 +78,11 @@ function wordsOf(entry: string): readonly string[] {
 export function isHidden(list: readonly string[], name: string): boolean {
   return list.length > 0 && (list.includes(name) || hasField(parseList(list).read ?? noFields, name))
 }
+
+/** Returns a list without the entries that would reveal the name of a hidden field. A list of release 4cafbd4 has nothing but names, and stays. */
+export function withoutMentions(list: readonly string[], hidden: readonly string[]): readonly string[] {
+  const { names } = parseList(list)
+  if (hidden.length === 0 || names.length === list.length) return list
+  const mentioned = (entry: string): readonly string[] => (names.includes(entry) ? [entry] : wordsOf(entry).slice(1))
+  return list.filter(entry => !mentioned(entry).some(name => isHidden(hidden, name)))
+}

@@ -26,7 +26,11 @@ import { merge } from '../../replica/merge'
 import { reconcileBy } from '../../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { undo } from '../../replica/undo'
+import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
+import { isStruct } from '../../types/shape'
+import type { StructState } from '../../types/struct'
+import { withSource } from '../../types/view-source'
 import { type FieldSet, hasField } from '../field-set'
 import type { Dropped, GivenUp, RejectedRow } from '../replicated/class-state'
 import { namesHeld, type Place, placesOf } from '../sync/leaf-fields'
@@ -34,10 +38,6 @@ import type { OutboxEntry } from '../sync/outbox'
 import { changesOf } from '../sync/queries'
 import type { Rejected, Rejection } from '../sync/rejection'
 import type { SyncView } from '../sync/sync'
-import { carriedIn } from '../../types/carried'
-import { type StructState } from '../../types/struct'
-import { isStruct } from '../../types/shape'
-import { withSource } from '../../types/view-source'
 
 /** A change on top of the copy. `from` is the peer that had sent it, if it is taken over as it was. */
 export interface Remade {
@@ -283,9 +283,16 @@ function changed(
       )
   }
   try {
-    const [after, delta] = reconcileBy(type, replica, changedView(type, replica.state, state), { now: nowMs }, () => undefined, {
-      changed: (_, wanted) => keys.get(wanted),
-    })
+    const [after, delta] = reconcileBy(
+      type,
+      replica,
+      changedView(type, replica.state, state),
+      { now: nowMs },
+      () => undefined,
+      {
+        changed: (_, wanted) => keys.get(wanted),
+      },
+    )
     return { replica: after, delta }
   } catch (error) {
     if (error instanceof InvariantError) return undefined
@@ -297,7 +304,9 @@ function changed(
 function changedView(type: AnyCrdt, before: unknown, after: unknown): unknown {
   if (!isStruct(type)) return type.view(after)
   const [old, next] = [before as StructState, after as StructState]
-  const fields = type.children.flatMap(([name, child], at) => (old[at] === next[at] ? [] : [[name, changedView(child, old[at], next[at])]]))
+  const fields = type.children.flatMap(([name, child], at) =>
+    old[at] === next[at] ? [] : [[name, changedView(child, old[at], next[at])]],
+  )
   return withSource(Object.fromEntries(fields), { bottom: type.bottom, carried: carriedIn(type, next) })
 }
 

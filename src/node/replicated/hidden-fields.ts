@@ -19,6 +19,7 @@ import type { Classes, ClassSettings } from './class-data'
 import { tell } from './class-data'
 import { emptyPartial, fieldsOf, isSame, lacksOf, partialWith } from './partial-state'
 import { heldOf, withoutFields } from './partial-type'
+import { withoutMentions } from '../field-set'
 
 /** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
 const writersMax = 1000
@@ -41,8 +42,10 @@ export function followWriters(context: StepContext, settings: Classes): void {
 
 export function tellLacks(context: StepContext, settings: Classes, to: string, isAnswer: boolean): void {
   const lacks = lacksFor(context, settings, to)
-  const { writers } = context.partial
-  const told = Array.from(writers, ([writer, without]) => ({ writer, without }))
+  const { writers, peers } = context.partial
+  const peer = peers.get(to)
+  const hidden = peer?.role === 'client' ? peer.denied : []
+  const told = Array.from(writers, ([writer, without]) => ({ writer, without: withoutMentions(without, hidden) }))
   send(context, to, { to: 'partial', isAnswer, lacks, writers: told })
 }
 
