@@ -1,8 +1,8 @@
 /**
  * Sets of top-level fields, which may include all fields that other versions of the schema have.
  *
- * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these". Release 4cafbd4 takes
- * a rule for the name of a field that it does not have, so lists also name the declared fields that their rules cover.
+ * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these". Lists also
+ * name the declared fields that their rules cover, for error messages.
  */
 
 import { memoByIdentity } from '../core/base/memo'
@@ -79,10 +79,10 @@ export function isHidden(list: readonly string[], name: string): boolean {
   return list.length > 0 && (list.includes(name) || hasField(parseList(list).read ?? noFields, name))
 }
 
-/** Returns a list without the entries that would reveal the name of a hidden field. A list of release 4cafbd4 has nothing but names, and stays. */
+/** Returns a list without the entries that would reveal the name of a field outside a `read` rule. */
 export function withoutMentions(list: readonly string[], hidden: readonly string[]): readonly string[] {
-  const { names } = parseList(list)
-  if (hidden.length === 0 || names.length === list.length) return list
-  const mentioned = (entry: string): readonly string[] => (names.includes(entry) ? [entry] : wordsOf(entry).slice(1))
-  return list.filter(entry => !mentioned(entry).some(name => isHidden(hidden, name)))
+  const { read } = parseList(hidden)
+  const mentioned = (entry: string): readonly string[] =>
+    entry.startsWith(ruleMark) ? wordsOf(entry).slice(1) : [entry]
+  return read === undefined ? list : list.filter(entry => !mentioned(entry).some(name => hasField(read, name)))
 }

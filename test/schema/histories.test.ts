@@ -42,7 +42,10 @@ test.each(Array.from({ length: byDepth(3, 8, 300) }, (_, i) => firstSeed + i))(
   withVersions(async ({ start, stop, pass, problems }, seed) => {
     let draws = 0
     const pick = <T>(items: readonly T[]): T => items[(randomBits(seed, 0, draws++) >>> 0) % items.length] as T
-    const [net, direct] = [address(), inProcessHub({ delayMs: 1 })]
+    const [net, direct, tabs] = [address(), inProcessHub({ delayMs: 1 }), inProcessHub({ delayMs: 1 })]
+    // A rollback shortens the read list, which clients that share pending changes do not survive (docs/limits.md).
+    const canRollBack = seed % 2 === 0
+    if (canRollBack) tabs.cut('ann', 'bob')
     const disks = new Map(names.map(name => [name, memoryStorage()]))
     const stores: Record<string, AnyStore> = {}
     const [added, removed] = [new Set<string>(), new Set<string>()]
@@ -55,7 +58,7 @@ test.each(Array.from({ length: byDepth(3, 8, 300) }, (_, i) => firstSeed + i))(
       const options: StoreOptions =
         name === 'server'
           ? { peers: [net.listen()], authorize: (_, hello) => !guests.includes(hello.name) || { read, write: true } }
-          : { peers: [net.dial(name), ...(guests.includes(name) ? [] : [direct.transport(name)])] }
+          : { peers: [net.dial(name), (guests.includes(name) ? tabs : direct).transport(name)] }
       stores[name] = (await start(schema, name, {
         members: ['server'],
         storage: disks.get(name)!,
@@ -73,7 +76,8 @@ test.each(Array.from({ length: byDepth(3, 8, 300) }, (_, i) => firstSeed + i))(
       const field = pick<Field>(!('likes' in store) ? common : guests.includes(name) ? [...common, 'added'] : fields)
       const action = pick(['add', 'add', 'add', 'remove', 'restart', 'cut', 'heal', 'heal'] as const)
       const word = action === 'add' ? `<${field} ${step}>` : pick(wordsIn(store, field))
-      if (action === 'restart') await restart(name, pick([first, second as never]))
+      const staysNew = name === 'server' && !canRollBack && 'likes' in store
+      if (action === 'restart') await restart(name, pick([second as never, ...(staysNew ? [] : [first])]))
       else if (action === 'cut' || action === 'heal') net[action](name)
       else if (word !== undefined) {
         edit(store, field, action, word)

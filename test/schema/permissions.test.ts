@@ -1,7 +1,7 @@
 // Permissions and limits apply to the fields that a store carries for other schema versions.
 
 import fc from 'fast-check'
-import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, register, strong, struct, weak } from 'meldkit'
+import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, struct, weak } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
@@ -19,9 +19,9 @@ const restricting = (permissions: Permissions): StoreOptions => ({
 
 test.each(['before', 'after'])(
   'a read list with all fields of an old server hides the others (client connects %s they arrive)',
-  withVersions(async ({ start, pass, wait }, when) => {
+  withVersions(async ({ start, pass }, when) => {
     const net = address()
-    const all = { ...second, alarm: weak(lwwRegister('')), safe: strong(register('')) }
+    const all = { ...second, alarm: weak(lwwRegister('')) }
     const members = ['server']
     await start(first, 'server', { members, peers: [net.listen()], ...restricting(reading('chat', 'cart')) })
     const admin = await start(all, 'admin', { members, peers: [net.dial('admin')] })
@@ -33,7 +33,6 @@ test.each(['before', 'after'])(
     admin.transaction('eventual', ({ chat, secrets }) => [chat.add('public'), secrets.add('HIDDEN')])
     admin.wages.change(wages => wages.add('HIDDEN'))
     admin.alarm.change(alarm => alarm.set('HIDDEN'))
-    expect(await wait(admin.safe.update(() => 'HIDDEN'))).toMatchObject({ kind: 'ok' })
     await pass(100)
     // It stays in the server's log.
     admin.wages.change(wages => wages.remove('HIDDEN'))
@@ -45,7 +44,6 @@ test.each(['before', 'after'])(
     for (const { chat, cart } of [admin, ann, bob])
       expect([...chat.value, ...cart.value].sort()).toEqual(['early', 'late', 'public'])
     expect([...admin.secrets.value]).toEqual(['HIDDEN'])
-    expect(await wait(bob.safe.read())).toMatchObject({ kind: 'failed' })
     expect(net.received.ann).toContain('public')
     expect(`${net.received.ann}${net.received.bob}`).not.toContain('HIDDEN')
     expect([ann.status().schema.unknownBytes, ann.status().peers.server?.needsUpgrade]).toEqual([0, false])

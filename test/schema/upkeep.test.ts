@@ -161,7 +161,9 @@ test.each(['a', 'z'])(
     const now = await start(fields, 'new', options)
     now.rows.change(rows => rows.at('milk').amount.set(3))
     for (const field of [now.log, now.note]) {
-      field.change(edit => edit.insert(0, `${Array.from({ length: 400 }, (_, i) => i * i)}`.slice(0, 1000).concat('kept')))
+      field.change(edit =>
+        edit.insert(0, `${Array.from({ length: 400 }, (_, i) => i * i)}`.slice(0, 1000).concat('kept')),
+      )
       field.change(edit => edit.delete(0, 1000))
     }
     const before = now.export()

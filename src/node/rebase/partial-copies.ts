@@ -7,7 +7,7 @@
  */
 
 import { subtractContexts } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
+import type { ReplicaId } from '../../core/clock/replica-id'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
@@ -15,7 +15,7 @@ import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
 import { note, send } from '../effects'
-import { covers, type FieldSet, hasField, minus, parseList, sameFields } from '../field-set'
+import { type FieldSet, minus, parseList, sameFields } from '../field-set'
 import type { NodeEffect } from '../node-event'
 import type { DataClass, NodeMessage } from '../node-message'
 import { classes, type WithheldMessage } from '../node-message'
@@ -28,7 +28,6 @@ import {
   fieldsOf,
   hiddenFor,
   holdsHidden,
-  isDeclared,
   lacksOf,
   type PartialCopy,
   type PartialPeer,
@@ -36,7 +35,6 @@ import {
   syncWith,
 } from '../replicated/partial-state'
 import { heldOf, joinPart, partialReplica, partialType, partOf } from '../replicated/partial-type'
-import { versionOfPeer } from '../schema/state'
 import type { SyncEvent, SyncView } from '../sync/sync'
 
 /** A connection that has opened, for a sync machine. */
@@ -74,7 +72,8 @@ export function share(context: StepContext, settings: Classes, way: Way, hidden:
 /** Returns true if none of some fields can be in a class. A `read` list also names fields of other guarantees. */
 function isOutside(context: StepContext, { of, type }: ClassSettings, { names, isInverse }: FieldSet): boolean {
   if (isInverse || (names.size > 0 && context.partial.withUnknown.includes(of))) return false
-  return [...names].every(name => isDeclared(context, name) && !declaredField(type, name))
+  const declared = context.schema?.own.description.fields ?? []
+  return [...names].every(name => declared.some(field => field[0] === name) && !declaredField(type, name))
 }
 
 /** Synchronizes nothing with a peer any more. */
@@ -172,9 +171,8 @@ function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delt
  * with its sender, like one of a newer schema, until somebody has brought it in full.
  */
 function hearing(context: StepContext, settings: ClassSettings, { type }: PartialCopy): PartialCopy['machine'] {
-  return settings.machineOf(type.part, (delta, from, { before }) => {
-    const isWhole = (id: ReplicaId): boolean =>
-      neverChanges(context, settings, id, type.hidden) || isOwnWithoutRules(context, settings, id, from)
+  return settings.machineOf(type.part, (delta, _, { before }) => {
+    const isWhole = (id: ReplicaId): boolean => neverChanges(context, settings, id, type.hidden)
     // The copy would carry a hidden field like any unknown one.
     const holdsNone = heldOf(type.part, delta, type.hidden).length === 0
     if (holdsNone && subtractContexts(delta.seen, before.seen).ids.every(isWhole)) return true
@@ -185,22 +183,8 @@ function hearing(context: StepContext, settings: ClassSettings, { type }: Partia
 
 /** Returns true if a writer is known never to change some fields. */
 export function neverChanges(context: StepContext, settings: ClassSettings, writer: string, fields: FieldSet): boolean {
-  const list = context.partial.writers.get(writer)
-  const without = fieldsOf(context, settings, list ?? [])
-  const rest = minus(fields, without)
-  if (list === undefined || without.isInverse) return isOutside(context, settings, rest)
-  // Release 4cafbd4 names only declared fields, and changes no others.
-  return !settings.type.children.some(([name]) => hasField(rest, name))
-}
-
-/** Returns true if a peer of release 4cafbd4 has all that its own writer changed. It cannot name hidden fields that it does not declare. */
-function isOwnWithoutRules(context: StepContext, settings: ClassSettings, writer: ReplicaId, from: string): boolean {
-  const { peers, writers } = context.partial
-  if (context.schema === undefined || versionOfPeer(context, from) || replicaIdParts(writer).name !== from) return false
-  return covers(
-    fieldsOf(context, settings, writers.get(writer) ?? []),
-    fieldsOf(context, settings, peers.get(from)?.reported ?? []),
-  )
+  const without = fieldsOf(context, settings, context.partial.writers.get(writer) ?? [])
+  return isOutside(context, settings, minus(fields, without))
 }
 
 /** A peer has brought changes that others know otherwise: the copy begins anew with the whole when its peers come back. */

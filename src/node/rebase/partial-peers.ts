@@ -129,8 +129,7 @@ export function receivePartial(
   const hidden = union(denied, lacks, lacksFor(context, settings, from))
   if (!isAnswer) tellLacks(context, settings, from, true)
   if (before?.isSilent || !holdsInClasses(context, settings, sameFields, hiddenFor(context, from), hidden))
-    meet(context, settings, from, { role, denied, lacks, reported: lacks, hidden, isSilent: false })
-  else if (before !== undefined) remember(context, from, { ...before, reported: lacks })
+    meet(context, settings, from, { role, denied, lacks, hidden, isSilent: false })
 }
 
 function roleOf(context: StepContext, peer: string): PeerRole | undefined {

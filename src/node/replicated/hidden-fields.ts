@@ -7,9 +7,8 @@
 import type { Delta } from '../../replica/replica'
 import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { declaredField } from '../../types/struct'
 import { persist, send } from '../effects'
-import { covers, type FieldSet, hasField, noFields, ruleOf, unite } from '../field-set'
+import { covers, type FieldSet, hasField, noFields, ruleOf, unite, withoutMentions } from '../field-set'
 import type { ReplicatedRequest } from '../node-event'
 import type { DataClass, PartialMessage } from '../node-message'
 import { classes } from '../node-message'
@@ -19,7 +18,6 @@ import type { Classes, ClassSettings } from './class-data'
 import { tell } from './class-data'
 import { emptyPartial, fieldsOf, isSame, lacksOf, partialWith } from './partial-state'
 import { heldOf, withoutFields } from './partial-type'
-import { withoutMentions } from '../field-set'
 
 /** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
 const writersMax = 1000
@@ -81,10 +79,7 @@ export function lacksFor(context: StepContext, settings: Classes, peer: string):
 
 export function setLacks(context: StepContext, settings: Classes, of: DataClass, fields: FieldSet): void {
   const other = settings[of === 'eventual' ? 'causal' : 'eventual']
-  const rest = lacksOf(context, other)
-  // A name of neither class counts for both, and would never leave the list.
-  const others = listOf(other, rest).filter(name => rest.isInverse || declaredField(other.type, name))
-  const lacks = union(others, listOf(settings[of], fields))
+  const lacks = union(listOf(other, lacksOf(context, other)), listOf(settings[of], fields))
   if (isSame(lacks, context.partial.lacks)) return
   context.partial = partialWith(context.partial, { lacks })
   persist(context, partialRecord, lacks.length === 0 ? undefined : encodePartial(context.partial))

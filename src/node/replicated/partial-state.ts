@@ -6,7 +6,6 @@ import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
 import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite } from '../field-set'
 import type { DataClass } from '../node-message'
-import type { SchemaState } from '../schema/state'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
 import type { ClassState, Retake } from './class-state'
 import type { PartialType } from './partial-type'
@@ -43,8 +42,6 @@ export interface PartialPeer {
   readonly denied: readonly string[]
   /** The fields that the peer lacks. */
   readonly lacks: readonly string[]
-  /** What it last reported to lack on this connection, even if that hides nothing more. */
-  readonly reported?: readonly string[]
   /** All fields that one of the two does not get from the other. Ascending. */
   readonly hidden: readonly string[]
   /** Whether nothing is synchronized with it yet: it has not said whether it knows of partial copies. */
@@ -108,11 +105,6 @@ export function hiddenFor({ partial }: Pick<OfNode, 'partial'>, peer: string): r
 
 const none: readonly string[] = []
 
-interface WithFields {
-  readonly partial: PartialState
-  readonly schema: SchemaState | undefined
-}
-
 interface OfClass {
   readonly of: DataClass
   readonly type: AnyCrdt
@@ -123,12 +115,10 @@ interface OfClass {
  *
  * A `read` rule counts only once the class has a field that it may hide. Until then the peer has the whole class, and can forward all of it.
  */
-export function fieldsOf(node: WithFields, { of, type }: OfClass, list: readonly string[]): FieldSet {
+export function fieldsOf(node: Pick<OfNode, 'partial'>, { of, type }: OfClass, list: readonly string[]): FieldSet {
   if (list.length === 0) return noFields
-  const { names, read, eventual, causal, [of]: rule = noFields } = parseList(list)
-  // Release 4cafbd4 has no rules, and does not say which class a name is of.
-  const isUnplaced = (name: string): boolean => (eventual ?? causal) === undefined && isDeclared(node, name) === false
-  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name) || isUnplaced(name))))
+  const { names, read, [of]: rule = noFields } = parseList(list)
+  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name))))
   if (read === undefined) return fields
   const { withUnknown, lacks } = node.partial
   const counts =
@@ -136,13 +126,8 @@ export function fieldsOf(node: WithFields, { of, type }: OfClass, list: readonly
   return counts ? unite(fields, read) : fields
 }
 
-/** Returns true if the schema has a field, under any guarantee; undefined for a node without a description. */
-export function isDeclared({ schema }: WithFields, name: string): boolean | undefined {
-  return schema?.own.description.fields.some(field => field[0] === name)
-}
-
 /** The fields of a class that this node lacks. */
-export function lacksOf(node: WithFields, settings: OfClass): FieldSet {
+export function lacksOf(node: Pick<OfNode, 'partial'>, settings: OfClass): FieldSet {
   return fieldsOf(node, settings, node.partial.lacks)
 }
 
