@@ -9,7 +9,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 const title = lwwRegister('')
 const older = { items: eventual(orMap(struct({ title }))) }
 const newer = { items: eventual(orMap(struct({ title, amount: lwwRegister(0) }))) }
-const changes = 300
+const changes = 2000
 
 async function cpuMs(work: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()

@@ -1,54 +1,61 @@
 // The code of docs/schema-evolution.md.
 
 // #region start
-import { addWinsSet, change, decode, encode, lwwRegister, openStruct, pnCounter, replica, view } from 'meldkit'
+import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 
-const First = openStruct({ tags: addWinsSet<string>(), title: lwwRegister('') })
-const Second = openStruct({ likes: pnCounter(), tags: addWinsSet<string>(), title: lwwRegister('') })
-// #endregion
-
-// #region added
-const [old] = change(First, replica(First, 'old'), note => note.title.set('tea'))
-const upgraded = replica(Second, 'new', decode(Second, encode(First, old)))
-view(Second, upgraded).likes // => 0
-// Nobody has liked it yet, so the first program reads what the second one writes.
-const [tagged] = change(Second, upgraded, note => note.tags.add('drinks'))
-view(First, decode(First, encode(Second, tagged))).tags // => ['drinks']
-
-// #endregion
-
-// #region unknown
-import { DecodeError } from 'meldkit'
-
-const refusal = (read: () => unknown) => {
-  try {
-    read()
-  } catch (error) {
-    if (error instanceof DecodeError) return error
-  }
-  return undefined
+const v1 = { items: eventual(orMap(struct({ title: lwwRegister('') }))) }
+const v2 = {
+  items: eventual(orMap(struct({ title: lwwRegister(''), amount: lwwRegister(1) }))),
+  likes: eventual(pnCounter()),
 }
 
-const [liked, delta] = change(Second, tagged, note => note.likes.increment())
-const newer = refusal(() => decode(First, encode(Second, delta)))
-newer?.code // => 'upgrade'
-newer?.expected // => 'fields that this program knows (a newer one wrote this: upgrade)'
-newer?.got // => 'likes'
-view(Second, decode(Second, encode(Second, liked))).likes // => 1
+const hub = inProcessHub()
+const disks = { a: memoryStorage(), b: memoryStorage(), c: memoryStorage() }
+const on = (replica: 'a' | 'b' | 'c') => ({
+  replica,
+  members: ['a', 'b', 'c'],
+  storage: disks[replica],
+  peers: [hub.transport(replica)],
+})
+
+const [oldA, oldB, oldC] = [await open(v1, on('a')), await open(v1, on('b')), await open(v1, on('c'))]
+await oldA.items.change(items => items.at('1').title.set('milk')).reached('all')
 // #endregion
 
-// #region type
-const Other = openStruct({ title: pnCounter() })
-const [counted] = change(Other, replica(Other, 'other'), note => note.title.increment())
-const mixed = refusal(() => decode(First, encode(Other, counted)))
-mixed?.code // => 'type'
-mixed?.expected // => 'the field "title" to be of the type lwwRegister1 (53704104)'
-mixed?.got // => 62024820
+// #region upgrade
+await oldA.close()
+const a = await open(v2, on('a'))
+await oldB.close()
+const b = await open(v2, on('b'))
+a.items.value.get('1') // => { amount: 1, title: 'milk' }
+// #endregion
+
+// #region together
+await a.items.change(items => items.at('1').amount.set(3)).reached('all')
+await b.likes.change(likes => likes.increment()).reached('all')
+await oldC.items.change(items => items.at('1').title.set('oat milk')).reached('all')
+oldC.items.value.get('1') // => { title: 'oat milk' }
+b.items.value.get('1') // => { amount: 3, title: 'oat milk' }
+
+a.status().schema.olderWriters // => ['c']
+Object.keys(oldC.status().schema.unknownFields) // => ['likes', 'items']
+// #endregion
+
+// #region last
+await Promise.all([a.close(), b.close(), oldC.close()])
+const c = await open(v2, on('c'))
+c.items.value.get('1') // => { amount: 3, title: 'oat milk' }
+c.likes.value // => 1
+c.status().schema.unknownBytes // => 0
+await c.close()
 
 // #endregion
 
 // #region upcast
-import { upcast } from 'meldkit'
+import { change, replica, upcast, view } from 'meldkit'
 
 type Name = { readonly first: string; readonly last: string }
 const Name = upcast(lwwRegister<string | Name>(''), name => {
@@ -56,7 +63,7 @@ const Name = upcast(lwwRegister<string | Name>(''), name => {
   const [first = '', last = ''] = name.split(' ')
   return { first, last }
 })
-const Person = openStruct({ name: Name })
+const Person = struct({ name: Name })
 const [ada] = change(Person, replica(Person, 'a'), person => person.name.set('Ada Lovelace'))
 view(Person, ada).name // => { first: 'Ada', last: 'Lovelace' }
 const [king] = change(Person, ada, person => person.name.set({ first: 'Ada', last: 'King' }))

@@ -24,3 +24,4 @@ export {
   type WithGuarantee,
   withGuarantee,
 } from '../migrate/steps'
+export { type PortableCodec, portableCodec } from '../replica/portable'

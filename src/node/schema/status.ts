@@ -49,12 +49,17 @@ function compare({ own, stored }: SchemaState, { hidden, version }: PeerVersion)
   return { order: theirs.version - ours.version || byStorage || byFields, conflicts: conflicts.map(([name]) => name) }
 }
 
+/** Each peer is compared once, however often others come and go. */
 const comparisons = /* @__PURE__ */ memoByIdentity((_: PeerVersion): { made?: Comparison } => ({}))
 
 const peersOf = /* @__PURE__ */ memoByIdentity((schema: SchemaState) => {
   const others = sortedEntries(schema.peers)
     .filter(([, { version }]) => version !== schema.own)
-    .map(([name, peer]) => ({ name, ...(comparisons(peer).made ??= compare(schema, peer)) }))
+    .map(([name, peer]) => {
+      const known = comparisons(peer)
+      known.made ??= compare(schema, peer)
+      return { name, ...known.made }
+    })
   return {
     version: schema.own.description.version,
     olderWriters: others.filter(({ order }) => order < 0).map(({ name }) => name),
