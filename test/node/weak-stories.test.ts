@@ -198,7 +198,7 @@ test('all that is live of a datum can be kept elsewhere as bytes, and taken in b
   say(net, 'bob', 'there')
   say(net, 'bob', 'not this', 'spot')
   net.run(200)
-  const kept = encodeNews(liveNews(net.state('hub'), data, net.nowMs(), datum => datum === 'here'))
+  const kept = encodeNews(liveNews(net.state('hub'), net.nowMs(), datum => datum === 'here'))
   const other = star(['cy'])
   other.tell('hub', { kind: 'request', operation: 'test/2' as never, request: { kind: 'hear', news: decodeNews(kept) } }) // biome-ignore format: one line
   other.run(50)
@@ -546,3 +546,39 @@ test('after many changes by many lives of writers there is no more than after fe
   net.run(30_000)
   expect(sizes()).toEqual({ slots: 0, news: 0, peers: 1 })
 }, 60_000)
+
+test('unknown fields are limited in number, slots and time, and leave room for declared ones', () => {
+  const net = star(['ann'])
+  say(net, 'ann', 1, 'spot')
+  net.run(200)
+  const sent = weakSent(net).findLast(({ to }) => to === 'hub')?.message as WeakMessage
+  let { number } = sent
+  const flood = (names: readonly string[], writers: number) => {
+    const slots = Array.from({ length: writers }, (_, i) => ({
+      writer: `w${i}`,
+      stamp: 1,
+      beat: 0,
+      ageMs: 0,
+      content: i,
+    }))
+    const timings = names.map(name => ({ name, expireMs: yearMs, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }))
+    const news = names.map(datum => ({ datum, slots }))
+    net.tell('hub', { kind: 'message', from: 'ann', message: { ...sent, number: ++number, news, timings } })
+  }
+  const carried = () =>
+    net
+      .state('hub')
+      .weak.data.slice(data.length)
+      .map(({ slots }) => slots.size)
+  const names = Array.from({ length: 100 }, (_, i) => `field ${i}`)
+  flood(names, 0)
+  expect(carried()).toEqual([])
+  flood(names, 1)
+  expect(carried()).toHaveLength(64)
+  flood(names, 100)
+  expect(carried().reduce((sum, size) => sum + size)).toBe(4096)
+  flood(['here'], 1)
+  expect(shown(net, 'hub')).toEqual({ w0: 0 })
+  net.run(2 * 3_600_000 + 1)
+  expect(carried()).toEqual([])
+})

@@ -66,6 +66,7 @@ const messages: readonly NodeMessage[] = [
   { to: 'age', kind: 'answer', of: 'causal', asker: 5, number: 3, epoch: 2, has: seen },
   { to: 'age', kind: 'answer', of: 'eventual', asker: 5, number: 3, epoch: 0, has: emptyContext() },
   weak,
+  { ...weak, timings: [{ name: 'where', expireMs: 2000, gatherMs: 50, repeatDelayMs: 166, isRepeated: true }] },
   { ...weak, spare: ['ann', 'bob'], need: ['cy'], news: [{ datum: 'where', slots: [slot, { ...slot, writer: 'bob', content: undefined }] }, { datum: 'slide', slots: [] }] }, // biome-ignore format: one line
 ]
 

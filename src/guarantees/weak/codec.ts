@@ -14,7 +14,7 @@ import type { Json } from '../../core/codec/value'
 import type { MessageCodec } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { readText, writeText } from '../../node/wire/blobs'
+import { readFlag, readText, writeText } from '../../node/wire/blobs'
 
 /** How many bytes what one writer says under a datum may take: it is sent again and again, to everybody. */
 export const contentBytesMax = 4096
@@ -60,8 +60,17 @@ function readSlot(head: ByteReader): SaidSlot {
   return { writer, stamp, beat, ageMs, content }
 }
 
-function writeWeak(to: BlobWriter, { session, by, number, spare, need, news }: WeakMessage): void {
-  for (const part of [session, by, number]) to.head.uint(part)
+function writeWeak(to: BlobWriter, { session, by, number, spare, need, news, timings }: WeakMessage): void {
+  for (const part of [session, by]) to.head.uint(part)
+  if (timings !== undefined) {
+    // No message has the number 0.
+    to.head.uint(0)
+    to.head.list(timings, ({ name, expireMs, gatherMs, repeatDelayMs, isRepeated }) => {
+      writeText(to, name)
+      for (const part of [expireMs, gatherMs, repeatDelayMs, isRepeated ? 1 : 0]) to.head.uint(part)
+    })
+  }
+  to.head.uint(number)
   for (const names of [spare, need]) to.head.list(names, name => writeText(to, name))
   to.blob(encodeNews(news))
 }
@@ -69,15 +78,17 @@ function writeWeak(to: BlobWriter, { session, by, number, spare, need, news }: W
 function readWeak(from: BlobReader, limits: Limits): WeakMessage {
   const { head } = from
   const names = () => head.list(() => readText(from))
-  return {
-    to: 'weak',
-    session: head.uint(),
-    by: head.uint(),
-    number: head.uint(),
-    spare: names(),
-    need: names(),
-    news: decodeNews(from.blob(), limits),
-  }
+  const [session, by, first] = [head.uint(), head.uint(), head.uint()]
+  const timings = first === 0 ? head.list(() => readTiming(from)) : undefined
+  const [number, spare, need] = [first || head.uint(), names(), names()]
+  const message: WeakMessage = { to: 'weak', session, by, number, spare, need, news: decodeNews(from.blob(), limits) }
+  return timings === undefined ? message : { ...message, timings }
+}
+
+function readTiming(from: BlobReader): FieldTiming {
+  const { head } = from
+  const [name, expireMs, gatherMs, repeatDelayMs] = [readText(from), head.uint(), head.uint(), head.uint()]
+  return { name, expireMs, gatherMs, repeatDelayMs, isRepeated: readFlag(from) }
 }
 
 /** The codec of the part. */
@@ -127,6 +138,17 @@ export interface WeakMessage {
   /** Writers that it hears itself no longer. */
   readonly need: readonly string[]
   readonly news: readonly WeakNews[]
+  /** For the fields in `news` that the receiver's schema lacks. */
+  readonly timings?: readonly FieldTiming[]
+}
+
+/** What a node must know to forward a field. */
+export interface FieldTiming {
+  readonly name: string
+  readonly expireMs: number
+  readonly gatherMs: number
+  readonly repeatDelayMs: number
+  readonly isRepeated: boolean
 }
 
 /** What is asked for of weak data. Answered in the same step. */

@@ -98,7 +98,7 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
   function ownOf({ name }: Datum): readonly SaidSlot[] {
     const state = context.state<WithWeak>()
     const isOwn = (datum: string, writer: string) => datum === name && writer === state.self
-    return liveNews(state, data, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
+    return liveNews(state, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
   }
 
   /** Says what is new, at most once in the time for which changes gather. */

@@ -8,7 +8,7 @@
 import { champEach, champGet, champSet } from '../../core/collections/champ'
 import { sendBy } from './send'
 import type { WeakContext } from './state'
-import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, type WeakTimes, weakWith } from './state'
+import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, weakWith } from './state'
 
 /** How long a writer may take to reconnect: a client tries again after a quarter of a second, then after half a second, one, two. */
 export const reconnectMs = 5000
@@ -18,9 +18,9 @@ const overtakeBeats = 0x100000
 export const urgentBeats = 0x400
 
 /** The connection to a writer has ended, or begins anew. One that said goodbye has nothing left to take back. */
-export function loseWriter(context: WeakContext, data: readonly WeakTimes[], writer: string): void {
+export function loseWriter(context: WeakContext, writer: string): void {
   const lostMs = context.moment.monotonicMs + reconnectMs
-  data.forEach(({ isRepeated }, at) => {
+  context.weak.fields.forEach(({ isRepeated }, at) => {
     const slot = slotOf(context, at, writer)
     // What lasts as long as its writer is there, and was heard from the writer itself.
     if (!isRepeated || slot?.content === undefined || slot.from !== writer || slot.lostMs !== undefined) return
@@ -59,11 +59,11 @@ export function foundBy(context: WeakContext, peer: string): void {
  * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others still show it would
  * prove nothing: two peers that have both lost a writer may tell each other of it.
  */
-export function showItself(context: WeakContext, data: readonly WeakTimes[]): void {
+export function showItself(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
   if (nowMs < context.weak.missingMs) return
   context.weak = weakWith(context.weak, { missing: new Set(), missingMs: never })
-  data.forEach(({ expireMs }, at) => {
+  context.weak.fields.forEach(({ expireMs }, at) => {
     const own = slotOf(context, at, context.self)
     if (own === undefined || (context.weak.data[at] as WeakDatum).repeatMs === never) return
     context.weak = slotWith(context.weak, at, expireMs, context.self, { ...own, beat: own.beat + urgentBeats })
@@ -72,11 +72,11 @@ export function showItself(context: WeakContext, data: readonly WeakTimes[]): vo
 }
 
 /** Takes back what lost writers have not said again in time. */
-export function giveUpLost(context: WeakContext, data: readonly WeakTimes[]): void {
+export function giveUpLost(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
   if (nowMs < context.weak.lostMs) return
   let firstMs = never
-  data.forEach(({ expireMs, gatherMs }, at) => {
+  context.weak.fields.forEach(({ expireMs, gatherMs }, at) => {
     champEach((context.weak.data[at] as WeakDatum).slots, ({ stamp, beat, untilMs, lostMs = never }, writer) => {
       if (lostMs > nowMs) {
         firstMs = Math.min(firstMs, lostMs)

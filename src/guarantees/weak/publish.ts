@@ -22,15 +22,9 @@ const aheadMsMax = 315_360_000_000
  *
  * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that only goes up.
  */
-export function say(
-  context: WeakContext,
-  data: readonly WeakTimes[],
-  at: number,
-  content: Json | undefined,
-  heard = 0,
-): void {
+export function say(context: WeakContext, at: number, content: Json | undefined, heard = 0): void {
   const { monotonicMs: nowMs, random } = context.moment
-  const { expireMs, gatherMs, isRepeated } = data[at] as WeakTimes
+  const { expireMs, gatherMs, isRepeated } = context.weak.fields[at] as WeakTimes
   const isHeld = isRepeated && content !== undefined
   const stamp = nextStamp(context.weak.data[at] as WeakDatum, timeOf(context), heard)
   const said = champGet((context.weak.data[at] as WeakDatum).slots, context.self)
@@ -47,17 +41,17 @@ export function say(
 }
 
 /** Says again what is due, or nearly so: it goes with the same message. */
-export function repeat(context: WeakContext, data: readonly WeakTimes[]): void {
+export function repeat(context: WeakContext): void {
   const { monotonicMs: nowMs, random } = context.moment
   if (context.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
-  data.forEach(({ expireMs }, at) => {
+  context.weak.fields.forEach(({ expireMs }, at) => {
     const { slots, repeatMs } = context.weak.data[at] as WeakDatum
     const own = champGet(slots, context.self)
     if (own === undefined || nowMs + expireMs / 12 < repeatMs) return
     const { stamp, beat, content, untilMs, from } = own
     // Others have not taken it: the clock was wrong, and is corrected by now.
     if (isTooFar(stamp, timeOf(context))) {
-      say(context, data, at, content)
+      say(context, at, content)
       return
     }
     context.weak = slotWith(context.weak, at, expireMs, context.self, { stamp, beat: beat + 1, content, untilMs, from })

@@ -11,24 +11,19 @@ import { champDelete, champEach, champEntries, champGet } from '../../core/colle
 import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
-import type { SaidSlot, WeakMessage, WeakNews } from './codec'
+import { carriedSlots, repeatDelayOf, withCarried } from './carried'
+import type { FieldTiming, SaidSlot, WeakMessage, WeakNews } from './codec'
 import { hearItself, urgentBeats } from './lost-writers'
 import { isTooFar, say, timeOf } from './publish'
 import { liveNews, newsFor, saidOf, sendBy, wake, write } from './send'
 import type { WeakContext } from './state'
-import { datumWith, isLater, peerWith, slotWith, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes } from './state' // biome-ignore format: one line
+import { datumWith, isLater, peerWith, slotWith, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes, weakWith } from './state' // biome-ignore format: one line
 
 /** Of how many writers a peer may say that it hears them itself. */
 const sparedMax = 10_000
 
 /** From whom what was kept comes: it was filtered when it came. */
 export const nobody = ''
-
-/** What weak data are made of. */
-export interface WeakSettings {
-  readonly data: readonly WeakTimes[]
-  readonly changeFilter: ChangeFilter
-}
 
 /** What is said back to whoever told something. */
 interface Back {
@@ -37,7 +32,12 @@ interface Back {
 }
 
 /** A message of a peer. */
-export function receiveWeak(context: WeakContext, settings: WeakSettings, from: string, message: WeakMessage): void {
+export function receiveWeak(
+  context: WeakContext,
+  changeFilter: ChangeFilter,
+  from: string,
+  message: WeakMessage,
+): void {
   const { session, by, number, spare, need } = message
   const peer = champGet(context.weak.peers, from)
   if (
@@ -50,13 +50,19 @@ export function receiveWeak(context: WeakContext, settings: WeakSettings, from: 
     return
   }
   context.weak = peerWith(context.weak, from, peer, { heard: number, spared: sparedOf(peer, spare, need) })
-  const back = receiveNews(context, settings, from, newsFor(hiddenFor(context, from), message.news))
+  const back = receiveNews(
+    context,
+    changeFilter,
+    from,
+    newsFor(hiddenFor(context, from), message.news),
+    message.timings,
+  )
   if (need.length > 0) {
     const { monotonicMs: nowMs } = context.moment
     // What comes from the peer itself, or from a writer that was lost here, too, would not show that the writer is still there.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
       ![writer, slot.from].includes(from) && need.includes(writer) && slot.lostMs === undefined
-    back.news.push(...liveNews(context, settings.data, nowMs, isNeeded))
+    back.news.push(...liveNews(context, nowMs, isNeeded))
   }
   answer(context, from, back)
   wake(context)
@@ -72,22 +78,30 @@ function sparedOf({ spared }: WeakPeer, spare: readonly string[], need: readonly
 /** News of a peer, or of nobody: from the life before, or from where it was kept. */
 export function receiveNews(
   context: WeakContext,
-  settings: WeakSettings,
+  changeFilter: ChangeFilter,
   from: string,
   news: readonly WeakNews[],
+  timings?: readonly FieldTiming[],
 ): Back {
   const back: Back = { spare: new Set(), news: [] }
+  const timingOf = timings && new Map(timings.map(timing => [timing.name, timing]))
   for (const { datum, slots } of news) {
-    // Data of another schema are nobody's here.
-    const at = settings.data.findIndex(({ name }) => name === datum)
-    if (at >= 0) for (const said of slots) hear(context, settings, at, from, said, back)
+    const { fields, data } = context.weak
+    const isDeclared = fields.some(({ name, isCarried }) => name === datum && !isCarried)
+    const state = isDeclared ? context.weak : withCarried(context.weak, datum, timingOf?.get(datum))
+    if (state === undefined) continue
+    context.weak = state
+    const at = state.fields.findIndex(({ name }) => name === datum)
+    for (const said of slots) hear(context, changeFilter, at, from, said, back)
+    // Only an accepted value may add a field or change its timing.
+    if (!isDeclared && context.weak.data === state.data) context.weak = weakWith(context.weak, { fields, data })
   }
   return back
 }
 
 function hear(
   context: WeakContext,
-  settings: WeakSettings,
+  changeFilter: ChangeFilter,
   at: number,
   from: string,
   said: SaidSlot,
@@ -99,7 +113,7 @@ function hear(
     note(context, 'weak stamp too far ahead')
     return
   }
-  const { name, expireMs } = settings.data[at] as WeakTimes
+  const { name, expireMs } = context.weak.fields[at] as WeakTimes
   const known = champGet((context.weak.data[at] as WeakDatum).slots, writer)
   const isNews = known === undefined || isLater(said, known)
   const direct = writer === from ? undefined : champGet(context.weak.peers, writer)
@@ -108,8 +122,8 @@ function hear(
     // Perhaps it has forgotten, in a new life, how late it was.
     if (isNews) write(context, writer, direct, { news: [{ datum: name, slots: [said] }] })
   } else if (isNews) {
-    if (writer === context.self && known?.from === writer) say(context, settings.data, at, known.content, said.stamp)
-    else takeIn(context, settings, at, from, said, known)
+    if (writer === context.self && known?.from === writer) say(context, at, known.content, said.stamp)
+    else takeIn(context, changeFilter, at, from, said, known)
   } else if (writer !== context.self && isLater(known, said)) {
     back.news.push({ datum: name, slots: [saidOf(writer, known, expireMs, nowMs)] })
   } else if (writer === from) hearItself(context, at, writer, known)
@@ -117,26 +131,26 @@ function hear(
 
 function takeIn(
   context: WeakContext,
-  settings: WeakSettings,
+  changeFilter: ChangeFilter,
   at: number,
   from: string,
   said: SaidSlot,
   known?: WeakSlot,
 ): void {
-  const { name, expireMs, gatherMs, writersMax } = settings.data[at] as WeakTimes
+  const field = context.weak.fields[at] as WeakTimes
+  const { name, expireMs, gatherMs } = field
   const { monotonicMs: nowMs } = context.moment
   const { writer, stamp, beat, ageMs } = said
   const untilMs = nowMs + expireMs - ageMs
   if (untilMs + expireMs <= nowMs) return
+  // Readers may show it for longer than it is carried, and would take an expired copy for a goodbye.
+  if (field.isCarried && untilMs <= nowMs && said.content !== undefined) return
   const value = { [name]: said.content }
-  if (
-    from !== nobody &&
-    settings.changeFilter({ of: 'weak', from, writers: [writer], data: [name], value }) !== undefined
-  ) {
+  if (from !== nobody && changeFilter({ of: 'weak', from, writers: [writer], data: [name], value }) !== undefined) {
     note(context, 'weak slot forbidden')
     return
   }
-  if (known === undefined && !hasRoom(context, at, writersMax)) {
+  if (known === undefined && !hasRoom(context, at, field)) {
     note(context, 'weak datum full')
     return
   }
@@ -146,13 +160,13 @@ function takeIn(
   context.weak = slotWith(context.weak, at, expireMs, writer, { stamp, beat, content, untilMs, from })
   // What is only repeated has time: so it goes with that of others.
   const isRepeated = stamp === known?.stamp && content === known.content && beat < known.beat + urgentBeats
-  sendBy(context, isRepeated ? nowMs + Math.floor(expireMs / 12) : Math.max(nowMs, context.weak.sentMs + gatherMs))
+  sendBy(context, isRepeated ? nowMs + repeatDelayOf(field) : Math.max(nowMs, context.weak.sentMs + gatherMs))
 }
 
 /** Whether there is room for one writer more. Who is not shown any more makes it. */
-function hasRoom(context: WeakContext, at: number, writersMax: number): boolean {
+function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: WeakTimes): boolean {
   const { slots } = context.weak.data[at] as WeakDatum
-  if (slots.size < writersMax) return true
+  if ((isCarried ? carriedSlots(context.weak) : slots.size) < writersMax) return true
   for (const [writer, { content }] of champEntries(slots)) {
     if (content !== undefined) continue
     context.weak = datumWith(context.weak, at, { slots: champDelete(slots, writer) })

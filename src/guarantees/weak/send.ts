@@ -10,9 +10,10 @@ import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
+import { timingsFor } from './carried'
 import type { SaidSlot, WeakMessage, WeakNews } from './codec'
 import type { WeakContext, WithWeak } from './state'
-import { never, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes, weakWith } from './state' // biome-ignore format: one line
+import { never, type WeakDatum, type WeakPeer, type WeakSlot, weakWith } from './state' // biome-ignore format: one line
 
 /** How many slots are in a message at most. */
 const portionMax = 1000
@@ -41,11 +42,10 @@ type OfNode = Pick<NodeState, 'self'> & WithWeak
  */
 export function liveNews(
   { self, weak }: OfNode,
-  data: readonly WeakTimes[],
   nowMs: number,
   isWanted: (datum: string, writer: string, slot: WeakSlot) => boolean = () => true,
 ): readonly WeakNews[] {
-  return data.flatMap(({ name, expireMs }, at): readonly WeakNews[] => {
+  return weak.fields.flatMap(({ name, expireMs }, at): readonly WeakNews[] => {
     const slots: SaidSlot[] = []
     champEach((weak.data[at] as WeakDatum).slots, (slot, writer) => {
       if (slot.untilMs > nowMs && mayTell(self, writer, slot) && isWanted(name, writer, slot))
@@ -63,14 +63,16 @@ function mayTell(self: string, writer: string, { from }: WeakSlot): boolean {
 /** Tells a peer something, in as many messages as it takes. */
 export function write(context: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
   const { session } = syncWith(context, 'eventual', to)
-  const { spare = [], need = [] } = letter
+  let { spare = [], need = [] } = letter
   const news = newsFor(hiddenFor(context, to), letter.news ?? [])
   if (news.length + spare.length + need.length === 0) return
-  const [first = [], ...others] = portionsOf(news)
+  const timings = timingsFor(context, to, news)
   let { number } = context.weak
-  send<WeakMessage>(context, to, { to: 'weak', session, by, number: ++number, spare, need, news: first })
-  for (const part of others)
-    send<WeakMessage>(context, to, { to: 'weak', session, by, number: ++number, spare: [], need: [], news: part })
+  for (const part of portionsOf(news)) {
+    const message: WeakMessage = { to: 'weak', session, by, number: ++number, spare, need, news: part }
+    send<WeakMessage>(context, to, timings.length === 0 ? message : { ...message, timings })
+    spare = need = []
+  }
   context.weak = weakWith(context.weak, { number })
 }
 
@@ -96,9 +98,9 @@ interface Fresh {
 }
 
 /** Tells all peers what is new, but for what they have told themselves or hear from the writer. */
-export function sendNews(context: WeakContext, data: readonly WeakTimes[]): void {
+export function sendNews(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
-  const fresh = freshOf(context, data, nowMs)
+  const fresh = freshOf(context, nowMs)
   context.weak = weakWith(context.weak, {
     data: context.weak.data.map(({ slots, changeMs, repeatMs }) => ({ slots, news: emptyChamp(), changeMs, repeatMs })),
     sentMs: nowMs,
@@ -114,9 +116,9 @@ export function sendNews(context: WeakContext, data: readonly WeakTimes[]): void
   })
 }
 
-function freshOf({ self, weak }: OfNode, data: readonly WeakTimes[], nowMs: number): readonly Fresh[] {
+function freshOf({ self, weak }: OfNode, nowMs: number): readonly Fresh[] {
   const fresh: Fresh[] = []
-  data.forEach(({ name: datum, expireMs }, at) => {
+  weak.fields.forEach(({ name: datum, expireMs }, at) => {
     const { slots, news } = weak.data[at] as WeakDatum
     champEach(news, (_, writer) => {
       const slot = champGet(slots, writer)

@@ -19,7 +19,7 @@ import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 
-/** A weak datum as it was declared. */
+/** A weak datum as it was declared, here or by a peer. */
 export interface WeakTimes {
   readonly name: string
   readonly expireMs: number
@@ -27,6 +27,9 @@ export interface WeakTimes {
   readonly isRepeated: boolean
   /** Of how many writers something is kept at most. */
   readonly writersMax: number
+  /** Set for a field that the own schema lacks (`carried.ts`). */
+  readonly isCarried?: boolean
+  readonly repeatDelayMs?: number
 }
 
 /** When something was said, among all that the writer said: by its stamp, then by its repetitions. */
@@ -71,6 +74,8 @@ export interface WeakPeer {
 
 /** All weak data of a node. */
 export interface WeakState {
+  readonly fields: readonly WeakTimes[]
+  /** One for each field. */
   readonly data: readonly WeakDatum[]
   readonly peers: Champ<string, WeakPeer>
   /** The first `lostMs` of all slots. */
@@ -90,11 +95,16 @@ export interface WeakState {
 /** The time of what is not to happen. */
 export const never: number = Number.POSITIVE_INFINITY
 
+/** Returns a field without slots. */
+export function emptyDatum(): WeakDatum {
+  return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
+}
+
 /** Nothing is said, and nobody is known. */
-export const emptyWeak = /* @__PURE__ */ memoByIdentity((data: readonly WeakTimes[]): WeakState => {
-  const empty: WeakDatum = { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
+export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTimes[]): WeakState => {
   return {
-    data: data.map(() => empty),
+    fields,
+    data: fields.map(emptyDatum),
     peers: emptyChamp(),
     lostMs: never,
     missing: new Set(),
@@ -108,8 +118,8 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((data: readonly WeakTime
 
 /** The state with some parts changed. */
 export function weakWith(state: WeakState, parts: Partial<WeakState>): WeakState {
-  const { data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = state
-  return Object.assign({ data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs }, parts)
+  const { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = state
+  return Object.assign({ fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs }, parts)
 }
 
 /** The state with parts of one datum changed. */
@@ -145,16 +155,13 @@ function changeOf({ content, untilMs }: WeakSlot, expireMs: number): number {
   return content === undefined ? untilMs + expireMs : untilMs
 }
 
-/** The state in which all was said so much earlier. What this node repeats is not over by that, but due. */
-export function olderBy(state: WeakState, ms: number): WeakState {
-  const data = state.data.map(({ slots, news, changeMs, repeatMs }): WeakDatum => {
-    let older = slots
-    champEach(slots, (slot, writer) => {
-      older = champSet(older, writer, { ...slot, untilMs: slot.untilMs - ms })
-    })
-    return { slots: older, news, changeMs: changeMs - ms, repeatMs: repeatMs - ms }
+/** The datum in which all was said so much earlier. What this node repeats is not over by that, but due. */
+export function datumOlderBy({ slots, news, changeMs, repeatMs }: WeakDatum, ms: number): WeakDatum {
+  let older = slots
+  champEach(slots, (slot, writer) => {
+    older = champSet(older, writer, { ...slot, untilMs: slot.untilMs - ms })
   })
-  return weakWith(state, { data })
+  return { slots: older, news, changeMs: changeMs - ms, repeatMs: repeatMs - ms }
 }
 
 /** The state in which nothing of a datum is shown or kept that is over by now. */

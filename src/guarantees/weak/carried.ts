@@ -1,0 +1,78 @@
+/**
+ * Weak fields that the own schema lacks. They are kept and forwarded like declared ones, and forgotten with their last slot.
+ *
+ * A message to a peer that lacks a field includes the field's timing. In the state, carried fields follow the declared ones.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
+import type { FieldTiming, WeakNews } from './codec'
+import type { WeakContext, WeakDatum, WeakState, WeakTimes } from './state'
+import { datumOlderBy, datumWith, emptyDatum, weakWith } from './state'
+
+const fieldsMax = 64
+/** For all carried fields together. */
+const slotsMax = 4096
+const expireMsMax = 3_600_000
+/** Release 4cafbd4 sends no timing. Its values are forwarded at once and never withdrawn; readers expire them by their age. */
+const assumed = { expireMs: 60_000, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }
+
+/** Returns how long a mere repetition may wait, so that it is forwarded together with others. */
+export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 12) }: WeakTimes): number {
+  return repeatDelayMs
+}
+
+/** Returns the state with a carried field; undefined if there are too many. Of two timings, whatever delivers more is used. */
+export function withCarried(state: WeakState, name: string, sent: FieldTiming | undefined): WeakState | undefined {
+  const { fields, data } = state
+  const at = fields.findIndex(field => field.name === name)
+  const known = fields[at]
+  if (known !== undefined && sent === undefined) return state
+  const timing = { name, ...(sent ?? assumed), writersMax: slotsMax, isCarried: true }
+  const before = known ?? timing
+  const field: WeakTimes = {
+    ...timing,
+    expireMs: Math.min(Math.max(timing.expireMs, before.expireMs), expireMsMax),
+    gatherMs: Math.min(timing.gatherMs, before.gatherMs),
+    repeatDelayMs: Math.min(timing.repeatDelayMs, repeatDelayOf(before)),
+    isRepeated: timing.isRepeated && before.isRepeated,
+  }
+  if (known === undefined)
+    return fields.filter(({ isCarried }) => isCarried).length < fieldsMax
+      ? weakWith(state, { fields: [...fields, field], data: [...data, emptyDatum()] })
+      : undefined
+  const next = weakWith(state, { fields: fields.map(other => (other === known ? field : other)) })
+  // A slot's age follows from its end and the expiry, and must not change.
+  const ms = known.expireMs - field.expireMs
+  return ms === 0 ? next : datumWith(next, at, datumOlderBy(data[at] as WeakDatum, ms))
+}
+
+/** Returns the number of slots in all carried fields. */
+export function carriedSlots({ fields, data }: WeakState): number {
+  return data.reduce((sum, { slots }, at) => sum + (fields[at]?.isCarried ? slots.size : 0), 0)
+}
+
+/** Forgets the carried fields that have no slot left. */
+export function withoutEmpty(state: WeakState): WeakState {
+  const { fields, data } = state
+  const isKept = (_: unknown, at: number): boolean => !fields[at]?.isCarried || data[at]?.slots.size !== 0
+  return fields.every(isKept) ? state : weakWith(state, { fields: fields.filter(isKept), data: data.filter(isKept) })
+}
+
+const weakNamesOf = /* @__PURE__ */ memoByIdentity(
+  ({ description }: KnownVersion): ReadonlySet<string> =>
+    new Set(description.fields.flatMap(([name, , home]) => (home.startsWith('weak/') ? [name] : []))),
+)
+
+/** Returns the timings that a peer needs for some news. A peer that has announced no schema could not read them. */
+export function timingsFor(context: WeakContext, peer: string, news: readonly WeakNews[]): readonly FieldTiming[] {
+  const version = versionOfPeer(context, peer)
+  if (version === undefined) return []
+  const declared = weakNamesOf(version)
+  return context.weak.fields
+    .filter(({ name }) => !declared.has(name) && news.some(({ datum }) => datum === name))
+    .map(field => {
+      const { name, expireMs, gatherMs, isRepeated } = field
+      return { name, expireMs, gatherMs, repeatDelayMs: repeatDelayOf(field), isRepeated }
+    })
+}
