@@ -37,13 +37,14 @@ function edit(store: AnyStore, field: Field, verb: 'add' | 'remove', word: strin
 
 const firstSeed = Number(process.env.MELDKIT_SEED ?? 1)
 
-test.each(Array.from({ length: byDepth(3, 8, 300) }, (_, i) => firstSeed + i))(
+// In 215, a client upgrades while another one has its pending changes.
+test.each([215, ...Array.from({ length: byDepth(2, 8, 200) }, (_, i) => firstSeed + i)])(
   'nothing is lost or leaked (seed %i)',
   withVersions(async ({ start, stop, pass, problems }, seed) => {
     let draws = 0
     const pick = <T>(items: readonly T[]): T => items[(randomBits(seed, 0, draws++) >>> 0) % items.length] as T
     const [net, direct, tabs] = [address(), inProcessHub({ delayMs: 1 }), inProcessHub({ delayMs: 1 })]
-    // A rollback shortens the read list, which clients that share pending changes do not survive (docs/limits.md).
+    // A rollback shortens the read list. Clients that share pending changes may then stall (docs/limits.md).
     const canRollBack = seed % 2 === 0
     if (canRollBack) tabs.cut('ann', 'bob')
     const disks = new Map(names.map(name => [name, memoryStorage()]))

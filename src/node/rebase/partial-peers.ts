@@ -27,6 +27,7 @@ import {
   syncWith,
 } from '../replicated/partial-state'
 import { heldOf } from '../replicated/partial-type'
+import { parseDescription } from '../schema/description'
 import { broughtBy, isReachable } from '../sync/queries'
 import type { PeerRole } from '../sync/sync'
 import { endCopies, neverChanges, share, unshare } from './partial-copies'
@@ -233,8 +234,10 @@ function unaffectedWriters(
   const { replica } = context[of].sync
   const deltas = [...loggedDeltas(replica.log)]
   if ([replica, ...deltas].some(version => heldOf(type, version, fields).length > 0)) return undefined
-  // Only fields of other versions are newly hidden, and none of them is here.
-  if (type.children.every(([name]) => hasField(before, name) || !hasField(fields, name)))
+  const earlier = context.schema?.stored.flatMap(text => parseDescription(text) ?? []) ?? []
+  const isAdded = (name: string): boolean => earlier.some(version => version.fields.every(field => field[0] !== name))
+  // The newly hidden fields are unknown or came with an upgrade, and none of them is here.
+  if (type.children.every(([name]) => hasField(before, name) || !hasField(fields, name) || isAdded(name)))
     return replica.seen.ids.filter(
       id => replicaIdParts(id).name === context.self && neverChanges(context, settings, id, before),
     )
