@@ -89,7 +89,8 @@ export async function open<const S>(
   for (const name of plan.guarantees)
     runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const parts = new OpenStore(plan, options, onError)
-  if (parts.engines.strong !== undefined) await parts.engines.strong.checkTypes(versionsOf(plan))
+  // The check is no operation of the application, so it uses the engine without the observer.
+  if (copy.engine?.strong) await parts.engines.strong?.checkTypes(versionsOf(plan), copy.engine.strong)
   await parts.supervisor.begin()
   await parts.engines.begin()?.catch(async error => {
     await parts.close().catch(onError)

@@ -40,7 +40,7 @@ export interface EngineAsk {
 export interface EngineStrong {
   readonly engine: StrongEngine
   /** Rejects with `InvariantError` `schema` if the engine holds a field as another type. */
-  readonly checkTypes: (versions: OtherVersions) => Promise<void>
+  readonly checkTypes: (versions: OtherVersions, client: StrongEngine) => Promise<void>
   readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
   /** Reads a register from a copy that lags behind, where the engine has some. */
   readonly copies: CopyReader | undefined
@@ -174,7 +174,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
   return {
     engine,
-    checkTypes: versions => checkTypes(parts, names, versions),
+    checkTypes: (versions, client) => checkTypes({ ...parts, engine: client }, names, versions),
     ask,
     copies: copies?.read,
     problem: () => problem,
