@@ -29,7 +29,7 @@ export default {
   excludeInternal: true,
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
-  intentionallyNotExported: ['SequenceState', 'Items', 'CheckedSchema', 'ConnectionCodec'],
+  intentionallyNotExported: ['SequenceState', 'Items', 'CheckedSchema', 'ConnectionCodec', 'EvolvedFields'],
   validation: {
     notExported: true,
     invalidLink: true,

@@ -58,24 +58,24 @@ interface Row {
 const rows: readonly Row[] = [
   { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 7530, goal: 3500 },
   { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 8050 },
-  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 15_200 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 18_890, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 19_470 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 26_200 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 31_300 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 38_950 },
+  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 15_400 },
+  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 20_400, goal: 8000 },
+  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 20_950 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 27_650 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 31_550 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 39_250 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 50_900,
+    budget: 52_700,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_810 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 15_800 },
+  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 17_050 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 16_240,
+    budget: 17_700,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6150 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3140 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 139_700, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 150_500, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

@@ -73,6 +73,7 @@ export type Evolved<T, S> = T extends AnyCrdt
               : never
   : EvolvedFields<T, S>
 
+/** The fields `F` after the steps `S`. */
 type EvolvedFields<F, S> = {
   readonly [Name in Exclude<keyof F, keyof S | SourceOf<S[keyof S]>> | ShownNames<S>]: Name extends keyof S
     ? FieldAfter<F[SourceOf<S[Name]> & keyof F], S[Name]>

@@ -3,7 +3,7 @@
  *
  * Format: `MX`, version, the length of the first part (4 bytes), then the canonical bytes of the eventual and of the causal
  * data, each in a frame of its own with a checksum. Version 2, of a store that cannot read some fields, has the length of the second
- * part, too, and behind it which fields these are. A part with a `struct` is in the named form (`types/named-fields.ts`).
+ * part, too, and behind it which fields these are. A part may be in the named form (`types/named-fields.ts`).
  * Left out: strong data, since only a majority can say what they are.
  */
 
@@ -28,7 +28,6 @@ import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import type { StoreContext } from './context'
-import { containsType } from './plan'
 
 const header = [0x4d, 0x58]
 /** With the version and the length of the first part. */
@@ -36,7 +35,7 @@ const headerSize = 7
 
 /** Options of `store.export`. */
 export interface ExportOptions {
-  /** Names the fields of structs, so that any version of the schema can import it. Default true; the first release of Meldkit needs false. */
+  /** Names fields and types where needed, so that any version of the schema can import it. Default true; the first release of Meldkit needs false. */
   readonly fieldNames?: boolean
 }
 
@@ -44,12 +43,21 @@ export interface ExportOptions {
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
   const { eventual, causal, partial } = context.state()
   const formOf = (type: AnyCrdt): AnyCrdt =>
-    options?.fieldNames !== false && containsType(type, 'struct') ? namedForm(type) : type
+    options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
   const first = encode(formOf(context.plan.eventual), eventual.sync.replica)
   const second = encode(formOf(context.plan.causal), causal.sync.replica)
   if (partial.lacks.length === 0) return joined([...header, 1], [first.length], [first, second])
   const third = encodePartial(partial)
   return joined([...header, 2], [first.length, second.length], [first, second, third])
+}
+
+/** Returns true if another version could not find a type from its identity alone (`types/versions/identities.ts`). */
+function needsNames({ tag, children }: AnyCrdt, depth = 0): boolean {
+  return (
+    depth > 4 ||
+    /^(struct$|richText|latticeRegister)/.test(tag) ||
+    children.some(([, child]) => needsNames(child, depth + 1))
+  )
 }
 
 function joined(start: readonly number[], lengths: readonly number[], parts: readonly Uint8Array[]): Uint8Array {

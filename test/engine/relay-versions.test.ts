@@ -64,7 +64,8 @@ test.each([100_000, 600])('snapshots of an old store keep unknown fields, with m
       { title: 'milk', amount: 3 },
       { title: 'added' },
     ])
-    expect(late.export()).toHaveLength(old.export().length)
+    await time.pass(1000)
+    expect(late.export()).toEqual(old.export())
     expect(errors).toEqual([])
   })(),
 )

@@ -12,6 +12,7 @@ import {
   orMap,
   pnCounter,
   register,
+  richText,
   strong,
   struct,
   text,
@@ -331,3 +332,15 @@ describe.each([
     }),
   )
 })
+
+test(
+  'an export describes types that cannot be guessed, unless that is turned off',
+  withVersions(async ({ start }) => {
+    const now = await start({ page: eventual(richText({ glow: {} })) }, 'a', { on: [] })
+    const old = await start({ visits: first.visits }, 'b', { on: [] })
+    now.page.change(page => page.insert(0, 'hi'))
+    expect(() => old.import(now.export({ fieldNames: false }))).toThrow('upgrade')
+    old.import(now.export())
+    expect(old.export()).toEqual(now.export())
+  }),
+)

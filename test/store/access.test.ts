@@ -3,6 +3,7 @@
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import type { IncomingChange, StoreOptions } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
+import { isHidden, parseList } from '../../src/node/field-set'
 import { deniedBy, hiddenOf } from '../../src/store/access'
 import { decodeGrant, encodeGrant, everything, type Grant } from '../../src/store/connections/grant'
 import type { LinkedPeer } from '../../src/store/connections/links'
@@ -159,8 +160,14 @@ test('fields are hidden if one of the two cannot read them, and denied if the ot
     [peer(undefined, equal), [], undefined],
     [peer(undefined, { ...equal, received: everything }), [], []],
   ]
-  for (const [linked, hidden, denied] of cases)
-    expect([hiddenOf(linked, plan), deniedBy(linked, plan)]).toEqual([hidden, denied])
+  for (const [linked, hidden, denied] of cases) {
+    const lists = [hiddenOf(linked, plan), deniedBy(linked, plan)]
+    expect(lists.map(list => list && parseList(list).names)).toEqual([hidden, denied])
+    expect(lists.map(list => list && isHidden(list, 'unknown'))).toEqual([
+      hidden.length > 0,
+      denied && denied.length > 0,
+    ])
+  }
 })
 
 test('permissions are read as they were written, and nothing else is', () => {

@@ -21,7 +21,7 @@ export interface SchemaStatus {
   readonly olderWriters: readonly string[]
   /** The connected peers that run a newer schema. An application may offer to reload. */
   readonly newerWriters: readonly string[]
-  /** The fields that a connected peer has under another guarantee or type, so that they are not shared with it. */
+  /** The fields that a connected peer has under another guarantee or type. */
   readonly conflicts: readonly string[]
   /** About how many bytes of memory the eventual and causal data takes that this schema does not declare. */
   readonly unknownBytes: number
