@@ -20,6 +20,7 @@ import {
   tree,
   weak,
 } from 'meldkit'
+import { memoryEngine } from 'meldkit/engine/memory'
 import { added, evolve, inside, mapped, removed, renamed, retyped, withGuarantee } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StorageSession } from 'meldkit/store'
@@ -297,5 +298,40 @@ test(
     old.name.change(name => name.set('Tea'))
     picked.import(old.export())
     expect(picked.value).toEqual({ slug: 'tea' })
+  }),
+)
+
+test(
+  'renamed and mapped fields on an engine, strong and relayed',
+  withVersions(async ({ start, pass, wait }) => {
+    const v1 = { name: first.name, euros: first.euros, owner: strong(register('')), fee: strong(register(1)) }
+    const v2 = evolve(v1, {
+      title: renamed('name'),
+      cents: mapped('euros', inCents),
+      boss: renamed('owner'),
+      feeCents: mapped('fee', inCents),
+    })
+    const server = memoryEngine()
+    const onEngine = () => ({ on: [], engine: { strong: server.strong(), relay: server.relay() } })
+    const old = await wait(start(v1, 'old', onEngine()))
+    old.name.change(name => name.set('Tea'))
+    old.euros.change(euros => euros.set(2))
+    await wait(old.owner.update(() => 'Ann'))
+    await wait(old.fee.update(fee => fee + 1))
+    const now = await wait(start(v2, 'new', onEngine()))
+    await pass(500)
+    expect([now.title.value, now.cents.value]).toEqual(['Tea', 200])
+    now.title.change(title => title.set('Teas'))
+    now.cents.change(cents => cents.set(450))
+    expect(await wait(now.feeCents.update(fee => fee + 50))).toMatchObject({ value: 250 })
+    await wait(
+      now.update(['boss', 'feeCents'], ({ boss, feeCents }) => ({ boss: `${boss}a`, feeCents: feeCents + 100 })),
+    )
+    await pass(500)
+    expect([old.name.value, old.euros.value]).toEqual(['Teas', 4.5])
+    expect(await wait(Promise.all([old.owner.read(), old.fee.read()]))).toMatchObject([
+      { value: 'Anna' },
+      { value: 3.5 },
+    ])
   }),
 )

@@ -1,7 +1,19 @@
 // Permissions and limits apply to the fields that a store carries for other schema versions.
 
 import fc from 'fast-check'
-import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, struct, weak } from 'meldkit'
+import {
+  addWinsSet,
+  causal,
+  eventual,
+  lwwRegister,
+  orMap,
+  pnCounter,
+  quorum,
+  register,
+  strong,
+  struct,
+  weak,
+} from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
@@ -200,3 +212,50 @@ test('a rule hides all other names, and a malformed one hides none', () => {
     { seed: 1 },
   )
 })
+
+const inDesk = strong(register(''), { group: 'desk' })
+
+test.each([
+  ['strong field', strong(register('')), ['admin', 'server']],
+  ['quorum field', quorum(register('')), ['admin', 'server']],
+  ['field of a group that it serves', inDesk, ['server']],
+  ['field of a group that it forwards', inDesk, ['admin', 'server']],
+])(
+  'an old member hides an unknown %s from a client with a read list, and refuses its writes',
+  withVersions(async ({ start, pass, wait }, _, safe, members) => {
+    const net = address()
+    const old = { ...first, motto: inDesk, fee: quorum(register(0)) }
+    const all = { ...old, safe }
+    await start(old, 'server', { members, peers: [net.listen()], ...restricting({ read: ['motto'], strong: true }) })
+    const admin = await start(all, 'admin', { members, peers: [net.dial('admin')] })
+    const ann = await start(old, 'ann', { members, peers: [net.dial('ann')] })
+    const bob = await start(all, 'bob', { members, peers: [net.dial('bob')] })
+    await pass(100)
+    const write = (field: object, word: string) => wait(Object(field).update?.(() => word) ?? Object(field).write(word))
+    expect(await write(ann.motto, 'public')).toMatchObject({ kind: 'ok' })
+    expect(await write(bob.safe, 'early')).toMatchObject({ kind: 'failed' })
+    expect(await write(admin.safe, 'HIDDEN')).toMatchObject({ kind: 'ok' })
+    expect(await wait<unknown>(bob.safe.read())).toMatchObject({ kind: 'failed' })
+    expect(await write(bob.safe, 'late')).toMatchObject({ kind: 'failed' })
+    // A group is read as one.
+    const outcome =
+      safe === inDesk ? { kind: 'failed', reason: expect.stringContaining('may not read') } : { kind: 'ok' }
+    const outcomes = [await write(ann.motto, 'again'), await wait(ann.motto.read())]
+    expect(await wait<unknown>(admin.safe.read())).toMatchObject({ value: 'HIDDEN' })
+    expect(net.received['']).toContain('HIDDEN')
+    expect(`${net.received.ann}${net.received.bob}`).not.toContain('HIDDEN')
+    expect(outcomes).toMatchObject([outcome, outcome])
+  }),
+)
+
+test(
+  'a read list does not hide the members',
+  withVersions(async ({ start, pass, wait }) => {
+    const [net, schema] = [address(), { ...first, motto: inDesk }]
+    const rules = restricting({ read: ['chat', 'cart', 'motto'], members: true })
+    await start(schema, 'server', { members: ['server'], peers: [net.listen()], ...rules })
+    const ann = await start(schema, 'ann', { members: ['server'], peers: [net.dial('ann')] })
+    await pass(100)
+    expect(await wait(ann.members.add(['ann']))).toMatchObject({ kind: 'ok' })
+  }),
+)

@@ -16,6 +16,7 @@ import { ballotOf } from '../../quorum/ballot'
 import type { CasRow, CasState } from '../../quorum/cas-state'
 import { ownId } from '../membership/operations'
 import { dropRelays } from './forward'
+import { deniesHidden } from './hidden-entries'
 import { membersFromJson } from './members-register'
 import type { StrongAnswer, StrongMessage } from './messages'
 import { enqueue, isOwnChange, pump, receiveStrong } from './proposer'
@@ -245,7 +246,7 @@ export function advance(context: StrongContext, key: string): void {
       waiting: queue.waiting.filter(each => each !== first),
       holder: { ...first, sinceMs: context.moment.monotonicMs },
     })
-    answer(context, first, promised(queue.newest, first))
+    giveState(context, key, first, queue.newest)
     queue = queueOf(context, key)
   }
   const { base, newest, made, early, readers, waiting } = queue
@@ -282,7 +283,7 @@ export function roundEnded(context: StrongContext, { run, outcome, leader }: End
     else refuse(context, key, each)
   }
   // Without an answer a peer asks another member.
-  if (agreed !== undefined) for (const each of readers) answer(context, each, promised(agreed, each))
+  if (agreed !== undefined) for (const each of readers) giveState(context, key, each, agreed)
   if (!isKept) {
     if (made.length > 0) note(context, 'changes of clients made again')
     beginWith(context, key, agreed)
@@ -391,6 +392,11 @@ export function refuse(context: StrongContext, key: string, client: QueuedClient
 
 function answer(context: StrongContext, { from, via, name }: QueuedClient, told: StrongAnswer): void {
   send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'answer', name, answer: told })
+}
+
+function giveState(context: StrongContext, key: string, client: QueuedClient, state: CasState<RegisterValue>): void {
+  const { from, via, name } = client
+  if (!deniesHidden(context, via ?? from, { key, name }, state)) answer(context, client, promised(state, client))
 }
 
 /** A state as a peer needs it: of the rows its own, and the newest, by which it is known what it has built on. */

@@ -14,6 +14,7 @@ import { ballotOf, noBallot } from '../../quorum/ballot'
 import { emptyCasState } from '../../quorum/cas-state'
 import { deny } from '../membership/operations'
 import { filteredChange, isReadOnly, standingOf } from './change-filter'
+import { deniesHidden } from './hidden-entries'
 import type { StrongMessage } from './messages'
 import type { StrongContext } from './state'
 import { type Relay, type StrongSettings, strongWith } from './state'
@@ -157,7 +158,8 @@ export function passesBack(context: StrongContext, from: string, message: Strong
   if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
   context.strong = strongWith(context.strong, { relays })
-  send<StrongMessage>(context, relay.from, message)
+  if (isGiven && deniesHidden(context, relay.from, message, answer.value)) giveUp(context, relay)
+  else send<StrongMessage>(context, relay.from, message)
   return true
 }
 

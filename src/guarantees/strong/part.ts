@@ -17,6 +17,7 @@ import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
 import { strongCodec } from './codec'
 import { lookAtRelays } from './forward'
+import { deniesHidden } from './hidden-entries'
 import type { StrongMessage, StrongRequest } from './messages'
 import { emptyStrong, endStrong, proxyLost, requestStrong, strongInNewEpoch, strongTimer } from './proposer'
 import { carried, endMove, isTooEarly, settleEnded, startMove } from './reconfigure'
@@ -53,7 +54,10 @@ export function agreedPart(
     },
     cancel: endStrong,
     message(context, from, message) {
-      if (isHiddenAsk(context, groups, from, message) || servesClient(context, settings, from, message)) return
+      if (isHiddenAsk(context, groups, from, message)) return
+      if ('key' in message && deniesHidden(context, from, message, context.strong.acceptors.get(message.key)?.value))
+        return
+      if (servesClient(context, settings, from, message)) return
       if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
     },
     timer(context, timer) {

@@ -5,6 +5,7 @@ import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
 import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite } from '../field-set'
+import { membersKey } from '../members'
 import type { DataClass } from '../node-message'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
 import type { ClassState, Retake } from './class-state'
@@ -14,7 +15,7 @@ import type { PartialType } from './partial-type'
 export interface PartialState {
   /** Fields that this node does not get: its server does not let it read them. Ascending. */
   readonly lacks: readonly string[]
-  /** Writers, by replica id, that never change some fields, with these fields. */
+  /** Writers, by replica id, that never change some fields, with these fields. Also ranges of changes (`whole-changes.ts`). */
   readonly writers: ReadonlyMap<string, readonly string[]>
   /** The peers with which some fields are not shared, or that have not said yet what they lack. */
   readonly peers: ReadonlyMap<string, PartialPeer>
@@ -136,7 +137,7 @@ export type Groups = { readonly [key: string]: readonly string[] }
 
 /** Whether a register holds a field of a list. Its data are read and changed together. */
 export function holdsHidden(groups: Groups, key: string, hidden: readonly string[]): boolean {
-  return hidden.length > 0 && fieldsIn(groups, key).some(name => isHidden(hidden, name))
+  return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).some(name => isHidden(hidden, name))
 }
 
 /** The state with some parts changed. */
