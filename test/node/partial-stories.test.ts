@@ -214,6 +214,63 @@ describe('two tabs', () => {
     expect([words('hub', 'chat'), words('hub', 'plans')]).toEqual([['offline'], ['secret']])
   })
 
+  describe.each([
+    ['ann', 'bob'],
+    ['bob', 'ann'],
+  ])('that share pending changes and lose a field, %s first', (...order) => {
+    const type = (name: string, letter: string) =>
+      net.ask(name, { kind: 'change', of: 'eventual', recipe: edit => Object(edit).notes.insert(0, letter) })
+    const letters = (name: string) =>
+      [...String(view(Board, net.state(name).eventual.sync.replica as never).notes)].sort().join('')
+
+    test.each([
+      ['nobody', false],
+      ['ann', false],
+      ['bob', false],
+      ['nobody', true],
+    ])('deliver each one once (%s restarts; the field was changed: %s)', (restarted, isChanged) => {
+      // It is too long to share a disk record with the later changes.
+      add('hub', 'plans', Array.from({ length: 500 }, (_, i) => i).join())
+      for (const name of order) link(name, [])
+      for (const name of order) {
+        net.cutPairs.add(`${name} hub`)
+        net.tell(name, { kind: 'disconnected', peer: 'hub' })
+      }
+      meet('ann', 'bob')
+      type('ann', 'a')
+      type('bob', 'b')
+      if (isChanged) add('bob', 'plans', 'dropped')
+      type('bob', 'c')
+      net.run(100)
+      if (restarted !== 'nobody') {
+        net.stop(restarted)
+        net.start(restarted, ['hub'])
+        meet('ann', 'bob')
+      }
+      for (const name of order) link(name, ['plans'])
+      type('ann', 'd')
+      type('bob', 'e')
+      net.run(20_000)
+      expect(['hub', ...order].map(letters)).toEqual(['abcde', 'abcde', 'abcde'])
+      expect(words('hub', 'plans')).toHaveLength(1)
+    })
+  })
+
+  test('one that restarts and loses a field brings the changes of a closed one', () => {
+    for (const name of ['ann', 'bob']) {
+      link(name, [])
+      net.cutPairs.add(`${name} hub`)
+      net.tell('hub', { kind: 'disconnected', peer: name })
+    }
+    meet('ann', 'bob')
+    for (const name of ['ann', 'bob']) add(name, 'chat', name)
+    net.run(100)
+    for (const name of ['ann', 'bob']) net.stop(name)
+    net.start('ann', ['hub'])
+    link('ann', ['plans'])
+    expect(words('hub', 'chat')).toEqual(['ann', 'bob'])
+  })
+
   test('do not talk when one does not know of partial copies', () => {
     link('ann', ['plans'])
     net.start('old', ['hub'])

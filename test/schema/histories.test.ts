@@ -37,16 +37,13 @@ function edit(store: AnyStore, field: Field, verb: 'add' | 'remove', word: strin
 
 const firstSeed = Number(process.env.MELDKIT_SEED ?? 1)
 
-// In 215, a client upgrades while another one has its pending changes.
-test.each([215, ...Array.from({ length: byDepth(2, 8, 200) }, (_, i) => firstSeed + i)])(
+// In the fixed seeds, the read list changes while two clients share pending changes.
+test.each([18, 24, 55, ...Array.from({ length: byDepth(2, 8, 200) }, (_, i) => firstSeed + i)])(
   'nothing is lost or leaked (seed %i)',
   withVersions(async ({ start, stop, pass, problems }, seed) => {
     let draws = 0
     const pick = <T>(items: readonly T[]): T => items[(randomBits(seed, 0, draws++) >>> 0) % items.length] as T
     const [net, direct, tabs] = [address(), inProcessHub({ delayMs: 1 }), inProcessHub({ delayMs: 1 })]
-    // A rollback shortens the read list. Clients that share pending changes may then stall (docs/limits.md).
-    const canRollBack = seed % 2 === 0
-    if (canRollBack) tabs.cut('ann', 'bob')
     const disks = new Map(names.map(name => [name, memoryStorage()]))
     const stores: Record<string, AnyStore> = {}
     const [added, removed] = [new Set<string>(), new Set<string>()]
@@ -77,8 +74,7 @@ test.each([215, ...Array.from({ length: byDepth(2, 8, 200) }, (_, i) => firstSee
       const field = pick<Field>(!('likes' in store) ? common : guests.includes(name) ? [...common, 'added'] : fields)
       const action = pick(['add', 'add', 'add', 'remove', 'restart', 'cut', 'heal', 'heal'] as const)
       const word = action === 'add' ? `<${field} ${step}>` : pick(wordsIn(store, field))
-      const staysNew = name === 'server' && !canRollBack && 'likes' in store
-      if (action === 'restart') await restart(name, pick([second as never, ...(staysNew ? [] : [first])]))
+      if (action === 'restart') await restart(name, pick([second as never, first]))
       else if (action === 'cut' || action === 'heal') net[action](name)
       else if (word !== undefined) {
         edit(store, field, action, word)

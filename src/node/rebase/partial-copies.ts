@@ -7,13 +7,11 @@
  */
 
 import { subtractContexts } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { declaredField } from '../../types/struct'
 import { note, send } from '../effects'
 import { type FieldSet, minus, parseList, sameFields } from '../field-set'
 import type { NodeEffect } from '../node-event'
@@ -36,6 +34,7 @@ import {
 } from '../replicated/partial-state'
 import { heldOf, joinPart, partialReplica, partialType, partOf } from '../replicated/partial-type'
 import type { SyncEvent, SyncView } from '../sync/sync'
+import { isOutside, mayChange } from './whole-changes'
 
 /** A connection that has opened, for a sync machine. */
 export type Way = Extract<Told, { kind: 'connected' }>
@@ -67,13 +66,6 @@ export function share(context: StepContext, settings: Classes, way: Way, hidden:
       tellCopy(context, settings, put(context, joined), { ...way })
     }
   }
-}
-
-/** Returns true if none of some fields can be in a class. A `read` list also names fields of other guarantees. */
-function isOutside(context: StepContext, { of, type }: ClassSettings, { names, isInverse }: FieldSet): boolean {
-  if (isInverse || (names.size > 0 && context.partial.withUnknown.includes(of))) return false
-  const declared = context.schema?.own.description.fields ?? []
-  return [...names].every(name => declared.some(field => field[0] === name) && !declaredField(type, name))
 }
 
 /** Synchronizes nothing with a peer any more. */
@@ -123,7 +115,7 @@ export function tellCopy(context: StepContext, settings: Classes, copy: PartialC
   const step = machine.step(copy.sync, { ...told, ...context.moment } as SyncEvent<AnyCrdt>)
   put(context, { ...copy, sync: step.state as SyncView<AnyCrdt> })
   for (const effect of step.effects) {
-    if (effect.kind === 'joined') absorb(context, settings, copy, effect.delta)
+    if (effect.kind === 'joined') absorb(context, settings, copy, effect.delta, effect.from)
     // Who has all fields does not give way to who lacks some.
     else if (effect.kind === 'rejected') note(context, 'rejected change kept')
     else carryOut(context, of, number, effect)
@@ -157,10 +149,10 @@ export function followGain(context: StepContext, settings: Classes, of: DataClas
 }
 
 /** Takes over into the whole what peers have changed in a copy. */
-function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delta: Delta<AnyCrdt>): void {
+function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delta: Delta<AnyCrdt>, from: string): void {
   try {
     const joined = joinPart(copy.type, context[copy.of].sync.replica, delta)
-    if (joined !== undefined) keepOwn(context, settings[copy.of], ...joined)
+    if (joined !== undefined) keepOwn(context, settings[copy.of], ...joined, from)
   } catch (error) {
     endForked(context, copy, error)
   }
@@ -172,19 +164,13 @@ function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delt
  */
 function hearing(context: StepContext, settings: ClassSettings, { type }: PartialCopy): PartialCopy['machine'] {
   return settings.machineOf(type.part, (delta, _, { before }) => {
-    const isWhole = (id: ReplicaId): boolean => neverChanges(context, settings, id, type.hidden)
+    const doubtful = mayChange(context, settings, subtractContexts(delta.seen, before.seen), type.hidden)
     // The copy would carry a hidden field like any unknown one.
     const holdsNone = heldOf(type.part, delta, type.hidden).length === 0
-    if (holdsNone && subtractContexts(delta.seen, before.seen).ids.every(isWhole)) return true
+    if (holdsNone && doubtful.ids.length === 0) return true
     note(context, 'change waits for hidden fields')
     throw new DecodeError('upgrade', 0, 'changes with all their fields', 'a part of them')
   })
-}
-
-/** Returns true if a writer is known never to change some fields. */
-export function neverChanges(context: StepContext, settings: ClassSettings, writer: string, fields: FieldSet): boolean {
-  const without = fieldsOf(context, settings, context.partial.writers.get(writer) ?? [])
-  return isOutside(context, settings, minus(fields, without))
 }
 
 /** A peer has brought changes that others know otherwise: the copy begins anew with the whole when its peers come back. */

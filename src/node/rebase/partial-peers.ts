@@ -7,7 +7,6 @@
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
-import { mapReplicas } from '../../core/clock/replica-map'
 import { loggedDeltas } from '../../replica/replica'
 import { note } from '../effects'
 import { covers, type FieldSet, hasField, isEmpty, minus, sameFields } from '../field-set'
@@ -30,8 +29,9 @@ import { heldOf } from '../replicated/partial-type'
 import { parseDescription } from '../schema/description'
 import { broughtBy, isReachable } from '../sync/queries'
 import type { PeerRole } from '../sync/sync'
-import { endCopies, neverChanges, share, unshare } from './partial-copies'
+import { endCopies, share, unshare } from './partial-copies'
 import { endRetake, retake } from './take-snapshot'
+import { mayChange, neverChanges } from './whole-changes'
 
 /** With how many peers known it is forgotten what those lack that are gone. */
 const peersMax = 1000
@@ -121,10 +121,11 @@ export function receivePartial(
   from: string,
   { isAnswer, lacks, writers }: PartialMessage,
 ): void {
-  learn(
-    context,
-    writers.filter(({ writer }) => isBelieved(context, from, writer)),
-  )
+  const believed = writers.filter(({ writer }) => isBelieved(context, from, writer))
+  // The changes of these writers may go on from here.
+  if (learn(context, believed) && context.partial.lacks.length > 0)
+    for (const [name, { role, isSilent }] of context.partial.peers)
+      if (name !== from && role !== 'client' && !isSilent) tellLacks(context, settings, name, true)
   const before = context.partial.peers.get(from)
   const { role, denied } = before ?? { role: roleOf(context, from), denied: [] }
   const hidden = union(denied, lacks, lacksFor(context, settings, from))
@@ -212,9 +213,7 @@ function followRights(context: StepContext, settings: Classes, rights: Rights): 
       continue
     }
     // What writers did who may have changed these fields is complete there only.
-    const awaited = mapReplicas(replica.seen, (runs, id) =>
-      neverChanges(context, settings[of], id, more) ? undefined : runs,
-    )
+    const awaited = mayChange(context, settings[of], replica.seen, more)
     tell(context, settings[of], { kind: 'connected', peer, role })
     retake(context, settings[of], peer, undefined, { fields, awaited })
   }

@@ -16,7 +16,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
-import { countReplicas, mapReplicas } from '../../core/clock/replica-map'
+import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
 import type { DotWithStamp, Writer } from '../../core/codec/format'
 import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries } from '../../core/collections/champ'
@@ -56,8 +56,8 @@ export interface Remaking {
   /** The changes that the copy lacks, in their order; undefined where they are not known one by one. */
   readonly pending: readonly OutboxEntry<AnyCrdt>[] | undefined
   readonly dropped: Dropped
-  /** Whether the copy has other fields, so that a change may not be whole any more. */
-  readonly isPart: boolean
+  /** Changes that may hold fields which the copy lacks. The peer accepts neither them nor a gap in their place. */
+  readonly doubtful: CausalContext
   /** Fields that the old replica did not have: it has removed nothing there. */
   readonly lacks: FieldSet
   readonly peer: string
@@ -87,7 +87,7 @@ export function remake(what: Remaking): Outcome {
  * rejected. So that is nowhere for good, and its author alone makes it again, under new dots.
  */
 function remakeEach(
-  { type, copy, dropped, isPart, peer, nowMs }: Remaking,
+  { type, copy, dropped, doubtful, peer, nowMs }: Remaking,
   pending: readonly OutboxEntry<AnyCrdt>[],
 ): Outcome {
   const made: Remade[] = []
@@ -109,7 +109,8 @@ function remakeEach(
       dropped.rejected && !contextsDisjoint(dropped.rejected.dots, delta.seen) ? dropped.rejected : undefined
     const isAuthor = from === undefined
     const places = touched(type, delta)
-    const isLost = (isPart && isAuthor) || places.some(place => refersTo(lost, place, delta))
+    const isBlocked = dots.ids.some(id => highestOf(dots, id) >= (getOf(doubtful, id)?.[0] ?? Number.POSITIVE_INFINITY))
+    const isLost = (isBlocked && isAuthor) || places.some(place => refersTo(lost, place, delta))
     const keep = (): void => {
       const merged = merge(type, replica, delta)
       if (merged !== replica) made.push({ replica: merged, delta, from })

@@ -9,16 +9,18 @@
 import {
   type CausalContext,
   contextLeq,
+  contextsDisjoint,
   emptyContext,
   sameContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas, mapReplicas } from '../../core/clock/replica-map'
-import { emptyDeltaLog, type Replica, replica, replicaOf } from '../../replica/replica'
+import { merge } from '../../replica/merge'
+import { deltaOf, emptyDeltaLog, type Replica, replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn, note } from '../effects'
-import { noFields } from '../field-set'
+import { noFields, unite } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -35,7 +37,7 @@ import {
 import type { Dropped, Fewer, GivenUp, RejectedRow, Retake, Retired } from '../replicated/class-state'
 import { replaced } from '../replicated/disk'
 import { lacksOf, roleOf } from '../replicated/partial-state'
-import { heldOf, withoutFields } from '../replicated/partial-type'
+import { heldOf, withFieldsOf, withoutFields } from '../replicated/partial-type'
 import { schemasOf, versionOfPeer } from '../schema/state'
 import { stampTime } from '../steady-clock'
 import { broughtBy, changesBeyond, copyOf, isReachable, isStopped, sessionOf } from '../sync/queries'
@@ -43,6 +45,7 @@ import type { Barred, Copied, Rejected } from '../sync/rejection'
 import type { PeerRole, SyncEvent, SyncView } from '../sync/sync'
 import type { SyncMessage } from '../sync/sync-message'
 import { type Remade, remake, withPresumed } from './replay-changes'
+import { mayChange, vouchFor } from './whole-changes'
 
 /** Of how many changes it is remembered that they were given up. */
 const givenUpMax = 1000
@@ -54,7 +57,12 @@ export function receiveRejection(context: StepContext, settings: ClassSettings, 
   const { sync, retake: running } = context[of]
   if (running !== undefined) return
   // Who has the say tells this node itself, and its copy is the better one.
-  if (told.word !== undefined && isReachable(sync, told.word)) return
+  if (told.word !== undefined && isReachable(sync, told.word)) {
+    // But it only waits for a change that may hold hidden fields, and the author has given that one up.
+    if (reason === '' && isHeldUp(context, settings, told.word, told))
+      receiveRejection(context, settings, { ...told, from: told.word, word: undefined })
+    return
+  }
   const role = sync.peers.get(peer)?.role
   // A record that only a newer program can read would be lost.
   const isKept = context.kept.some(key => key.startsWith(`${of}/`))
@@ -66,6 +74,12 @@ export function receiveRejection(context: StepContext, settings: ClassSettings, 
     context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - wallMs) }
   if (isYielding) retake(context, settings, peer, { rejected: told, again })
   else note(context, 'rejected change kept')
+}
+
+/** Returns true if a server lacks changes that were made again, and will not accept them from this node. */
+function isHeldUp(context: StepContext, settings: ClassSettings, server: string, { dots, again }: Rejected): boolean {
+  const pending = subtractContexts(dots, context[settings.of].sync.peers.get(server)?.seen ?? dots)
+  return !contextsDisjoint(again, mayChange(context, settings, pending, lacksOf(context, settings)))
 }
 
 /** Tells the application of a change that others do not take, once. */
@@ -205,7 +219,22 @@ function finish(context: StepContext, settings: ClassSettings): void {
   const { peer, dropped, fewer, sync } = running
   if (fewer !== undefined && !contextLeq(fewer.awaited, sync.replica.seen)) return
   const { replica: copy, peers } = sync
-  replace(context, settings, { peer, dropped, fewer, copy, copied: { from: peer, seen: copy.seen }, peers })
+  const here = { peer, dropped, fewer, copy, copied: { from: peer, seen: copy.seen }, peers }
+  replace(context, settings, fewer === undefined ? here : keepingDots(context, settings, here, fewer))
+}
+
+/** Lets pending changes keep their dots on a copy with other fields, if the peer will accept them: others may have them already. */
+function keepingDots(context: StepContext, settings: ClassSettings, here: Here, { fields }: Fewer): Here {
+  const { of, type } = settings
+  const { sync } = context[of]
+  const { copy } = here
+  const doubtful = vouchFor(context, settings, subtractContexts(sync.replica.seen, copy.seen), fields)
+  if (changesBeyond(sync, copy.seen) !== undefined) return { ...here, doubtful }
+  // A connected peer brings its own changes.
+  if (!doubtful.ids.every(id => context.partial.peers.get(replicaIdParts(id).name)?.isSilent === false)) return here
+  const all = merge(type, deltaOf(copy), sync.replica)
+  const state = withFieldsOf(type, all.state, copy.state, unite(fields, lacksOf(context, settings)))
+  return { ...here, copy: replicaOf(copy.id, { ...all, state }, emptyDeltaLog()), copied: undefined }
 }
 
 /** A copy of a peer that is here, and who is connected besides those that were before. */
@@ -213,12 +242,14 @@ interface Here extends Pick<Retake<AnyCrdt>, 'peer' | 'dropped' | 'fewer'> {
   readonly copy: Replica<AnyCrdt>
   readonly copied: Copied | undefined
   readonly peers: SyncView<AnyCrdt>['peers']
+  /** Pending changes that may hold fields which the copy lacks. */
+  readonly doubtful?: CausalContext
 }
 
 function replace(
   context: StepContext,
   settings: ClassSettings,
-  { peer, dropped, fewer, copy, copied, peers }: Here,
+  { peer, dropped, fewer, copy, copied, peers, doubtful = emptyContext() }: Here,
 ): void {
   const { of, type } = settings
   const { sync, givenUp: before } = context[of]
@@ -260,7 +291,7 @@ function replace(
     copy,
     pending,
     dropped: { ...dropped, rejected },
-    isPart: fewer !== undefined,
+    doubtful,
     lacks: lacksOf(context, settings),
     peer,
     isReachable: isThere,
