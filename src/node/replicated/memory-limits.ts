@@ -21,10 +21,10 @@ import type { StructState } from '../../types/struct'
 import type { DataClass } from '../node-message'
 import type { HeldLimits } from '../node-state'
 import type { StepContext } from '../part'
-import { versionOfPeer } from '../schema/state'
+import type { KnownVersion } from '../schema/state'
 import type { Room } from '../sync/decode-limit'
 import { bytesOf } from '../sync/item-size'
-import { fieldsAcross, placesOf } from '../sync/leaf-fields'
+import { carries, fieldsAcross, placesOf } from '../sync/leaf-fields'
 
 /** A change of one class of data. */
 export interface Growth {
@@ -55,7 +55,7 @@ export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefi
   const { type, before, after, delta, elsewhere } = growth
   const { state, seen } = after
   if (
-    countUnknown(type, delta) > 0 &&
+    carries(type, delta.state) &&
     countUnknown(type, after) > unknownFieldsMax &&
     countUnknown(type, after) > countUnknown(type, before)
   )
@@ -161,11 +161,10 @@ export function memoryFor(
   data: StepContext,
   of: DataClass,
   type: AnyCrdt,
-  from: string,
+  version: KnownVersion | undefined,
 ): { readonly elsewhere: number; readonly room: Room } {
   const others = elsewhere(data, of)
   const held = type.children.length + carriedIn(type, data[of].sync.replica.state as StructState).length
-  const version = versionOfPeer(data, from)
   const announced =
     version === data.schema?.own ? undefined : version?.description.fields.filter(field => field[2] === of)
   const ofFields = fieldBytesMax * Math.max(1, held, announced?.length ?? 0)

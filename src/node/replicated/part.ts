@@ -18,7 +18,7 @@ import { classes } from '../node-message'
 import type { Gained, Part, StepContext, Taken } from '../part'
 import type { Replicated } from '../rebase/rebase'
 import { refuseMovedFields } from '../schema/moved-fields'
-import { schemasOf, versionOfPeer } from '../schema/state'
+import { versionOfPeer } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
 import type { MachineName } from './class-data'
@@ -209,11 +209,12 @@ function receiveSync(
     return
   }
   const hasData = 'bytes' in message
-  const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type, from) : noMemory
+  const version = hasData || message.kind === 'hello' ? versionOfPeer(context, from) : undefined
+  const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type, version) : noMemory
   const time = hasData ? timeSpan(context.clock, context.moment) : undefined
   const { wallMs, monotonicMs, random } = context.moment
-  const schemas = hasData ? schemasOf(context, from) : undefined
-  const readsNames = message.kind === 'hello' && versionOfPeer(context, from) !== undefined
+  const schemas = version?.schemas ?? context.schema?.ofSilent
+  const readsNames = version !== undefined
   const told = {
     kind: 'message',
     from,

@@ -72,7 +72,8 @@ const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly 
   pathsIn(type, type.bottom, true).map(path => placeAlong(type, path)),
 )
 
-function carries(type: AnyCrdt, state: unknown): boolean {
+/** Returns true if a state has places that its type does not declare. */
+export function carries(type: AnyCrdt, state: unknown): boolean {
   if (state === type.bottom || !isStruct(type)) return false
   const parts = state as ProductState
   return parts.length > type.children.length || type.children.some(([, child], i) => carries(child, parts[i]))

@@ -65,12 +65,12 @@ export function syncMachine<T extends AnyCrdt>(
     extensions,
   }
   const context = contextAt<T>(all, false)
+  const unstarted = initial(context)
   // Of its state others see the view alone.
-  return {
-    initial: initial(context),
-    step: (state, event) =>
-      wake(context, state as SyncState<T>, step(context, state as SyncState<T>, event), event.monotonicMs),
-  }
+  const usual = (state: SyncView<T>, event: SyncEvent<T>): Next<T> => step(context, state as SyncState<T>, event)
+  const waking: typeof usual = (state, event) =>
+    wake(context, state as SyncState<T>, usual(state, event), event.monotonicMs)
+  return { initial: unstarted, step: isUnused(context, unstarted) ? waking : usual }
 }
 
 /** Returns the context for a step. The fields are written out, so that all contexts share a hidden class. */
