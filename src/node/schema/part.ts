@@ -10,7 +10,7 @@ import { champDelete, champGet, champSet, emptyChamp } from '../../core/collecti
 import type { Translator } from '../../types/versions/version-reader'
 import { schemasWith } from '../../types/versions/version-reader'
 import { persist, send } from '../effects'
-import type { Part, StepContext } from '../part'
+import type { MessageCodec, Part, StepContext } from '../part'
 import { numbersOf } from '../replicated/load'
 import { checked, opened, readFlag } from '../wire/blobs'
 import type { Description } from './description'
@@ -22,6 +22,20 @@ interface SchemaMessage {
   readonly text: string
   /** True if the sender does not know the receiver's version. */
   readonly isAsking: boolean
+}
+
+export const schemaCodec: MessageCodec<SchemaMessage> = {
+  write({ head }, { text, isAsking }) {
+    head.uint(Number(isAsking))
+    head.value(text)
+  },
+  read(from) {
+    const { head } = from
+    const [isAsking, text] = [readFlag(from), head.value()]
+    return typeof text === 'string' && text.length <= descriptionMax
+      ? { to: 'schema', text, isAsking }
+      : head.refuse('the description of a schema', text)
+  },
 }
 
 const recordMark = 0x73636865
@@ -81,19 +95,7 @@ export function schemaPart(
 
   return {
     name: 'schema',
-    codec: {
-      write({ head }, { text, isAsking }) {
-        head.uint(Number(isAsking))
-        head.value(text)
-      },
-      read(from) {
-        const { head } = from
-        const [isAsking, text] = [readFlag(from), head.value()]
-        return typeof text === 'string' && text.length <= descriptionMax
-          ? { to: 'schema', text, isAsking }
-          : head.refuse('the description of a schema', text)
-      },
-    },
+    codec: schemaCodec,
     start(context, { records, damaged }) {
       const numbers = numbersOf('schema/', [...records.keys(), ...damaged])
       const stored = numbers

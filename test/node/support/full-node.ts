@@ -27,6 +27,7 @@ import type { MembersMessage, ReplicatedMessage } from '../../../src/node/node-m
 import type * as states from '../../../src/node/node-state'
 import type { MessageCodec } from '../../../src/node/part'
 import { rebase } from '../../../src/node/rebase/rebase'
+import { schemaCodec } from '../../../src/node/schema/part'
 import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
 import * as wire from '../../../src/node/wire/wire'
@@ -97,7 +98,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
 }
 
 const byName = new Map<string, MessageCodec>(
-  Object.entries({ strong: strongCodec, quorum: quorumCodec, weak: weakCodec, age: ageCodec }),
+  Object.entries({ strong: strongCodec, quorum: quorumCodec, weak: weakCodec, age: ageCodec, schema: schemaCodec }),
 )
 const codecs: wire.Codecs = name => byName.get(name)
 
