@@ -137,6 +137,7 @@ export {
   movableList,
 } from './types/sequences/list/movable-list'
 export type { MarkRule, MarkRules } from './types/sequences/rich-text/mark-op'
+export { richDocument } from './types/sequences/rich-text/rich-document'
 export type { MarkValues, RichTextEdit } from './types/sequences/rich-text/rich-edit'
 export { type RichText, richText, usualMarks } from './types/sequences/rich-text/rich-text'
 export { type QuillInsert, quillOf, type RichSpan, type RichValue } from './types/sequences/rich-text/rich-view'

@@ -55,7 +55,7 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
 function needsNames({ tag, children }: AnyCrdt, depth = 0): boolean {
   return (
     depth > 4 ||
-    /^(struct$|richText|latticeRegister)/.test(tag) ||
+    /^(struct$|richText|richDocument|latticeRegister)/.test(tag) ||
     children.some(([, child]) => needsNames(child, depth + 1))
   )
 }

@@ -37,6 +37,7 @@ import { removeWinsSet } from '../remove-wins-set'
 import { resettableCounter } from '../resettable-counter'
 import { list } from '../sequences/list/list'
 import { movableList } from '../sequences/list/movable-list'
+import { richDocument } from '../sequences/rich-text/rich-document'
 import { richText } from '../sequences/rich-text/rich-text'
 import { text } from '../sequences/text/text'
 import { tree } from '../sequences/tree/tree'
@@ -60,7 +61,7 @@ export const commonLeaves: () => ReadonlyMap<string, AnyCrdt> = /* @__PURE__ */ 
     ...[pnCounter(), gCounter(), resettableCounter(), boundedCounter(), lwwMap(), mvMap(), presence()],
     ...[withoutDefault(lwwRegister(null)), withoutDefault(register(null)), mvRegister(), maxRegister(), minRegister()],
     ...[latticeRegister(maxLattice), latticeRegister(minLattice), latticeRegister(unionLattice())],
-    ...[text(), richText(), list(), movableList(), tree(), openStruct({})],
+    ...[text(), richText(), richDocument(), list(), movableList(), tree(), openStruct({})],
   ]
   return new Map(types.map(type => [shapeOf(type), type]))
 })

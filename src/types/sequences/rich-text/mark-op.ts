@@ -6,7 +6,7 @@
  * that tombstone must not go before all have seen that the operation is void. What takes a mark back is an operation as well.
  */
 import { type Dot, dotText, isCounter } from '../../../core/clock/dot'
-import type { ReplicaId } from '../../../core/clock/replica-id'
+import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
 import type { Reader, Writer } from '../../../core/codec/format'
 import type { Json } from '../../../core/codec/value'
 import { champEach } from '../../../core/collections/champ'
@@ -28,6 +28,17 @@ export interface MarkRules {
   readonly [name: string]: MarkRule
 }
 
+/** A rule as edits apply it. */
+export interface Rule extends MarkRule {
+  /** Every operation covers exactly one unit, so the mark never spreads. */
+  readonly isSingle?: boolean
+}
+
+/** Whether a value can be the name of a mark. */
+export function isMarkName(name: unknown): name is string {
+  return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)
+}
+
 /** Before or behind an element. */
 export interface Anchor extends Dot {
   readonly isAfter: boolean
@@ -43,14 +54,23 @@ export interface MarkOp {
   readonly end: Anchor | null
   /** The operation that it brings back, or goes on; for the end of one mark the operation that ends. */
   readonly of: Dot | null
+  /** Whether its author's rule lets it overlap. Readers follow this, not their own rules. */
+  readonly overlaps: boolean
 }
 
 /** The operations, each under the text of its dot. */
 export type MarkState = DotMap<string, DotFun<MarkOp>>
 
 /** Makes an operation; all are made here. */
-export function markOp(name: string, value: Json, start: Anchor | null, end: Anchor | null, of: Dot | null): MarkOp {
-  return { name, value, start, end, of }
+export function markOp(
+  name: string,
+  value: Json,
+  start: Anchor | null,
+  end: Anchor | null,
+  of: Dot | null,
+  overlaps = false,
+): MarkOp {
+  return { name, value, start, end, of, overlaps }
 }
 
 /** An anchor at an element. */
@@ -82,18 +102,35 @@ const shapes = { mark: 0, markOf: 1, unmark: 2, unmarkOf: 3, end: 4 } as const
 /** How an anchor is written. */
 const edges = { none: 0, before: 1, after: 2 } as const
 
-/** The dot store of operations: a part of a rich text, never a type by itself. */
-export function marksPart(rules: MarkRules): Crdt<MarkState, null, null, 'causal'> {
+/** How the name of an operation is written, and whether it overlaps. */
+export interface NameCodec {
+  write(writer: Writer, op: MarkOp): void
+  read(reader: Reader): readonly [name: string, overlaps: boolean]
+}
+
+/** Writes a name as its index among the declared ones. */
+export function listedNames(rules: MarkRules): NameCodec {
   const names = Object.keys(rules).sort()
-  const writeOp = ({ value }: DotEntry<MarkOp>, writer: Writer): void =>
-    writeMark(writer, value as MarkOp, names, rules)
+  return {
+    write: (writer, { name }) => writer.uint(names.indexOf(name)),
+    read(reader) {
+      const index = reader.uint()
+      const name = names[index] ?? reader.refuse(`a mark that this rich text names, one of ${names.join(', ')}`, index)
+      return [name, rules[name]?.overlaps === true]
+    },
+  }
+}
+
+/** The dot store of operations: a part of a rich text, never a type by itself. */
+export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal'> {
+  const writeOp = ({ value }: DotEntry<MarkOp>, writer: Writer): void => writeMark(writer, value as MarkOp, names)
   const child = dotFunType<MarkOp, null, null>({
     tag: 'mark',
     view: () => null,
     edit: () => null,
     stamped: true,
-    writeValue: (writer, op) => writeMark(writer, op, names, rules),
-    readValue: reader => readMark(reader, names, rules),
+    writeValue: (writer, op) => writeMark(writer, op, names),
+    readValue: reader => readMark(reader, names),
   })
   return {
     ...dotMapParts<string, typeof child>(child, isText),
@@ -111,7 +148,7 @@ export function marksPart(rules: MarkRules): Crdt<MarkState, null, null, 'causal
       writer.dots(entries, true, writeOp)
     },
     read(reader) {
-      const entries = readDotFun(reader, true, () => readMark(reader, names, rules))
+      const entries = readDotFun(reader, true, () => readMark(reader, names))
       return champFrom(
         entries.map(entry => dotText(entry)),
         entries.map(entry => [entry]),
@@ -120,12 +157,12 @@ export function marksPart(rules: MarkRules): Crdt<MarkState, null, null, 'causal
   }
 }
 
-function writeMark(writer: Writer, op: MarkOp, names: readonly string[], rules: MarkRules): void {
-  const { name, value, of } = op
-  const isEnd = value === null && rules[name]?.overlaps === true
+function writeMark(writer: Writer, op: MarkOp, names: NameCodec): void {
+  const { value, of } = op
+  const isEnd = value === null && op.overlaps
   const shape = isEnd ? shapes.end : (value === null ? shapes.unmark : shapes.mark) + (of === null ? 0 : 1)
   writer.beginTuple()
-  writer.uint(names.indexOf(name))
+  names.write(writer, op)
   writer.uint(shape)
   if (of !== null) writeDot(writer, of)
   if (shape !== shapes.end) for (const anchor of [op.start, op.end]) writeAnchor(writer, anchor)
@@ -133,22 +170,19 @@ function writeMark(writer: Writer, op: MarkOp, names: readonly string[], rules: 
   writer.end()
 }
 
-function readMark(reader: Reader, names: readonly string[], rules: MarkRules): MarkOp {
+function readMark(reader: Reader, names: NameCodec): MarkOp {
   return reader.tuple(() => {
-    const index = reader.uint()
-    if (index >= names.length) reader.refuse(`a mark that this rich text names, one of ${names.join(', ')}`, index)
-    const name = names[index] as string
+    const [name, overlaps] = names.read(reader)
     const shape = reader.uint()
-    const overlaps = rules[name]?.overlaps === true
     if (shape > shapes.end || (overlaps ? shape === shapes.unmark || shape === shapes.unmarkOf : shape === shapes.end))
       reader.refuse(`an operation that ${name} has`, shape)
     const of = shape === shapes.mark || shape === shapes.unmark ? null : readDot(reader)
-    if (shape === shapes.end) return markOp(name, null, null, null, of)
+    if (shape === shapes.end) return markOp(name, null, null, null, of, true)
     const start = readAnchor(reader)
     const end = readAnchor(reader)
     if (shape >= shapes.unmark) return markOp(name, null, start, end, of)
     const value = reader.value() as Json
-    return value === null ? reader.refuse('the value of a mark', null) : markOp(name, value, start, end, of)
+    return value === null ? reader.refuse('the value of a mark', null) : markOp(name, value, start, end, of, overlaps)
   })
 }
 

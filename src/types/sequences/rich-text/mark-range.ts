@@ -13,7 +13,7 @@ import { findRun } from '../run-index'
 import type { Span } from '../span'
 import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
 import type { TextState } from '../text/text'
-import { type Anchor, anchorAt, type MarkOp, type MarkRule, type MarkRules } from './mark-op'
+import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
 import { type AnchorRef, type MarkIndex, refsWithin } from './mark-walk'
 
 /** Where a range begins and ends. */
@@ -93,7 +93,7 @@ function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, ed
 // hangs on a tombstone never hangs on one that a compaction drops.
 
 /** The tombstone behind which text inserted at an index, not the first, belongs; undefined where it makes no difference. */
-export function edgeBefore(state: TextState, index: number, marks: MarkIndex, rules: MarkRules): Located | undefined {
+export function edgeBefore(state: TextState, index: number, marks: MarkIndex): Located | undefined {
   const path = pathIn(state.root, null)
   seekIndex(path, index - 1)
   const left = spanAt(path)
@@ -109,7 +109,7 @@ export function edgeBefore(state: TextState, index: number, marks: MarkIndex, ru
   for (const [ref, { run }] of found.reverse()) {
     const entry = marks.ops[ref.op] as DotEntry<MarkOp>
     const shown = ref.isStart ? right : neighbour
-    if (shown !== undefined && covers(state, entry, shown) && !isSuperseded(state, ref.op, marks, rules))
+    if (shown !== undefined && covers(state, entry, shown) && !isSuperseded(state, ref.op, marks))
       return { run, offset: ref.counter - run.start }
   }
   return undefined
@@ -134,12 +134,12 @@ export function elementBehind(state: TextState, index: number): Dot | undefined 
 }
 
 /** Whether a later operation of a name covers all that an operation does: then that one never counts again. O(m log n). */
-function isSuperseded(state: TextState, op: number, { ops }: MarkIndex, rules: MarkRules): boolean {
+function isSuperseded(state: TextState, op: number, { ops }: MarkIndex): boolean {
   const inner = (ops[op] as DotEntry<MarkOp>).value as MarkOp
-  if (rules[inner.name]?.overlaps === true) return false
+  if (inner.overlaps) return false
   return ops
     .slice(op + 1)
-    .some(({ value }) => value?.name === inner.name && isWithinRange(state, inner, value as MarkOp))
+    .some(({ value }) => value?.name === inner.name && !value.overlaps && isWithinRange(state, inner, value as MarkOp))
 }
 
 /** Moves a path to the next span, and gives it. */

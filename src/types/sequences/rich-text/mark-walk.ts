@@ -9,7 +9,7 @@ import type { ReplicaId } from '../../../core/clock/replica-id'
 import type { DotEntry } from '../../dot-fun'
 import type { Content, Span } from '../span'
 import { eachSpan, type Node } from '../span-tree'
-import { compareRanks, type MarkOp, type MarkRules, type MarkState, opsOf } from './mark-op'
+import { compareRanks, type MarkOp, type MarkState, opsOf } from './mark-op'
 
 /** An anchor of one operation. */
 export interface AnchorRef {
@@ -28,9 +28,9 @@ export interface MarkIndex {
 }
 
 /** The index of some operations: without those that are ended, and what ends them. O(m log m). */
-export function indexMarks(state: MarkState, rules: MarkRules): MarkIndex {
+export function indexMarks(state: MarkState): MarkIndex {
   const all = opsOf(state)
-  const isEnd = ({ value }: DotEntry<MarkOp>): boolean => value?.value === null && rules[value.name]?.overlaps === true
+  const isEnd = ({ value }: DotEntry<MarkOp>): boolean => value?.value === null && value.overlaps
   const ended = new Set(all.filter(isEnd).map(entry => dotText(entry.value?.of as Dot)))
   const ops = all.filter(entry => !isEnd(entry) && !ended.has(dotText(entry))).sort(compareRanks)
   const anchors = new Map<ReplicaId, AnchorRef[]>()

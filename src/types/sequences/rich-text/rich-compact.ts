@@ -11,7 +11,7 @@ import { champDelete } from '../../../core/collections/champ'
 import type { DotEntry } from '../../dot-fun'
 import { compactSequence } from '../compact'
 import type { TextState } from '../text/text'
-import { type MarkOp, type MarkRules, type MarkState, opsOf } from './mark-op'
+import { type MarkOp, type MarkState, opsOf } from './mark-op'
 import { type MarkIndex, placesOfMarks } from './mark-walk'
 import type { RichKind, RichTextState } from './rich-state'
 
@@ -27,14 +27,13 @@ function anchoredIn(marks: MarkState): Dot[] {
 }
 
 function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind: RichKind): MarkState {
-  const { rules } = kind
   const isStable = ({ id, counter }: Dot): boolean => hasSeen(horizon, id, counter)
-  const gone = endedMarks(marks, rules, isStable)
+  const gone = endedMarks(marks, isStable)
   const index = kind.indexOf(marks)
   const byName = new Map<string, number[]>()
   index.ops.forEach(({ value }, op) => {
     const name = value?.name as string
-    if (rules[name]?.overlaps !== true) byName.set(name, [...(byName.get(name) ?? []), op])
+    if (value?.overlaps !== true) byName.set(name, [...(byName.get(name) ?? []), op])
   })
   for (const ops of byName.values())
     for (const op of idleOps(text, index, ops, isStable)) gone.push(index.ops[op] as Dot)
@@ -42,8 +41,8 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind
 }
 
 /** Marks that are ended for all, and what ends a mark that is not there any more. */
-function endedMarks(marks: MarkState, rules: MarkRules, isStable: (dot: Dot) => boolean): Dot[] {
-  const ops = opsOf(marks).filter(({ value }) => rules[value?.name as string]?.overlaps === true)
+function endedMarks(marks: MarkState, isStable: (dot: Dot) => boolean): Dot[] {
+  const ops = opsOf(marks).filter(({ value }) => value?.overlaps === true)
   const ends = ops.filter(entry => entry.value?.value === null && isStable(entry))
   const ended = new Set(ends.map(({ value }) => dotText(value?.of as Dot)))
   const voids = ops.filter(entry => isStable(entry) && ended.has(dotText(entry)))

@@ -11,10 +11,10 @@ import { seekElement } from '../span-tree'
 import { insertDelta } from '../state'
 import { pairStart, setText, type TextEdit, type TextState, textEdit, viewText, wholeUnits } from '../text/text'
 import { wellFormed } from '../text/unicode'
-import { labelOf, type MarkOp, type MarkRule, type MarkState, markOp } from './mark-op'
+import { labelOf, type MarkOp, type MarkState, markOp, type Rule } from './mark-op'
 import { covers, edgeBefore, elementAt, isBeforeTombstone, type Located, locate, rangeOf } from './mark-range'
-import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
-import { marksFrom } from './rich-view'
+import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
+import { marksFrom, valueIn } from './rich-view'
 
 /** Marks for text that is inserted: by name a value, or null for none. */
 export interface MarkValues {
@@ -118,27 +118,32 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
   removeMark(id) {
     const { scope, kind } = this
     const { ops } = kind.indexOf(scope.read()[1])
-    for (const entry of ops) if (labelOf(entry) === id) endMark(scope, kind, entry)
+    for (const entry of ops) if (labelOf(entry) === id) endMark(scope, entry)
   },
 }
 
 /** Ends one mark that overlaps. */
-export function endMark(scope: Scope<RichTextState>, kind: RichKind, { id, counter, value }: DotEntry<MarkOp>): void {
-  const { name } = value as MarkOp
-  if (kind.rules[name]?.overlaps === true) writeOp(scope, markOp(name, null, null, null, { id, counter }))
+export function endMark(scope: Scope<RichTextState>, { id, counter, value }: DotEntry<MarkOp>): void {
+  const { name, overlaps } = value as MarkOp
+  if (overlaps) writeOp(scope, markOp(name, null, null, null, { id, counter }, true))
 }
 
 /** Writes an operation over a range of indices. */
 export function writeRange(
   scope: Scope<RichTextState>,
   [from, to]: readonly [number, number],
-  rule: MarkRule,
+  rule: Rule,
   name: string,
   value: Json,
   of: MarkOp['of'],
 ): DotEntry<MarkOp> {
-  const { start, end } = rangeOf(scope.peek()[0], from, to, rule, value === null)
-  return writeOp(scope, markOp(name, value, start, end, of))
+  const write = (first: number, last: number): DotEntry<MarkOp> => {
+    const { start, end } = rangeOf(scope.peek()[0], first, last, rule, value === null && !rule.isSingle)
+    return writeOp(scope, markOp(name, value, start, end, of, rule.overlaps))
+  }
+  if (!rule.isSingle) return write(from, to)
+  for (let at = from + 1; at < to; at++) write(at, at + 1)
+  return write(from, from + 1)
 }
 
 /** The tombstone behind which text at an index belongs, if marks make a difference. */
@@ -148,7 +153,7 @@ function edgeAt(scope: Scope<RichTextState>, kind: RichKind, index: number): Loc
     return undefined
   // Its operations are looked into and remembered, so nobody may change them in place.
   const state = scope.read()
-  return edgeBefore(state[0], index, kind.indexOf(state[1]), kind.rules)
+  return edgeBefore(state[0], index, kind.indexOf(state[1]))
 }
 
 function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Located, content: string): void {
@@ -163,10 +168,10 @@ function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Locat
 function markExactly({ scope, kind }: OpenRich, from: number, to: number, wanted: MarkValues): void {
   const [text, marks] = scope.read()
   const now = marksOver(text, marks, from, kind)
-  for (const name of Object.keys(kind.rules)) {
-    const rule = kind.rules[name] as MarkRule
-    const value = (Object.hasOwn(wanted, name) ? wanted[name] : null) ?? null
-    if (rule.overlaps === true ? value !== null : !valuesEqual(now[name] ?? null, value))
+  for (const name of Object.keys({ ...now, ...wanted }).sort()) {
+    const rule = ruleOf(kind, 'insert', name)
+    const value = valueIn(wanted, name)
+    if (rule.overlaps === true ? value !== null : !valuesEqual(valueIn(now, name), value))
       writeRange(scope, [from, to], rule, name, value, null)
   }
 }
@@ -179,7 +184,7 @@ function marksOver(text: TextState, marks: MarkState, index: number, kind: RichK
     found.ops.forEach((entry, op) => {
       if (covers(text, entry, element)) active.push(op)
     })
-  return marksFrom(active, found, kind.rules)
+  return marksFrom(active, found)
 }
 
 function checkMarks(kind: RichKind, marks: MarkValues): MarkValues {
@@ -188,9 +193,11 @@ function checkMarks(kind: RichKind, marks: MarkValues): MarkValues {
   return checked
 }
 
-function ruleOf({ rules }: RichKind, what: string, name: string): MarkRule {
-  if (!Object.hasOwn(rules, name)) throw wrong(what, `a mark out of ${Object.keys(rules).join(', ')}`, name)
-  return rules[name] as MarkRule
+function ruleOf(kind: RichKind, what: string, name: string): Rule {
+  const rule = ruleFor(kind, name)
+  if (rule !== undefined) return rule
+  const known = `a mark out of ${Object.keys(kind.rules).join(', ')}`
+  throw wrong(what, kind.isOpen ? 'a well-formed mark name other than __proto__' : known, name)
 }
 
 /** The range, pairs that it cuts included; null when it is empty. */

@@ -13,10 +13,9 @@ import { reconcileText } from '../text/text'
 import { labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
 import { eachStretch } from './mark-walk'
 import { richEdit, writeRange } from './rich-edit'
-import { type RichKind, type RichTextState, textScope } from './rich-state'
-import type { RichSpan, RichValue } from './rich-view'
+import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
+import { type Marks, type RichSpan, type RichValue, valueIn } from './rich-view'
 
-type Marks = Readonly<Record<string, Json>>
 /** From one index to another. */
 type Range = readonly [from: number, to: number]
 
@@ -46,15 +45,19 @@ export function reconcileRich(
   reconcileSets(scope, before, wanted, kind)
 }
 
-function readSpans(next: unknown, { rules }: RichKind): readonly RichSpan[] {
+function readSpans(next: unknown, kind: RichKind): readonly RichSpan[] {
+  const { rules } = kind
   if (!Array.isArray(next)) return refuse('a text, spans { text, marks }, or a view of them', next)
   return next.map((span: Partial<RichSpan> | null) => {
     const marks: unknown = span?.marks ?? {}
     if (typeof span?.text !== 'string' || !isPlainObject(marks)) return refuse('spans { text, marks }', span)
     const checked = checkValue(marks) as Marks
     for (const [name, value] of Object.entries(checked)) {
-      if (!Object.hasOwn(rules, name) && !(name in rules))
-        refuse(`only the marks ${Object.keys(rules).join(', ')}`, name)
+      if (ruleFor(kind, name) === undefined)
+        refuse(
+          kind.isOpen ? 'a mark name other than __proto__' : `only the marks ${Object.keys(rules).join(', ')}`,
+          name,
+        )
       if (rules[name]?.overlaps === true && value !== null && !isPlainObject(value))
         refuse(`the marks of ${name} as a record of values by id`, value)
     }
@@ -69,12 +72,14 @@ function reconcileValues(
   wanted: readonly RichSpan[],
   kind: RichKind,
 ): void {
-  for (const [name, rule] of Object.entries(kind.rules)) {
+  const names = new Set([...now, ...wanted].flatMap(span => Object.keys(span.marks)))
+  for (const name of [...names].sort()) {
+    const rule = ruleFor(kind, name) as MarkRule
     if (rule.overlaps === true) continue
     const edits: { from: number; to: number; readonly value: Json }[] = []
     eachPair(now, wanted, (ours, theirs, from, to) => {
-      const value = theirs[name] ?? null
-      if (valuesEqual(ours[name] ?? null, value)) return
+      const value = valueIn(theirs, name)
+      if (valuesEqual(valueIn(ours, name), value)) return
       const last = edits.at(-1)
       if (last !== undefined && last.to === from && valuesEqual(last.value, value)) last.to = to
       else edits.push({ from, to, value })
@@ -160,7 +165,7 @@ function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlappi
   const sets = new Map<string, { value: Json; ranges: Range[] }>()
   let at = 0
   for (const { text, marks } of spans) {
-    for (const [id, value] of Object.entries((marks[name] ?? {}) as Marks)) {
+    for (const [id, value] of Object.entries((valueIn(marks, name) ?? {}) as Marks)) {
       const set = sets.get(id) ?? { value, ranges: [] }
       const last = set.ranges.at(-1)
       if (last !== undefined && last[1] === at) set.ranges[set.ranges.length - 1] = [last[0], at + text.length]
@@ -189,8 +194,8 @@ export function whyRich([text, marks]: RichTextState, kind: RichKind): ReturnTyp
     const top = new Map<string, DotEntry<MarkOp>>()
     for (const op of active) {
       const entry = index.ops[op] as DotEntry<MarkOp>
-      const { name } = entry.value as MarkOp
-      if (kind.rules[name]?.overlaps === true) shown.add(entry)
+      const { name, overlaps } = entry.value as MarkOp
+      if (overlaps) shown.add(entry)
       else top.set(name, entry)
     }
     for (const entry of top.values()) shown.add(entry)

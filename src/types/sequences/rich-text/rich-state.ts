@@ -7,7 +7,7 @@ import type { Crdt, Scope } from '../../contract'
 import { type DotEntry, dotEntry } from '../../dot-fun'
 import { emptyState } from '../state'
 import type { TextState } from '../text/text'
-import type { MarkOp, MarkRules, MarkState } from './mark-op'
+import { isMarkName, type MarkOp, type MarkState, opsOf, type Rule } from './mark-op'
 import type { MarkIndex } from './mark-walk'
 
 /** What a rich text remembers; opaque. */
@@ -15,10 +15,26 @@ export type RichTextState = readonly [text: TextState, marks: MarkState]
 
 /** What the parts of one descriptor share. */
 export interface RichKind {
-  readonly rules: MarkRules
+  readonly rules: Readonly<Record<string, Rule>>
+  /** Whether names without a rule are accepted. */
+  readonly isOpen: boolean
   readonly marks: Crdt<MarkState, null, null, 'causal'>
   /** The index of operations that nobody changes in place: of `read`, not of `peek`. */
   indexOf(marks: MarkState): MarkIndex
+}
+
+/** The rule of a name; undefined if the name is not accepted. */
+export function ruleFor({ rules, isOpen }: RichKind, name: string): Rule | undefined {
+  return rules[name] ?? (isOpen && isMarkName(name) ? {} : undefined)
+}
+
+/** The kind with a rule for every name that some states use. */
+export function withNamesOf(kind: RichKind, ...states: readonly RichTextState[]): RichKind {
+  if (!kind.isOpen) return kind
+  const rules: Record<string, Rule> = Object.assign(Object.create(null), kind.rules)
+  for (const state of states)
+    for (const { value } of opsOf(state[1])) if (value) rules[value.name] ??= { overlaps: value.overlaps }
+  return { ...kind, rules }
 }
 
 /** The scope of the text, with what is edited in place handed on. */

@@ -3,22 +3,33 @@
  */
 import { InvariantError, show } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
-import { isWellFormed } from '../../../core/clock/replica-id'
 import type { Crdt } from '../../contract'
 import { productParts } from '../../product'
 import { text } from '../text/text'
-import { type MarkRules, type MarkState, marksPart } from './mark-op'
+import {
+  isMarkName,
+  listedNames,
+  type MarkRules,
+  type MarkState,
+  marksPart,
+  type NameCodec,
+  type Rule,
+} from './mark-op'
 import { indexMarks } from './mark-walk'
+import { type RichChange, richChanges } from './rich-changes'
 import { compactRich } from './rich-compact'
 import { type RichTextEdit, richEdit } from './rich-edit'
 import { reconcileRich, whyRich } from './rich-facets'
-import type { RichKind, RichTextState } from './rich-state'
+import { type RichKind, type RichTextState, withNamesOf } from './rich-state'
 import { inverseRich } from './rich-undo'
 import { type MarksOf, type RichValue, viewRich } from './rich-view'
 
 /** The descriptor type of {@link richText}. */
 export interface RichText<Rules extends MarkRules>
-  extends Crdt<RichTextState, RichValue<MarksOf<Rules>>, RichTextEdit<keyof Rules & string>, 'causal'> {}
+  extends Crdt<RichTextState, RichValue<MarksOf<Rules>>, RichTextEdit<keyof Rules & string>, 'causal'> {
+  /** @internal The steps that turn one state into another, in any relation. */
+  changes(older: RichTextState, newer: RichTextState): readonly RichChange[]
+}
 
 /**
  * The marks of {@link richText} without arguments: the buttons of a usual tool bar. What is typed at the end of a link is not
@@ -72,16 +83,32 @@ export const usualMarks = {
 export function richText<const Rules extends MarkRules = typeof usualMarks>(
   marks: Rules = usualMarks as MarkRules as Rules,
 ): RichText<Rules> {
-  const kind = kindOf(marks)
+  const rules = checkRules(marks)
+  const names = Object.keys(rules).map(name => (rules[name]?.overlaps === true ? `${name}*` : name))
+  return richType(`richText[${names.join(',')}]`, rules, listedNames(rules), false)
+}
+
+/** The descriptor of a rich text or a rich document. */
+export function richType<Rules extends MarkRules>(
+  tag: string,
+  rules: RichKind['rules'],
+  names: NameCodec,
+  isOpen: boolean,
+): RichText<Rules> {
+  const kind: RichKind = {
+    rules,
+    isOpen,
+    marks: marksPart(names),
+    indexOf: memoByIdentity((state: MarkState) => indexMarks(state)),
+  }
   const plain = text()
-  const names = Object.keys(kind.rules).map(name => (kind.rules[name]?.overlaps === true ? `${name}*` : name))
-  const view = memoByIdentity((state: RichTextState) => viewRich(state[0], kind.indexOf(state[1]), kind.rules))
+  const view = memoByIdentity((state: RichTextState) => viewRich(state[0], kind.indexOf(state[1])))
   return {
     ...(productParts([plain, kind.marks]) as unknown as Pick<
       RichText<MarkRules>,
       'bottom' | 'join' | 'clear' | 'since' | 'write' | 'read' | 'withoutHistory'
     >),
-    tag: `richText[${names.join(',')}]`,
+    tag,
     version: 1,
     kind: 'causal',
     children: [],
@@ -90,30 +117,29 @@ export function richText<const Rules extends MarkRules = typeof usualMarks>(
     compact: (state, horizon) => compactRich(state, horizon, kind),
     view: view as RichText<Rules>['view'],
     edit: scope => richEdit(scope, kind) as RichTextEdit<keyof Rules & string>,
+    changes: (older, newer) => richChanges(older, newer, view),
     facets: {
-      reconcile: (scope, next) => reconcileRich(scope, next, kind, view),
-      inverse: (scope, before, after, restored) => inverseRich(scope, before, after, restored, kind),
+      reconcile: (scope, next) => reconcileRich(scope, next, withNamesOf(kind, scope.read()), view),
+      inverse: (scope, before, after, restored) =>
+        inverseRich(scope, before, after, restored, withNamesOf(kind, before, scope.read())),
       why: state => whyRich(state, kind),
       part: (state, step) => (step === 'text' ? [plain, state[0]] : undefined),
     },
   }
 }
 
-function kindOf(marks: MarkRules): RichKind {
+/** Checks rules and fills in their defaults. */
+export function checkRules(marks: MarkRules): Record<string, Rule> {
   const names = Object.keys(marks).sort()
-  const rules: Record<string, MarkRules[string]> = Object.create(null)
+  const rules: Record<string, Rule> = Object.create(null)
   for (const name of names) {
     const { grows = 'end', overlaps = false } = marks[name] as MarkRules[string]
-    if (!isWellFormed(name) || name === '__proto__' || (grows !== 'end' && grows !== 'none'))
+    if (!isMarkName(name) || (grows !== 'end' && grows !== 'none'))
       throw new InvariantError(
         'argument',
         `A mark needs a well-formed name and "grows" of "end" or "none", got ${show([name, grows])}.`,
       )
     rules[name] = { grows: overlaps ? 'none' : grows, overlaps }
   }
-  return {
-    rules,
-    marks: marksPart(rules),
-    indexOf: memoByIdentity((state: MarkState) => indexMarks(state, rules)),
-  }
+  return rules
 }

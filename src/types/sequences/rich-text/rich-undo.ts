@@ -91,8 +91,7 @@ function endWritten(
   for (const entry of wrote) if (entry.value?.value !== null) stands.add(standing(ops, entry, restored))
   const labels = new Set(wrote.flatMap(entry => (entry.value?.of === null ? [dotText(entry)] : [])))
   for (const op of ops)
-    if (stands.has(op) || (labels.has(labelOf(op)) && champGet(before, dotText(op)) === undefined))
-      endMark(scope, kind, op)
+    if (stands.has(op) || (labels.has(labelOf(op)) && champGet(before, dotText(op)) === undefined)) endMark(scope, op)
 }
 
 function standing(ops: readonly Entry[], dot: Dot, restored: Restored): Entry | undefined {
@@ -219,6 +218,7 @@ function writeJob(scope: Scope<RichTextState>, { name, value, of, isSticky, from
   const [text, marks] = scope.read()
   const { ops } = kind.indexOf(marks)
   const rule = kind.rules[name] as MarkRule
+  if (kind.rules[name]?.isSingle) return void writeRange(scope, [from, to], rule, name, value, of)
   const hasSame = (index: number): boolean => {
     if (of === null || index < 0 || index >= text.root.visible) return false
     const element = locate(text, elementAt(text, index)) as Located
@@ -231,7 +231,7 @@ function writeJob(scope: Scope<RichTextState>, { name, value, of, isSticky, from
   // The first tombstone behind a letter stays as long as the letter does.
   const behind = end?.isAfter === true ? undefined : elementBehind(text, to - 1)
   const last = hasSame(to) ? anchorAt(elementAt(text, to), false) : behind === undefined ? end : anchorAt(behind, false)
-  writeOp(scope, markOp(name, value, first, last, of))
+  writeOp(scope, markOp(name, value, first, last, of, rule.overlaps))
 }
 
 /** Notes the value that a letter is to get, if it is another one than it has. */

@@ -29,11 +29,17 @@ export interface RichValue<Marks = Readonly<Record<string, Json>>> {
   readonly spans: readonly RichSpan<Marks>[]
 }
 
-type Marks = Readonly<Record<string, Json>>
+/** The marks of one unit by name. */
+export type Marks = Readonly<Record<string, Json>>
+
+/** The value of a mark, or null. Safe for names such as `constructor`. */
+export function valueIn(marks: Partial<Marks>, name: string): Json {
+  return Object.hasOwn(marks, name) ? (marks[name] ?? null) : null
+}
 
 /** The view. O(spans + anchors). */
-export function viewRich({ root }: TextState, index: MarkIndex, rules: MarkRules): RichValue {
-  const marksOf = marksReader(index, rules)
+export function viewRich({ root }: TextState, index: MarkIndex): RichValue {
+  const marksOf = marksReader(index)
   const texts: string[] = []
   const marks: Marks[] = []
   eachStretch(root, index, ({ isLive, content }, from, to, active) => {
@@ -66,13 +72,13 @@ function keepPairs(texts: string[]): void {
 }
 
 /** Gives the marks that some operations make: one object for equal ones. */
-function marksReader(index: MarkIndex, rules: MarkRules): (active: readonly number[]) => Marks {
+function marksReader(index: MarkIndex): (active: readonly number[]) => Marks {
   const known = new Map<string, Marks>()
   let last: readonly number[] | undefined
   let result: Marks
   return active => {
     if (active !== last) {
-      const fresh = marksFrom(active, index, rules)
+      const fresh = marksFrom(active, index)
       const text = JSON.stringify(fresh)
       result = known.get(text) ?? fresh
       known.set(text, result)
@@ -83,13 +89,13 @@ function marksReader(index: MarkIndex, rules: MarkRules): (active: readonly numb
 }
 
 /** The marks that some operations make together. */
-export function marksFrom(active: readonly number[], { ops }: MarkIndex, rules: MarkRules): Marks {
+export function marksFrom(active: readonly number[], { ops }: MarkIndex): Marks {
   const values = new Map<string, Json>()
   const sets = new Map<string, Map<string, Json>>()
   for (const i of active) {
     const entry = ops[i] as (typeof ops)[number]
-    const { name, value } = entry.value as MarkOp
-    if (rules[name]?.overlaps !== true) values.set(name, value)
+    const { name, value, overlaps } = entry.value as MarkOp
+    if (!overlaps) values.set(name, value)
     else sets.set(name, (sets.get(name) ?? new Map()).set(labelOf(entry), value))
   }
   for (const [name, set] of sets) values.set(name, sorted(set) as Json)
