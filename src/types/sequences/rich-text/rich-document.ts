@@ -6,7 +6,7 @@ import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
-const coded = ['block', 'embed', 'link', 'bold', 'italic', 'underline', 'strike', 'code']
+const coded: readonly string[] = ['block', 'embed', 'link', 'bold', 'italic', 'underline', 'strike', 'code']
 
 /** Twice the code, plus 1 if the mark overlaps. Code 0 is followed by the name. */
 const anyNames: NameCodec = {
