@@ -127,9 +127,30 @@ export const folders: Readonly<Record<string, Folder>> = {
     },
     impure: true,
   },
+  edit: {
+    holds: 'undo, cursors and the core of editor bindings, for stores',
+    mayImport: [...toGuarantees, 'store'],
+    impure: true,
+  },
+  'edit/bindings': {
+    holds: 'one entry point for each editor',
+    mayImport: [...toDeclarations, 'store', 'edit'],
+    packages: {
+      '@codemirror/state': 'edit/bindings',
+      '@codemirror/view': 'edit/bindings',
+      '@tiptap/core': 'edit/bindings',
+      lexical: 'edit/bindings',
+      'monaco-editor': 'edit/bindings',
+      'prosemirror-model': 'edit/bindings',
+      'prosemirror-state': 'edit/bindings',
+      'prosemirror-view': 'edit/bindings',
+      quill: 'edit/bindings',
+    },
+    impure: true,
+  },
   react: {
     holds: 'hooks',
-    mayImport: ['core/base', 'core/codec/value', 'store'],
+    mayImport: ['core/base', 'core/codec/value', 'store', 'edit', 'edit/bindings'],
     packages: { react: 'react' },
     impure: true,
   },
@@ -155,7 +176,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/schema.ts': [...toDeclarations, 'migrate'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
-    ['lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [
+    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [
       `${name}/index.ts`,
       folders[name]?.mayImport ?? [],
     ]),

@@ -107,7 +107,8 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
   }
 }
 
-const scopeOf: unique symbol = /* @__PURE__ */ Symbol('scope')
+/** The key under which the mutators of a record hold their scope. */
+export const scopeOf: unique symbol = /* @__PURE__ */ Symbol('scope')
 
 /** The maker of a struct's mutators: one prototype per descriptor, whose getters make a child's mutators when asked. */
 export function editOf(

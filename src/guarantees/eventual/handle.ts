@@ -35,6 +35,15 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
 /** Eventual and causal fields need only a handle: every node has their part. */
 export const localRuntime: Runtime = { handle: (context, field: LocalField) => handlesOf(field)(context) }
 
+/** A field of an open store. */
+export interface StoreField {
+  readonly context: StoreContext
+  readonly place: LocalField
+}
+
+/** The field behind each handle, for `meldkit/edit`. The key is its `subscribe`, which copies and proxies of the handle share. */
+export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new WeakMap()
+
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns what makes the handle of an eventual or causal datum in each store that has it. */
@@ -47,7 +56,11 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
     },
     {
       change: context => localChange(context, place),
-      subscribe: context => context.watchers.watch(localReader<T>(context, place)).subscribe,
+      subscribe(context) {
+        const { subscribe } = context.watchers.watch(localReader<T>(context, place))
+        storeFields.set(subscribe, { context, place })
+        return subscribe
+      },
       why:
         context =>
         (path: readonly Scalar[] = []): Explanation =>

@@ -1,0 +1,52 @@
+/**
+ * Reaches the state behind a handle. Nothing here is handed to applications.
+ */
+
+import { invariant, show } from '../core/base/error'
+import { type StoreField, storeFields } from '../guarantees/eventual/handle'
+import type { Path } from '../replica/places'
+import { type AnyCrdt, type Scope, shownType } from '../types/contract'
+import { reasonsOf } from '../types/reasons'
+import { isStruct } from '../types/shape'
+import { type StructState, scopeOf } from '../types/struct'
+
+/** Returns the field of a handle. `call` names the caller in the error. */
+export function fieldOf(call: string, handle: { readonly subscribe: object }): StoreField {
+  const field = storeFields.get(handle?.subscribe)
+  invariant(field !== undefined, 'argument', () => {
+    return `${call}: expected an eventual or causal field, such as store.note, got ${show(handle)}.`
+  })
+  return field
+}
+
+/** Returns the current state of the class that holds a field. */
+export function classState({ context, place }: StoreField): StructState {
+  return context.state()[place.of].sync.replica.state as StructState
+}
+
+/** Returns the scope of the class, given the mutators that `context.change` passes to its recipe. */
+export function classScope(edit: object): Scope<StructState> {
+  return Reflect.get(edit, scopeOf)
+}
+
+/** Returns the type and state at a path inside a field. A missing key or element counts as empty. */
+export function partAt({ context, place }: StoreField, state: StructState, path: Path): readonly [AnyCrdt, unknown] {
+  let part: readonly [AnyCrdt, unknown] = [context.plan.shown[place.of], state]
+  for (const step of [place.label, ...path]) {
+    const shown = shownType(part[0])
+    const found = reasonsOf(part[0]).part?.(part[1], step)
+    const type: AnyCrdt | undefined = found?.[0] ?? (isStruct(shown) ? undefined : shown.children[0]?.[1])
+    invariant(type !== undefined, 'argument', () => `${place.label}: the path ${show(path)} leads to nothing.`)
+    part = [type, found?.[1] ?? type.bottom]
+  }
+  return part
+}
+
+/** Returns the mutators at a path inside a field, given those of its class. */
+export function editAt({ place }: StoreField, edit: object, path: Path): object {
+  return [place.label, ...path].reduce<object>(
+    (outer, step) =>
+      scopeOf in outer ? Reflect.get(outer, step as string) : (outer as { at(step: unknown): object }).at(step),
+    edit,
+  )
+}
