@@ -51,6 +51,8 @@ export interface StoreContext {
   readonly isWaitedFor: boolean
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
+  /** Set by the first undo history. Called after each local change, before any listener. */
+  onChange?: (before: NodeState, operation: OperationId) => void
 }
 
 /** Receives the answers of the node. */
@@ -91,6 +93,7 @@ class OpenContext implements OwnedContext {
   private readonly supervisor: ContextOptions['supervisor']
   readonly isWaitedFor: boolean
   questions: ReplyListener | undefined = undefined
+  declare onChange?: NonNullable<StoreContext['onChange']>
   private isClosed = false
 
   constructor(parts: ContextOptions) {
@@ -131,7 +134,10 @@ class OpenContext implements OwnedContext {
     const guarded = guard(this.rights.guarded(recipe))
     const now = this.clock.wallMs()
     const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now }
-    const operation = operationOf(this.supervisor.current().shell.request(request, now), guarded.thrown())
+    const { shell } = this.supervisor.current()
+    const before = shell.state()
+    const operation = operationOf(shell.request(request, now), guarded.thrown())
+    if (operation !== undefined) this.onChange?.(before, operation)
     this.watchers.tellSync()
     return operation
   }
