@@ -7,6 +7,8 @@ export const entries = {
   'meldkit/check': 'src/lab/check/index.ts',
   'meldkit/clocks': 'src/entries/clocks.ts',
   'meldkit/collections': 'src/entries/collections.ts',
+  'meldkit/edit': 'src/edit/index.ts',
+  'meldkit/editor/textarea': 'src/edit/bindings/textarea.ts',
   'meldkit/engine/etcd': 'src/adapters/engine/etcd.ts',
   'meldkit/engine/memcached': 'src/adapters/engine/memcached.ts',
   'meldkit/engine/memory': 'src/adapters/engine/memory.ts',

@@ -15,9 +15,11 @@ import type { AnyCrdt, Value } from '../types/contract'
 import { shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
+import { changeInScope } from './change'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
 import { type CollectionChange, compareCollections } from './draft-changes'
-import { reconcileBy } from './reconcile'
+import type { ReconcileHints } from './reconcile'
+import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
 
 /**
@@ -82,13 +84,27 @@ export function draft<T extends AnyCrdt>(
   recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  const before: unknown = type.view(replica.state)
+  let done: readonly [Replica<T>, Delta<T>] = [replica, emptyDelta(type)]
+  draftView(type, type.view(replica.state), recipe, (next, hints) => {
+    done = changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options)
+    return type.view(done[0].state)
+  })
+  return done
+}
+
+/** Runs a recipe on a draft of a view. If it changes anything, `write` gets the result and returns the new view. */
+export function draftView(
+  type: AnyCrdt,
+  before: unknown,
+  recipe: (draft: never) => unknown,
+  write: (next: unknown, hints: ReconcileHints) => unknown,
+): void {
   const base = draftBase(type, before)
   const copied: Path[] = []
   const links: Link[] = []
   let linkCopies: Linker | undefined
   const next = immerOf(Immer).produce(base, (part: unknown) => {
-    const result = recipe(part as Draftable<Value<T>>) as { then?: unknown } | undefined
+    const result = recipe(part as never) as { then?: unknown } | undefined
     if (typeof result?.then === 'function')
       throw new InvariantError(
         'argument',
@@ -101,7 +117,7 @@ export function draft<T extends AnyCrdt>(
     if (mayCarry(type)) linkCopies = linkerOf(result ?? part, new Set())
     return result
   })
-  if (next === base) return [replica, emptyDelta(type)]
+  if (next === base) return
   linkCopies?.(next)
   const changes = new Map<object, CollectionChange>()
   const changed = (now: object, wanted: object): CollectionChange['keys'] | undefined => {
@@ -117,10 +133,8 @@ export function draft<T extends AnyCrdt>(
     const known = new Map(((standIn(now) as readonly unknown[] | undefined) ?? now).map((item, i) => [item, now[i]]))
     return wanted.map(item => (typeof item === 'object' ? known.get(edited.get(item) ?? item) : undefined))
   }
-  const done = reconcileBy(type, replica, next, options, () => undefined, { changed, origins })
-  const after: unknown = type.view(done[0].state)
+  const after = write(next, { changed, origins })
   for (const path of copied) moveAlong(partAt(type, before, path), partAt(type, after, path), at(next, path), changes)
-  return done
 }
 
 type Path = readonly string[]

@@ -81,7 +81,11 @@ export function cursorAt<T extends AnyCrdt>(
   index: number,
   { side = 'after', path = [] }: CursorOptions = {},
 ): Cursor {
-  const state = sequenceIn(type, version, path, false)
+  return checkedCursor(sequenceIn(type, version, path, false), index, side)
+}
+
+/** Returns the cursor at an index that an application has passed. */
+export function checkedCursor(state: SequenceState, index: number, side: Cursor['side']): Cursor {
   if (!Number.isInteger(index) || index < 0 || index > state.root.visible)
     throw new InvariantError(
       'argument',
@@ -130,7 +134,7 @@ function sequenceIn<T extends AnyCrdt>(type: T, version: Delta<T>, path: Path, i
   return part[1] as SequenceState<string>
 }
 
-function notThere(isText: boolean, path: Path, what: string): InvariantError {
+export function notThere(isText: boolean, path: Path, what: string): InvariantError {
   const expected = isText ? 'a text' : 'a text or a list'
   return new InvariantError('argument', `Expected the path to ${expected}, got ${show(path)}, which leads to ${what}.`)
 }

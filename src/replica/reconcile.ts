@@ -1,8 +1,9 @@
 /**
  * The verb that assigns: a plain next value becomes the edits that lead to it.
  */
+
 import { named, pathText } from '../core/base/error'
-import type { AnyCrdt, KeyOf } from '../types/contract'
+import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import type { Delta, Replica } from './replica'
@@ -52,26 +53,36 @@ export function reconcile<T extends AnyCrdt>(
   next: unknown,
   options: ReconcileOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  const { key } = options
-  if (typeof key === 'function') return reconcileBy(type, replica, next, options, item => key(item))
-  // Arrays in which no field is named have no keys, and are refused.
-  const read = (item: unknown) => (key === undefined ? undefined : (item as Record<string, unknown> | null)?.[key])
-  return reconcileBy(type, replica, next, options, read, key === undefined ? {} : { field: key })
+  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, options), options)
 }
 
-/** The same with what else is known of the next value. */
-export function reconcileBy<T extends AnyCrdt>(
-  type: T,
-  replica: Replica<T>,
+/** What is known about a next value. */
+export type ReconcileHints = Pick<ReconcileOptions, 'key'> & Pick<KeyOf, 'changed' | 'origins'>
+
+/** Reconciles within a change. */
+export function reconcileIn(
+  type: AnyCrdt,
+  scope: Scope<unknown>,
   next: unknown,
-  options: ChangeOptions,
-  read: (item: unknown) => unknown,
-  known: Pick<KeyOf, 'field' | 'changed' | 'origins'> = {},
-): readonly [Replica<T>, Delta<T>] {
+  { key, changed, origins }: ReconcileHints,
+): void {
   const path: (string | number)[] = []
-  const keyOf: KeyOf = Object.assign((item: unknown) => read(item), known, { path })
-  return named(
+  // Arrays in which no field is named have no keys, and are refused.
+  const read = (item: unknown): unknown =>
+    typeof key === 'function'
+      ? key(item)
+      : key === undefined
+        ? undefined
+        : (item as Record<string, unknown> | null)?.[key]
+  const keyOf: KeyOf = Object.assign(
+    read,
+    changed && { changed },
+    origins && { origins },
+    typeof key === 'string' && { field: key },
+    { path },
+  )
+  named(
     () => (path.length === 0 ? '' : `At ${pathText(path)}`),
-    () => changeInScope(type, replica, scope => facetsOf(type).reconcile(scope, next, keyOf), options),
+    () => facetsOf(type).reconcile(scope, next, keyOf),
   )
 }

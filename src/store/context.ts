@@ -35,6 +35,7 @@ export interface StoreContext {
   readonly self: () => string
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
   readonly assertOpen: () => void
+  readonly isClosed: boolean
   /** Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. */
   readonly change: (of: DataClass, recipe: (edit: never) => unknown) => OperationId | undefined
   /** Makes a request that a part answers in the same step. Throws if it fails. */
@@ -94,7 +95,7 @@ class OpenContext implements OwnedContext {
   readonly isWaitedFor: boolean
   questions: ReplyListener | undefined = undefined
   declare onChange?: NonNullable<StoreContext['onChange']>
-  private isClosed = false
+  isClosed = false
 
   constructor(parts: ContextOptions) {
     this.plan = parts.plan

@@ -21,13 +21,14 @@ import type { DotWithStamp, Writer } from '../../core/codec/format'
 import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
+import { changeInScope } from '../../replica/change'
 import { makeGroup, undoHistory } from '../../replica/history'
 import { merge } from '../../replica/merge'
-import { reconcileBy } from '../../replica/reconcile'
+import { reconcileIn } from '../../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { undo } from '../../replica/undo'
 import { carriedIn } from '../../types/carried'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Scope } from '../../types/contract'
 import { isStruct } from '../../types/shape'
 import type { StructState } from '../../types/struct'
 import { withSource } from '../../types/view-source'
@@ -284,16 +285,10 @@ function changed(
       )
   }
   try {
-    const [after, delta] = reconcileBy(
-      type,
-      replica,
-      changedView(type, replica.state, state),
-      { now: nowMs },
-      () => undefined,
-      {
-        changed: (_, wanted) => keys.get(wanted),
-      },
-    )
+    const next = changedView(type, replica.state, state)
+    const write = (scope: Scope<unknown>): void =>
+      reconcileIn(type, scope, next, { changed: (_, wanted) => keys.get(wanted) })
+    const [after, delta] = changeInScope(type, replica, write, { now: nowMs })
     return { replica: after, delta }
   } catch (error) {
     if (error instanceof InvariantError) return undefined

@@ -272,7 +272,7 @@ export function cutsPair(state: TextState, index: number): boolean {
 }
 
 /** The UTF-16 unit at an index. O(log n). */
-function unitIn(root: Node<string>, index: number): number {
+export function unitIn(root: Node<string>, index: number): number {
   const path = pathIn(root, null)
   seekIndex(path, index)
   return (spanAt(path).content as string).charCodeAt(path.within)

@@ -1,0 +1,54 @@
+/**
+ * The browser events that mean the same in every editor: composition, undo and redo.
+ */
+
+import type { Editable } from '../adapter'
+
+/** Adds listeners that run before those of the editor. Returns a function that removes them. */
+export function listen(
+  target: EventTarget,
+  listeners: { readonly [Name in keyof HTMLElementEventMap]?: (event: HTMLElementEventMap[Name]) => void },
+): () => void {
+  const entries = Object.entries(listeners) as [string, EventListener][]
+  for (const [name, listener] of entries) target.addEventListener(name, listener, true)
+  return () => {
+    for (const [name, listener] of entries) target.removeEventListener(name, listener, true)
+  }
+}
+
+/** Returns what an input event asks of the history, if anything. */
+export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | undefined {
+  return inputType === 'historyUndo' ? 'undo' : inputType === 'historyRedo' ? 'redo' : undefined
+}
+
+/** Reports compositions in an element, and takes over undo by keyboard and menu. Returns an unsubscribe function. */
+export function forwardEvents(element: HTMLElement, core: Editable): () => void {
+  let timer: ReturnType<typeof setTimeout> | undefined
+  // Browsers and editors report the last edit of a word after `compositionend`.
+  const endSoon = (): void => {
+    clearTimeout(timer)
+    timer = setTimeout(() => core.compose(false))
+  }
+  const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
+    if (!command) return
+    event.preventDefault()
+    event.stopImmediatePropagation()
+    core.compose(false)
+    core[command]()
+  }
+  return listen(element, {
+    compositionstart() {
+      clearTimeout(timer)
+      core.compose(true)
+    },
+    compositionend: endSoon,
+    blur: endSoon,
+    beforeinput: event => run(event, historyCommand(event)),
+    keydown(event) {
+      if (event.isComposing || event.altKey || !(event.ctrlKey || event.metaKey)) return
+      // Layouts without Latin letters have their shortcuts on the keys of the US layout.
+      const key = (event.key > '~' ? event.code.slice(3) : event.key).toLowerCase()
+      if (key === 'z' || (key === 'y' && event.ctrlKey)) run(event, key === 'z' && !event.shiftKey ? 'undo' : 'redo')
+    },
+  })
+}

@@ -1,0 +1,107 @@
+/**
+ * Binds a `textarea` or an `input` to a text in a store.
+ *
+ * @packageDocumentation
+ */
+
+import { invariant } from '../../core/base/error'
+import { isLow } from '../../types/sequences/text/unicode'
+import type { Binding, BindingOptions, EditorUpdate, TextHandle } from '../adapter'
+import { applied, type Changes, newLength, oldLength } from '../changes'
+import { editable } from '../editable'
+import { forwardEvents, historyCommand, listen } from './dom-events'
+
+/**
+ * Keeps a `textarea` or an `input` in sync with a text: `bindTextarea(store.note, element)`.
+ *
+ * @throws InvariantError `argument` if the element has no selection, like `<input type="number">`, or the field has no text.
+ */
+export function bindTextarea(
+  handle: TextHandle,
+  element: HTMLTextAreaElement | HTMLInputElement,
+  options: BindingOptions = {},
+): Binding {
+  invariant(typeof element?.selectionStart === 'number', 'argument', () => {
+    return 'bindTextarea: expected a textarea, or an input of type text.'
+  })
+  const core = editable(handle, { show, flush: report }, options)
+  const overlay = options.carets && import('./textarea-carets').then(({ caretMirror }) => caretMirror(element))
+  // An input drops line feeds, which would shift all positions.
+  const fitted = (text: string): string => (element.type === 'textarea' ? text : text.replaceAll('\n', ' '))
+  let value = fitted(applied('', core.content))
+  let lastStart = 0
+  let isLocked = false
+  element.value = value
+
+  function lock(isReadOnly: boolean): void {
+    // An element that the application made read-only stays so.
+    if (isLocked || !element.readOnly) element.readOnly = isLocked = isReadOnly
+  }
+
+  function report(): void {
+    const [before, start, end] = [value, element.selectionStart as number, element.selectionEnd as number]
+    value = element.value
+    if (value !== before) core.edit(replacement(before, value, lastStart, end))
+    lastStart = start
+    const range =
+      element.selectionDirection === 'backward' ? { anchor: end, head: start } : { anchor: start, head: end }
+    core.select(range, element.matches(':focus'))
+  }
+
+  function show({ changes, selection, carets, isReadOnly }: EditorUpdate): void {
+    let at = 0
+    for (const step of changes) {
+      if (!('retain' in step))
+        element.setRangeText('insert' in step ? fitted(step.insert) : '', at, at + oldLength(step))
+      at += newLength(step)
+    }
+    value = element.value
+    if (selection) {
+      const { anchor, head } = selection
+      lastStart = Math.min(anchor, head)
+      element.setSelectionRange(lastStart, Math.max(anchor, head), head < anchor ? 'backward' : 'forward')
+    }
+    lock(isReadOnly)
+    void overlay?.then(mirror => mirror.draw(carets))
+  }
+
+  const stops = [
+    core.destroy,
+    forwardEvents(element, core),
+    listen(element, {
+      beforeinput: report,
+      focus: report,
+      blur: report,
+      selectionchange: report,
+      input(event) {
+        // `execCommand` runs the browser's own undo without asking.
+        const command = historyCommand(event as InputEvent)
+        if (!command) return report()
+        element.value = value
+        core[command]()
+      },
+    }),
+  ]
+  return {
+    undo: core.undo,
+    redo: core.redo,
+    destroy() {
+      for (const stop of stops) stop()
+      lock(false)
+      void overlay?.then(mirror => mirror.remove())
+    },
+  }
+}
+
+/** Where letters repeat, the selection tells which are new: an edit starts at the old selection, and ends at the new caret. */
+function replacement(before: string, after: string, start: number, caret: number): Changes {
+  const shorter = Math.min(before.length, after.length)
+  let tail = before.endsWith(after.slice(caret)) ? after.length - caret : 0
+  let head = Math.min(start, shorter - tail)
+  if (before.slice(0, head) !== after.slice(0, head)) head = 0
+  while (head + tail < shorter && before[head] === after[head]) head++
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail++
+  if (head > 0 && isLow(before.charCodeAt(head))) head--
+  if (isLow(after.charCodeAt(after.length - tail))) tail--
+  return [{ retain: head }, { delete: before.length - tail - head }, { insert: after.slice(head, after.length - tail) }]
+}

@@ -1,0 +1,79 @@
+/**
+ * The carets of other users. They are weak data, so each disappears with its tab.
+ */
+
+import { hashKey } from '../core/collections/key'
+import type { WeakHandle } from '../guarantees/weak/handle'
+import { type Presence, presence } from '../types/presence'
+import type { Cursor } from '../types/sequences/cursor'
+
+/** A selection in UTF-16 units. `head` is the end that moves. */
+export interface TextSelection {
+  readonly anchor: number
+  readonly head: number
+}
+
+/** A selection that stays with its characters. `text` names the field and path. */
+export type StableSelection = { readonly text: string; readonly anchor: Cursor; readonly head: Cursor }
+
+/** The label of a caret. Without `color`, such as `#b42318`, each store gets one. */
+export type CaretUser = { readonly name?: string; readonly color?: string }
+
+/** What a store publishes about its focused editor. */
+export type Caret = StableSelection & CaretUser
+
+/** The caret of another user, ready to draw. `name` is untrusted text; `color` is safe in a style. */
+export interface ShownCaret extends TextSelection, Required<CaretUser> {
+  /** The name of the user's store. */
+  readonly id: string
+}
+
+/** A field declared as `weak(carets())`. */
+export type CaretsHandle = WeakHandle<Presence<Caret>>
+
+/**
+ * The type of a weak field that holds the carets of all editors in a store.
+ *
+ * @example
+ * ```ts
+ * import { causal, text, weak } from 'meldkit'
+ * import { carets } from 'meldkit/edit'
+ *
+ * const schema = { note: causal(text()), carets: weak(carets()) }
+ * schema.carets.guarantee // => 'weak'
+ * ```
+ */
+export function carets(): Presence<Caret> {
+  return presence<Caret>()
+}
+
+/** Returns a function that reads the carets of others. `locate` returns undefined for a selection outside of the shown text. */
+export function caretReader(
+  handle: CaretsHandle | undefined,
+  text: string,
+  locate: (selection: StableSelection | undefined) => TextSelection | undefined,
+): (self: string) => readonly ShownCaret[] {
+  let located = new Map<string, Caret>()
+  return self => {
+    const before = located
+    located = new Map()
+    return [...(handle?.value ?? [])].flatMap(([id, latest]) => {
+      if (id === self || latest?.text !== text) return []
+      // A caret may arrive before its text.
+      for (const caret of [latest, before.get(id)]) {
+        const found = locate(caret)
+        if (!caret || !found) continue
+        located.set(id, caret)
+        const { name, color } = caret
+        const isColor = typeof color === 'string' && /^(#?\w+|(rgb|hsl|oklch)a?\([\w\s.,%/]+\))$/.test(color)
+        return {
+          ...found,
+          id,
+          name: typeof name === 'string' ? name : '',
+          color: isColor ? color : `hsl(${(hashKey(id, 0) >>> 0) % 360} 70% 35%)`,
+        }
+      }
+      return []
+    })
+  }
+}

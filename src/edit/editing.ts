@@ -1,0 +1,167 @@
+/**
+ * The editing features of a handle. They are added on request, so that other applications do not ship them.
+ */
+
+import { invariant, named, show } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import type { LocalHandle } from '../guarantees/eventual/handle'
+import type { Draftable, DraftResult } from '../replica/draft'
+import { draftView } from '../replica/draft'
+import type { CursorOptions, Path } from '../replica/places'
+import { checkedCursor, notThere } from '../replica/places'
+import type { ReconcileHints, ReconcileOptions } from '../replica/reconcile'
+import { reconcileIn } from '../replica/reconcile'
+import { checkFunction } from '../store/context'
+import type { Receipt } from '../store/receipt'
+import { receiptFor } from '../store/receipts'
+import type { AnyCrdt, Value } from '../types/contract'
+import { fieldView } from '../types/contract'
+import { partScope } from '../types/product'
+import { type Cursor, indexOf } from '../types/sequences/cursor'
+import type { RichTextEdit } from '../types/sequences/rich-text/rich-edit'
+import type { TextState } from '../types/sequences/text/text'
+import { type Changes, checkChanges, transformed } from './changes'
+import { type Difference, differences } from './differences'
+import { classScope, classState, editAt, fieldOf, partAt } from './field'
+import type { FieldVersion } from './field-version'
+import { fieldVersion, loadVersion, stateOfVersion } from './field-version'
+import { marksOf, writeMarks } from './rich-model'
+import { hasMarks, isText, plainModel, textOf } from './text-model'
+
+/** Names a text or list, and the version in which positions count. */
+export interface PositionOptions {
+  /** Leads to a text or list inside the field. */
+  readonly path?: Path
+  /** The version that the user sees. The current one if left out. */
+  readonly version?: FieldVersion
+}
+
+/** A handle with versions, cursors and drafts. */
+export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
+  /** The current version; the same reference until the field changes. */
+  readonly version: FieldVersion<Value<T>>
+  /** Resolves to the version that `version.save()` has saved. */
+  readonly loadVersion: (bytes: Uint8Array) => Promise<FieldVersion<Value<T>>>
+  /** Returns the steps that turn the text or rich text of a version into the current one. */
+  readonly changesSince: (version: FieldVersion, options?: Pick<PositionOptions, 'path'>) => Changes
+  /** Returns the fields, keys and list elements that differ from a version. */
+  readonly differencesSince: (version: FieldVersion) => readonly Difference[]
+  /** Edits a text or rich text. With `version`, the steps count in that version, and later changes stay. */
+  readonly edit: (changes: Changes, options?: PositionOptions) => Receipt
+  /** Returns a stable position in a text or list, as plain JSON. */
+  readonly cursorAt: (index: number, options?: PositionOptions & CursorOptions) => Cursor
+  /** Returns the index of a cursor, or undefined if its element has not arrived. */
+  readonly indexOfCursor: (cursor: Cursor, options?: PositionOptions) => number | undefined
+  /** Edits the value as plain mutable data. */
+  readonly draft: (recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>) => Receipt
+  /** Edits what differs from `next`. `reconcile(version.value)` restores a version. */
+  readonly reconcile: (next: unknown, options?: Pick<ReconcileOptions, 'key'>) => Receipt
+}
+
+/**
+ * Adds versions, cursors and drafts to the handle of an eventual or causal field.
+ *
+ * @example
+ * ```ts
+ * import { causal, text } from 'meldkit'
+ * import { editing } from 'meldkit/edit'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ note: causal(text()) })
+ * const note = editing(store.note)
+ * const empty = note.version
+ * note.reconcile('tea')
+ * note.changesSince(empty) // => [{ insert: 'tea' }]
+ * await store.close()
+ * ```
+ */
+export function editing<T extends AnyCrdt>(handle: LocalHandle<T>): EditingHandle<T> {
+  fieldOf('editing', handle)
+  return editingOf(handle) as EditingHandle<T>
+}
+
+const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>): EditingHandle<AnyCrdt> => {
+  const field = fieldOf('editing', handle)
+  const { context, place } = field
+  let last: FieldVersion | undefined
+  const partIn = ({ path = [], version }: PositionOptions): readonly [AnyCrdt, unknown] =>
+    partAt(field, version === undefined ? classState(field) : stateOfVersion(field, version), path)
+
+  function sequenceIn(options: PositionOptions, isTextOnly = false): TextState {
+    const [type, state] = partIn(options)
+    if (isText(type) || (type.tag === 'list' && !isTextOnly)) return textOf(state)
+    throw notThere(isTextOnly, options.path ?? [], `a ${type.tag}`)
+  }
+
+  function changesSince(options: PositionOptions): Changes {
+    sequenceIn(options, true)
+    const [type, older] = partIn(options)
+    return (hasMarks(type) ? type : plainModel).changes(older, partIn({ path: options.path ?? [] })[1])
+  }
+
+  function change(recipe: (edit: object) => void): Receipt {
+    context.rights.check([place.label])
+    return receiptFor(context, context.change(place.of, recipe))
+  }
+
+  const reconcileField = (edit: object, next: unknown, hints: ReconcileHints): void => {
+    const scope = classScope(edit)
+    const [type] = partAt(field, scope.read(), [])
+    named(
+      () => place.label,
+      () => reconcileIn(type, partScope(scope, context.plan[place.of].bottom, place.at), next, hints),
+    )
+  }
+
+  return Object.freeze<EditingHandle<AnyCrdt>>({
+    ...handle,
+    get value() {
+      return handle.value
+    },
+    get version() {
+      if (last === undefined || partIn({ version: last })[1] !== partIn({})[1])
+        last = fieldVersion(field, context.state()[place.of].sync.replica)
+      return last
+    },
+    loadVersion: bytes => loadVersion(field, bytes),
+    changesSince(version, options) {
+      stateOfVersion(field, version)
+      return changesSince({ ...options, version })
+    },
+    differencesSince(version) {
+      stateOfVersion(field, version)
+      return differences(version.value, handle.value)
+    },
+    edit(steps, options = {}) {
+      const { path = [] } = options
+      checkChanges(place.label, steps, sequenceIn(options, true).root.visible)
+      const changes = transformed(steps, changesSince(options), true)
+      return change(edit => {
+        const text = editAt(field, edit, path) as RichTextEdit
+        plainModel.write(text, changes, () => partAt(field, classScope(edit).read(), path)[1])
+        const names = changes.flatMap(step => Object.keys(marksOf(step)))
+        const isMarked = hasMarks(partIn(options)[0])
+          ? writeMarks(text, changes, name => names.includes(name))
+          : names.length === 0
+        invariant(isMarked, 'argument', () => `${place.label}: this text cannot hold the marks ${show(names)}.`)
+      })
+    },
+    cursorAt: (index, options = {}) => checkedCursor(sequenceIn(options), index, options.side ?? 'after'),
+    indexOfCursor: (cursor, options = {}) => indexOf(sequenceIn(options), cursor),
+    draft(recipe) {
+      checkFunction(`${place.label}.draft`, recipe)
+      let receipt: Receipt | undefined
+      draftView(place.type, handle.value, recipe, (next, hints) => {
+        let after: unknown
+        receipt = change(edit => {
+          reconcileField(edit, next, hints)
+          // Listeners may change the field again before `change` returns.
+          after = fieldView(context.plan[place.of], classScope(edit).read(), place.at)
+        })
+        return after
+      })
+      return receipt ?? change(() => {})
+    },
+    reconcile: (next, options = {}) => change(edit => reconcileField(edit, next, options)),
+  })
+})

@@ -1,0 +1,66 @@
+/**
+ * Versions of a field: values that an application can keep, compare and save. Their states stay private.
+ */
+
+import { invariant } from '../core/base/error'
+import type { StoreField } from '../guarantees/eventual/handle'
+import { encode } from '../replica/encode'
+import type { Delta } from '../replica/replica'
+import { makeDelta } from '../replica/replica'
+import { type AnyCrdt, fieldView } from '../types/contract'
+import { namedForm } from '../types/named-fields'
+import type { StructState } from '../types/struct'
+
+/** A field at one moment. It shares memory with other versions, so it is cheap to keep. */
+export interface FieldVersion<V = unknown> {
+  readonly value: V
+  /** Returns a snapshot of this field alone, for `loadVersion`. */
+  readonly save: () => Uint8Array
+}
+
+const sources = /* @__PURE__ */ new WeakMap<
+  FieldVersion,
+  { readonly name: string; readonly type: AnyCrdt; readonly state: StructState }
+>()
+
+/** Returns the version of a field in a version of its class. */
+export function fieldVersion(
+  { context, place }: StoreField,
+  { seen, ahead, chains, stamp, state }: Delta<AnyCrdt>,
+): FieldVersion {
+  const type = context.plan[place.of]
+  const version: FieldVersion = Object.freeze({
+    get value() {
+      return fieldView(type, state, place.at)
+    },
+    save() {
+      const alone = type.bottom.with(place.at, state[place.at])
+      return encode(namedForm(type), makeDelta(false, seen, ahead, chains, stamp, alone))
+    },
+  })
+  sources.set(version, { name: place.name, type, state })
+  return version
+}
+
+/** Returns the state of the class in a version. Throws for a version of another field. */
+export function stateOfVersion({ context, place }: StoreField, version: FieldVersion): StructState {
+  const source = sources.get(version)
+  invariant(source?.name === place.name && source.type === context.plan[place.of], 'argument', () => {
+    return `${place.label}: expected a version of this field, from version or loadVersion.`
+  })
+  return source.state
+}
+
+/** Reads what `save` returned, also in another version of the schema. */
+export async function loadVersion(field: StoreField, bytes: Uint8Array): Promise<FieldVersion> {
+  const { of, at, label } = field.place
+  const type = field.context.plan[of]
+  const { portableCodec } = await import('../replica/portable')
+  const saved = portableCodec(type).decode(bytes)
+  invariant(
+    saved.state.every((part, i) => i === at || part === type.bottom[i]),
+    'argument',
+    () => `${label}: these bytes are a version of another field.`,
+  )
+  return fieldVersion(field, saved)
+}

@@ -1,0 +1,24 @@
+/**
+ * Editing on a store: undo, versions, cursors, drafts, and the core of the editor bindings.
+ *
+ * @packageDocumentation
+ */
+
+export type { RichChange } from '../types/sequences/rich-text/rich-changes'
+export type { Binding, BindingOptions, Editable, EditorAdapter, EditorUpdate, TextHandle } from './adapter'
+export {
+  type Caret,
+  type CaretsHandle,
+  type CaretUser,
+  carets,
+  type ShownCaret,
+  type StableSelection,
+  type TextSelection,
+} from './carets'
+export type { Changes } from './changes'
+export type { Difference } from './differences'
+export { editable } from './editable'
+export { type EditingHandle, editing, type PositionOptions } from './editing'
+export type { FieldVersion } from './field-version'
+export { richModel } from './rich-model'
+export type { TextModel } from './text-model'

@@ -1,0 +1,96 @@
+/**
+ * How an editor with marks and blocks reads and writes a text.
+ *
+ * Its content always ends with a line feed, which carries the format of the last block. That one is stored only once it is needed, so
+ * two users who start typing in an empty document share one paragraph. A plain text never stores it.
+ */
+
+import { type Json, valuesEqual } from '../core/codec/value'
+import type { AnyCrdt } from '../types/contract'
+import type { RichChange } from '../types/sequences/rich-text/rich-changes'
+import type { RichTextEdit } from '../types/sequences/rich-text/rich-edit'
+import { unitIn } from '../types/sequences/text/text'
+import { type Changes, newLength, oldLength, total } from './changes'
+import { hasMarks, plainModel, type TextModel, textOf } from './text-model'
+
+type Marks = Readonly<Record<string, Json>>
+
+/**
+ * Returns the model for an editor with marks and blocks, to pass to `editable`.
+ *
+ * @param knows returns true for the marks that the editor shows. All others are hidden from it, and kept.
+ */
+export function richModel(knows: (mark: string) => boolean): (type: AnyCrdt) => TextModel {
+  return type => {
+    const richChanges = hasMarks(type) ? type.changes : undefined
+    const { length } = plainModel
+    const isOpenEnded = (state: unknown): boolean =>
+      !richChanges || length(state) === 0 || unitIn(textOf(state).root, length(state) - 1) !== 10
+    return {
+      length: state => length(state) + Number(isOpenEnded(state)),
+      changes(older, newer) {
+        const changes =
+          richChanges?.(older ?? type.bottom, newer).map(step => withKnown(step, knows)) ??
+          plainModel.changes(older, newer)
+        const wasOpenEnded = older !== undefined && isOpenEnded(older)
+        if (wasOpenEnded === isOpenEnded(newer)) return changes
+        return [
+          ...changes,
+          { retain: length(newer) - total(changes, newLength) },
+          wasOpenEnded ? { delete: 1 } : { insert: '\n' },
+        ]
+      },
+      write(edit, changes, read) {
+        const wasOpenEnded = isOpenEnded(read())
+        const reachesEnd = total(changes, oldLength) > edit.length
+        const endLine = (): void => (edit as RichTextEdit).insert(edit.length, '\n', {})
+        if (reachesEnd) endLine()
+        const isExact = plainModel.write(edit, changes, read)
+        if (!richChanges) {
+          if (reachesEnd && edit.length > 0) edit.delete(edit.length - 1)
+          return isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
+        }
+        if (wasOpenEnded && !reachesEnd && !isOpenEnded(read())) endLine()
+        return writeMarks(edit as RichTextEdit, changes, knows) && isExact
+      },
+    }
+  }
+}
+
+export function marksOf(step: RichChange): Marks {
+  return ('marks' in step && step.marks) || {}
+}
+
+function withKnown(step: RichChange, knows: (mark: string) => boolean): RichChange {
+  if (!('marks' in step)) return step
+  const { marks = {}, ...bare } = step
+  const known = Object.entries(marks).filter(([name]) => knows(name))
+  return known.length === 0 ? bare : { ...bare, marks: Object.fromEntries(known) }
+}
+
+/** Writes the marks of changes whose text is written. Returns false if the type does not declare one of them. */
+export function writeMarks(edit: RichTextEdit, changes: Changes, knows: (mark: string) => boolean): boolean {
+  let isExact = true
+  let at = 0
+  let inherited: Marks | undefined
+  for (const step of changes) {
+    const end = at + newLength(step)
+    // Neighbouring insertions were written as one.
+    if ('insert' in step) inherited ??= edit.marksAt(at)
+    else if ('retain' in step) inherited = undefined
+    const wanted = marksOf(step)
+    for (const name of Object.keys({ ...inherited, ...wanted })) {
+      const value = wanted[name] ?? null
+      if (end === at || !knows(name) || (inherited && valuesEqual(inherited[name] ?? null, value))) continue
+      try {
+        if (value === null) edit.unmark(at, end, name)
+        else edit.mark(at, end, name, value)
+      } catch {
+        // Pasted text must not be lost for the sake of its formatting.
+        isExact = false
+      }
+    }
+    at = end
+  }
+  return isExact
+}

@@ -1,0 +1,143 @@
+/**
+ * Tracks how the content of an editor relates to a text in a store.
+ *
+ * The editor may lag behind, for instance during a composition. Its edits are then transformed over the changes that it has not shown. A
+ * branch for each editor would do the same, but every branch is a writer that costs for ever.
+ */
+
+import { invariant, show } from '../core/base/error'
+import type { StoreField } from '../guarantees/eventual/handle'
+import type { Path } from '../replica/places'
+import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
+import type { TextEdit } from '../types/sequences/text/text'
+import type { StructState } from '../types/struct'
+import type { EditorAdapter } from './adapter'
+import type { StableSelection, TextSelection } from './carets'
+import { type Changes, checkChanges, moved, newLength, oldLength, total, transformed } from './changes'
+import { classScope, classState, editAt, partAt } from './field'
+import { hidingReturns, withLineFeeds } from './line-endings'
+import { isText, plainModel, textOf } from './text-model'
+
+/** A text as one editor shows it. */
+export interface ShownText {
+  /** Names the field and path. */
+  readonly name: string
+  readonly content: Changes
+  readonly read: () => unknown
+  /** Writes an edit to the store, or has it taken back if it is not allowed. */
+  readonly write: (changes: Changes, isAllowed: boolean) => void
+  /** Returns the changes that bring the editor up to date, to apply one after the other. */
+  readonly pull: () => readonly Changes[]
+  readonly reset: (length: number) => void
+  readonly pin: (selection: TextSelection) => StableSelection | undefined
+  /** Returns a selection in the content after `pull`. */
+  readonly locate: (selection: StableSelection | undefined) => TextSelection | undefined
+}
+
+/** @throws InvariantError `argument` if there is no text at the path. */
+export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter['model']): ShownText {
+  const { context, place } = field
+  const [type] = partAt(field, classState(field), path)
+  invariant(isText(type), 'argument', () => {
+    return `${place.label}: an editor needs a text, got ${type.tag} at the path ${show(path)}.`
+  })
+  const name = JSON.stringify([place.name, ...path])
+  const model = hidingReturns(modelOf?.(type) ?? plainModel)
+  const read = (state: StructState = classState(field)): unknown => partAt(field, state, path)[1]
+  /** The editor's content, after `waiting`, is this state. */
+  let base = read()
+  let waiting: Changes[] = []
+  const content = trimmed(model.changes(undefined, base))
+  let length = model.length(base)
+  /** `inexact`: the editor has other characters or marks, at the right positions. `lost`: its positions mean nothing. */
+  let drift: 'inexact' | 'lost' | undefined
+
+  function catchUp(): void {
+    const now = read()
+    if (now !== base) waiting.push(model.changes(base, now))
+    base = now
+    if (waiting.reduce(lengthAfter, length) !== model.length(base)) drift = 'lost'
+  }
+
+  return {
+    name,
+    content,
+    read,
+    write(typed, isAllowed) {
+      checkChanges(place.label, typed, length)
+      catchUp()
+      length = lengthAfter(length, typed)
+      const before = drift
+      // It stays so if the change throws.
+      drift = 'lost'
+      if (!isAllowed || before === 'lost') return
+      let changes = trimmed(
+        typed.map(step => ('insert' in step ? { ...step, insert: withLineFeeds(step.insert) } : step)),
+      )
+      waiting = waiting.map(other => {
+        const later = transformed(other, changes, false)
+        changes = transformed(changes, other, true)
+        return later
+      })
+      waiting = [lineFeedsFor(typed), ...waiting].map(trimmed).filter(other => other.length > 0)
+      let isExact = true
+      context.change(place.of, (edit: object) => {
+        const readEdited = (): unknown => read(classScope(edit).read())
+        isExact = model.write(editAt(field, edit, path) as TextEdit, trimmed(changes), readEdited)
+        // Listeners may change the text again before `change` returns.
+        base = readEdited()
+      })
+      drift = isExact ? before : 'inexact'
+    },
+    pull() {
+      catchUp()
+      const all = drift ? [[...model.changes(undefined, base), { delete: length }]] : waiting
+      waiting = []
+      drift = undefined
+      length = model.length(base)
+      return all.map(trimmed).filter(changes => changes.length > 0)
+    },
+    reset(units) {
+      length = units
+      drift = 'lost'
+    },
+    pin({ anchor, head }) {
+      // A range holds on to its own characters, a caret to the one before it.
+      const cursor = (at: number, other: number): Cursor => {
+        const stored = Math.min(model.toStored(base, waiting.reduce(moved, at)), plainModel.length(base))
+        return cursorOf(textOf(base), stored, at < other ? 'before' : 'after')
+      }
+      return drift === 'lost' ? undefined : { text: name, anchor: cursor(anchor, head), head: cursor(head, anchor) }
+    },
+    locate(selection) {
+      if (selection?.text !== name) return undefined
+      try {
+        const [anchor, head] = [selection.anchor, selection.head].map(cursor => indexOf(textOf(base), cursor))
+        if (anchor === undefined || head === undefined) return undefined
+        return { anchor: model.toShown(base, anchor), head: model.toShown(base, head) }
+      } catch {
+        // Other clients can publish any value as their caret.
+        return undefined
+      }
+    },
+  }
+}
+
+function lengthAfter(length: number, changes: Changes): number {
+  return length + total(changes, newLength) - total(changes, oldLength)
+}
+
+/** Leaves out empty steps, and retains at the end that change nothing. */
+function trimmed(changes: Changes): Changes {
+  const steps = changes.filter(step => oldLength(step) + newLength(step) > 0)
+  return steps.slice(0, steps.findLastIndex(step => !('retain' in step) || step.marks) + 1)
+}
+
+/** Returns the changes that correct the line endings of an edit in the editor. */
+function lineFeedsFor(typed: Changes): Changes {
+  return typed.flatMap<Changes[number]>(step =>
+    'insert' in step && step.insert.includes('\r')
+      ? [{ ...step, insert: withLineFeeds(step.insert) }, { delete: newLength(step) }]
+      : { retain: newLength(step) },
+  )
+}

@@ -1,0 +1,70 @@
+/**
+ * How an editor reads and writes the states of a text. `rich-model.ts` adds marks and blocks.
+ */
+
+import { isWellFormed } from '../core/clock/replica-id'
+import type { AnyCrdt } from '../types/contract'
+import { cutsPair, type TextEdit, type TextState, viewText } from '../types/sequences/text/text'
+import { textChanges } from '../types/sequences/text/text-changes'
+import { applied, type Changes, newLength, oldLength } from './changes'
+
+/** States are those of a text or of a rich text. */
+export interface TextModel {
+  length(state: unknown): number
+  /** Without `older`, returns the whole content as insertions. */
+  changes(older: unknown, newer: unknown): Changes
+  /** Returns false if the text cannot hold exactly this. `read` returns the state with the edits made so far. */
+  write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
+}
+
+/** Returns the characters of a state. */
+export function textOf(state: unknown): TextState {
+  return Array.isArray(state) ? state[0] : (state as TextState)
+}
+
+/** Shows the characters only, and leaves marks alone. */
+export const plainModel: TextModel = {
+  length: state => textOf(state).root.visible,
+  changes: (older, newer) =>
+    older ? textChanges(textOf(older), textOf(newer)) : [{ insert: viewText(textOf(newer)) }],
+  write(edit, changes, read) {
+    const text = textOf(read())
+    // Editors compare UTF-16 units, so to them one emoji for another may be a change of half a pair.
+    if (cutsPairs(text, changes)) {
+      const next = applied(viewText(text), changes)
+      edit.set(next)
+      return isWellFormed(next) && !Array.isArray(read())
+    }
+    let at = 0
+    let inserted = ''
+    // Deleting first puts new text after the text that it replaces.
+    for (const step of [...changes, { retain: 0 }]) {
+      if ('insert' in step) inserted += step.insert
+      else if ('delete' in step) edit.delete(at, step.delete)
+      else {
+        edit.insert(at, inserted)
+        at += inserted.length + newLength(step)
+        inserted = ''
+      }
+    }
+    return true
+  },
+}
+
+function cutsPairs(text: TextState, changes: Changes): boolean {
+  let at = 0
+  return changes.some(step => {
+    at += oldLength(step)
+    return 'insert' in step ? !isWellFormed(step.insert) : cutsPair(text, at)
+  })
+}
+
+/** Returns true for rich texts. */
+export function hasMarks(type: AnyCrdt): type is AnyCrdt & Pick<TextModel, 'changes'> {
+  return 'changes' in type
+}
+
+/** Returns true for texts and rich texts. */
+export function isText(type: AnyCrdt): boolean {
+  return type.tag === 'text' || hasMarks(type)
+}
