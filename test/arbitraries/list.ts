@@ -161,5 +161,5 @@ function removesOrInserts(
 
 /** Inserts at an index in place of the element there; in an empty list it does nothing. */
 function naiveSet(sequence: Sequence<number>, index: number, value: number, author: Author): SequenceEdit<number> {
-  return index < 0 ? noEdit : together(deletion(sequence, index, 1), insertion(sequence, index, [value], author))
+  return index < 0 ? noEdit : together(deletion(sequence, index, 1), insertion(sequence, index + 1, [value], author))
 }

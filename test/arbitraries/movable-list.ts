@@ -4,7 +4,7 @@
 import fc, { type Arbitrary } from 'fast-check'
 import { type AnyCausalCrdt, type Edit, type Json, type MovableList, type MovableListOf, movableList } from 'meldkit'
 import type { Write } from 'meldkit/laws'
-import { type Element, insertion, type Sequence, visible } from '../sequence/naive-fugue'
+import { type Element, inOrder, insertionBehind, type Sequence, visible } from '../sequence/naive-fugue'
 import { placeOf } from '../sequence/naive-text'
 import { byWriter, type Fixture, fixture, latest, type Model, type Past, pastSeenBy, seenBy, writtenFor } from './model'
 import { lwwFixture } from './registers'
@@ -162,6 +162,8 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
     const { sequence } = slotsOf(past)
     const nothing = { places: [], deleted: [], isInsertion: false }
     const author = { by, counter: number * slotsPerEdit }
+    const slotsAt = (index: number, values: readonly unknown[]) =>
+      insertionBehind(inOrder(sequence.elements), visible(sequence)[index - 1], values, author).inserted
     if (op.kind === 'clear') return { ...nothing, deleted: shown.map(({ item }) => item) }
     if (op.kind === 'edit') return { ...nothing, edited: shown[itemAt(shown.length, op.at)]?.item }
     if (op.kind === 'delete') {
@@ -173,11 +175,11 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
       if (from === to) return nothing
       const moved = shown[from] as (typeof shown)[number]
       const index = to > from ? to + 1 : to
-      const slot = insertion(sequence, index, [null], author).inserted[0] as Element<unknown>
+      const slot = slotsAt(index, [null])[0] as Element<unknown>
       return { ...nothing, places: [{ item: moved.item, slot }] }
     }
     const index = op.kind === 'push' ? shown.length : placeOf(shown.length, op).index
-    const slots = insertion(sequence, index, op.ops, author).inserted
+    const slots = slotsAt(index, op.ops)
     return { places: slots.map(slot => ({ item: slot, slot })), deleted: [], edited: slots[0], isInsertion: true }
   }
 

@@ -157,16 +157,13 @@ function run(write: Write<RichOp>, rich: NaiveRich): Done {
   const rank = (i: number) => [stamp, by, number * 1000 + i] as const
   if (op.kind === 'clear' || op.kind === 'delete') return { ...nothing, edit: naiveTextEdit(rich.sequence, op, author) }
   const { index, count } = placeOf(length, op as { at: number; count?: number })
-  if (op.kind === 'insert') return { ...nothing, edit: naiveInsert(rich, index, op.text, author) }
-  if (op.kind === 'replace') {
-    const removal = naiveTextEdit(rich.sequence, { kind: 'delete', at: op.at, count: op.count }, author)
+  if (op.kind === 'insert' || op.kind === 'replace' || op.kind === 'marked') {
+    const removal =
+      op.kind === 'replace' ? naiveTextEdit(rich.sequence, { ...op, kind: 'delete' }, author) : nothing.edit
     const start = visible(rich.sequence).indexOf(removal.deleted[0]!)
     const left = { ...rich, sequence: withEdits(rich.sequence, removal) }
     const added = naiveInsert(left, start < 0 ? index : start, op.text, author)
-    return { ...nothing, edit: { inserted: added.inserted, deleted: removal.deleted } }
-  }
-  if (op.kind === 'marked') {
-    const edit = naiveInsert(rich, index, op.text, author)
+    const edit = { inserted: added.edit.inserted, deleted: removal.deleted }
     const [first, last] = [edit.inserted[0], edit.inserted.at(-1)]
     if (first === undefined || last === undefined) return { ...nothing, edit }
     const after = { ...rich, sequence: withEdits(rich.sequence, edit) }
@@ -174,7 +171,7 @@ function run(write: Write<RichOp>, rich: NaiveRich): Done {
     const range = [letters.indexOf(first), letters.indexOf(last) + 1] as const
     const { values } = naiveMarksAt(after, range[0])
     const marks = (['bold', 'comment', 'link'] as const).flatMap((name, i) => {
-      const value = op.marks[name] ?? null
+      const value = (op.kind === 'marked' ? op.marks : added.values)[name] ?? null
       const isSame = name === 'comment' ? value === null : (values.get(name)?.value ?? null) === value
       return isSame ? [] : [naiveMark(after, range, name, value, rank(i))]
     })

@@ -23,7 +23,7 @@ test.each<[string, AnyCrdt, (letters: string) => unknown]>([
   ['text', text(), letters => letters],
   ['list', list(), letters => [...letters]],
   ['list of registers', list(lwwRegister('')), letters => [...letters]],
-])('%s: they stay pending and the state can be read back, however they arrive', (_, type, of) => {
+])('%s: they show and the state can be read back, however they arrive', (_, type, of) => {
   for (const left of ['cd', 'acd', 'ad', 'abc']) {
     const [full] = reconcile(type, replica(type, 'a'), of('abcd'))
     const [less] = reconcile(type, full, of(left))
@@ -36,7 +36,7 @@ test.each<[string, AnyCrdt, (letters: string) => unknown]>([
     for (const letters of [`${[...view(type, late.replica)].join('')}z`, '']) {
       const [edited] = reconcile(type, late.replica, of(letters))
       const again = encode(type, merge(type, byDelta, edited))
-      expect(view(type, decode(type, again))).toHaveLength(0)
+      expect(view(type, decode(type, again))).toEqual(view(type, edited))
       expect(again).toEqual(encode(type, merge(type, edited, byDelta)))
     }
   }

@@ -54,19 +54,28 @@ export function visible<Value>({ elements, deleted }: Sequence<Value>): readonly
   return inOrder(elements).filter(element => !deleted.has(element))
 }
 
-/**
- * Inserts before the visible element at `index`. The first value goes below its visible left neighbour, or, when that has a
- * child to the right already, deleted or not, to the left of the element that comes next, deleted or not. The other values
- * are each the right child of the one before.
- */
+/** Inserts right before the visible element at `index`: behind the deleted ones that stand there. */
 export function insertion<Value>(
   sequence: Sequence<Value>,
   index: number,
   values: readonly Value[],
-  { by, counter }: Author,
+  author: Author,
 ): SequenceEdit<Value> {
   const all = inOrder(sequence.elements)
-  const before = index === 0 ? undefined : all.filter(element => !sequence.deleted.has(element))[index - 1]
+  const next = all.filter(element => !sequence.deleted.has(element))[index]
+  return insertionBehind(all, next === undefined ? all.at(-1) : all[all.indexOf(next) - 1], values, author)
+}
+
+/**
+ * Inserts behind one of all elements, or at the start. The first value goes below that element, or, when that has a child to the
+ * right already, to the left of the element that comes next. The other values are each the right child of the one before.
+ */
+export function insertionBehind<Value>(
+  all: readonly Element<Value>[],
+  before: Element<Value> | undefined,
+  values: readonly Value[],
+  { by, counter }: Author,
+): SequenceEdit<Value> {
   const isTaken = all.some(element => element.side === 'right' && element.parent === before)
   const next = all[before === undefined ? 0 : all.indexOf(before) + 1]
   let parent = isTaken ? next : before

@@ -1,7 +1,16 @@
 // Rich text as its paper tells it, letter by letter: a list of operations, and for each letter the greatest that covers it.
 // On top of naive Fugue, so it keeps no runs, no index and no anchors by dot.
 
-import { type Author, type Element, inOrder, insertion, type Sequence, visible } from './naive-fugue'
+import {
+  type Author,
+  type Element,
+  inOrder,
+  insertion,
+  insertionBehind,
+  type Sequence,
+  visible,
+  withEdits,
+} from './naive-fugue'
 import { isInPair, textOfUnits, wellFormed } from './naive-text'
 
 /** Before or behind an element. */
@@ -140,7 +149,10 @@ export function naiveMark(
   return { name, value, start: anchor(start, 'before'), end: anchor(end - 1, 'after'), rank }
 }
 
-/** Inserts before the letter at an index; behind the tombstone at which a mark really ends that ends there for the eye. */
+/**
+ * Inserts before the letter at an index. Gives the values that the text is to have: those behind the left neighbour, or behind the
+ * tombstone at which a mark really ends that ends there for the eye. The text goes there only if comments differ.
+ */
 export function naiveInsert(rich: NaiveRich, index: number, text: string, author: Author) {
   const { sequence } = rich
   const shown = textOfUnits(sequence)
@@ -163,14 +175,14 @@ export function naiveInsert(rich: NaiveRich, index: number, text: string, author
       return counts && covers(mark, reached as Element<string>, places) ? [places.get(element!)!] : []
     })
   })
-  if (left === undefined || edges.length === 0 || units.length === 0) return insertion(sequence, at, units, author)
-  // Behind that tombstone, as if all showed.
-  return insertion(
-    { elements: sequence.elements, deleted: new Set<Element<string>>() },
-    Math.max(...edges) + 1,
-    units,
-    author,
-  )
+  const all = inOrder(sequence.elements)
+  const [near, far] = [
+    insertionBehind(all, left && edges.length > 0 ? all[Math.max(...edges)] : left, units, author),
+    insertion(sequence, at, units, author),
+  ].map(edit => ({ edit, ...naiveMarksAt({ ...rich, sequence: withEdits(sequence, edit) }, at) }))
+  const isSame = rich.marks.every(mark => near!.comments.includes(mark) === far!.comments.includes(mark))
+  const values = Object.fromEntries([...near!.values].map(([name, { value }]) => [name, value]))
+  return { edit: (isSame ? far : near)!.edit, values }
 }
 
 function isWithin(inner: NaiveMark, outer: NaiveMark, places: ReadonlyMap<Element<string>, number>): boolean {

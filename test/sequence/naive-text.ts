@@ -63,11 +63,8 @@ export function naiveReplace(
   const shown = textOfUnits(sequence)
   const start = isInPair(shown, index) ? index - 1 : index
   const end = isInPair(shown, index + count) ? index + count + 1 : index + count
-  // Elements deleted and inserted at one place: which comes first makes no difference.
-  return together(
-    count === 0 ? noEdit : deletion(sequence, start, end - start),
-    insertion(sequence, start, wellFormed(text).split(''), author),
-  )
+  const removal = count === 0 ? noEdit : deletion(sequence, start, end - start)
+  return together(removal, insertion(sequence, start + removal.deleted.length, wellFormed(text).split(''), author))
 }
 
 /** The text that a naive sequence shows. */

@@ -2,8 +2,8 @@
  * What causal stability allows a sequence to drop: history, and the tombstones that nothing can refer to any more.
  *
  * Whoever writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on one: on the
- * first that stands behind an element that shows. So the first of each row of tombstones stays, as does whatever an element
- * that stays hangs on. The others cannot be named again.
+ * last of a row, or on the first, as movable lists and older programs do. So both ends of each row of tombstones stay, as does
+ * whatever an element that stays hangs on. The others cannot be named again.
  */
 
 import {
@@ -77,21 +77,26 @@ function droppable<C extends Content>(
     }
   }
   let rows: CollectedDots
-  let isRow = false
+  let row: readonly [run: Run, length: number] | undefined
+  const endRow = (): void => {
+    if (row !== undefined) keep(...row)
+    row = undefined
+  }
   eachSpan(state.root, span => {
     const { run, offset, length } = span
     const first = run.start + offset
     let next = first
     eachRange(span.isLive ? [] : within(stable, run.id, first, first + length - 1), (low, high) => {
-      if (low > next) isRow = false
-      const from = isRow ? low : low + 1
-      if (!isRow) keep(run, low - run.start + 1)
+      if (low > next) endRow()
+      const from = row ? low : low + 1
+      if (!row) keep(run, low - run.start + 1)
       if (from <= high) rows = collectDot(rows, run.id, from, high)
-      isRow = true
+      row = [run, high - run.start + 1]
       next = high + 1
     })
-    if (next < first + length) isRow = false
+    if (next < first + length) endRow()
   })
+  endRow()
   const candidates = contextOfDots(rows)
   eachSpan(state.root, ({ run, offset, length }) => {
     const first = run.start + offset

@@ -24,6 +24,7 @@ import {
   type Path,
   pathIn,
   seekElement,
+  seekGap,
   seekIndex,
   seekStart,
   spanAfter,
@@ -137,8 +138,8 @@ export function runsOf<C extends Content>(editor: Editor<C>, id: ReplicaId): Run
 /**
  * Inserts elements of `id`, with dots from `counter` on, so that the first gets an index. O(log n).
  *
- * Gives the piece that says the same to others: below which element, and on which side. The parent is the left neighbour
- * unless something hangs right of it already, tombstones included; then it is the next element after that neighbour.
+ * They go behind the tombstones at that index, so that an undo brings deleted elements back in front of what replaced them.
+ * Returns the piece that tells others the parent and the side.
  *
  * @param index at most the number of elements that show.
  */
@@ -149,18 +150,27 @@ export function insertAt<C extends Content>(
   index: number,
   content: C,
 ): Piece<C> {
+  return (seekGap(editor.path, index) ? insertBehind : insertAtStart)(editor, id, counter, content)
+}
+
+/** Inserts in front of all elements, tombstones included. */
+export function insertAtStart<C extends Content>(
+  editor: Editor<C>,
+  id: ReplicaId,
+  counter: number,
+  content: C,
+): Piece<C> {
   const { path } = editor
-  if (index > 0) {
-    seekIndex(path, index - 1)
-    return insertBehind(editor, id, counter, content)
-  }
   if (isEmptyTree(path.root)) return insertFirst(editor, id, counter, content)
   seekStart(path)
   const next = spanAt(path)
   return insertHanging(editor, id, counter, content, next.run, next.offset, left, 0)
 }
 
-/** Inserts behind the element at which the path points, whether that shows or not. */
+/**
+ * Inserts behind the element at which the path points, whether that shows or not. That element is the parent unless something
+ * hangs right of it already; then the next element is.
+ */
 export function insertBehind<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,

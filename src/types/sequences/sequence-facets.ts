@@ -4,7 +4,7 @@
 
 import { type Dot, dotText } from '../../core/clock/dot'
 import type { Contribution, Facets, Restored, Scope } from '../contract'
-import { deleteDots, type Editor, edit, finish, insertAt, insertBehind, isFound } from './editor'
+import { deleteDots, type Editor, edit, finish, insertAtStart, insertBehind, isFound } from './editor'
 import { type Content, partOf, type Span } from './span'
 import { eachSpan } from './span-tree'
 import { deleteDelta, insertDelta, type SequenceState } from './state'
@@ -117,7 +117,7 @@ function restoreSpan<C extends Content>(
   // Among tombstones only its own says where it stood: other places come back in any order.
   const piece = isPlaced
     ? insertBehind(editor, scope.writer, counter, content)
-    : insertAt(editor, scope.writer, counter, 0, content)
+    : insertAtStart(editor, scope.writer, counter, content)
   dots.forEach((dot, i) => restored.note(dot, { id: scope.writer, counter: counter + i }, held !== undefined))
   scope.emit(insertDelta(piece), finish(editor))
   for (let i = 0; i < length; i++) held?.brought({ id: scope.writer, counter: counter + i }, span.content?.[i])

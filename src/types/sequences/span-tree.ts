@@ -292,6 +292,34 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
   path.within = rest
 }
 
+/**
+ * Points a path at the last element, tombstones included, in front of the one that shows at an index, or in front of the end.
+ * Returns false if there is none. O(log n), however many tombstones there are.
+ */
+export function seekGap<C>(path: Path<C>, index: number): boolean {
+  const { nodes, at, root } = path
+  let level = 0
+  if (index < root.visible) {
+    seekIndex(path, index)
+    if (path.within-- > 0) return true
+    for (level = path.depth; at[level] === 0; ) level--
+    if (level < 0) return false
+  } else {
+    if (isEmptyTree(root)) return false
+    nodes[0] = root
+    at[0] = root.kids.length + root.spans.length
+  }
+  at[level] = (at[level] as number) - 1
+  for (let node = nodes[level] as Node<C>; node.height > 0; ) {
+    node = node.kids[at[level] as number] as Node<C>
+    nodes[++level] = node
+    at[level] = node.kids.length + node.spans.length - 1
+  }
+  path.depth = level
+  path.within = spanAt(path).length - 1
+  return true
+}
+
 /** Points a path at the first span. */
 export function seekStart<C>(path: Path<C>): void {
   let node = path.root

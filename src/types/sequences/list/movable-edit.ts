@@ -10,7 +10,7 @@ import { type DotFun, type DotSet, dotEntry, emptyDotFun, isLive, replacing } fr
 import type { ProductState } from '../../product'
 import { indexAtPath } from '../cursor'
 import { type Deletion, deletionOf } from '../delete-log'
-import { edit, insertAt, insertBehind } from '../editor'
+import { edit, insertAtStart, insertBehind } from '../editor'
 import { pathIn, seekIndex, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, makePiece } from '../state'
 import {
@@ -170,7 +170,7 @@ function slotsDelta(
   const { parentId, parentCounter, side } =
     behind !== undefined && seekSlot(editor, behind)
       ? insertBehind(editor, writer, counter, first)
-      : insertAt(editor, writer, counter, 0, first)
+      : insertAtStart(editor, writer, counter, first)
   return insertDelta<readonly unknown[]>(makePiece(writer, counter, held.length, parentId, parentCounter, side, held))
 }
 

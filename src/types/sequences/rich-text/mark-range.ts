@@ -78,7 +78,7 @@ function order(state: TextState, anchor: Anchor, element: Located): number | und
 }
 
 /** Null is the edge of the text that `edge` says: -1 its start, 1 its end. */
-function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
+export function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
   const [x, y] = [a && locate(state, a), b && locate(state, b)]
   if (x === undefined || y === undefined) return undefined
   if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
@@ -115,14 +115,6 @@ export function edgeBefore(state: TextState, index: number, marks: MarkIndex): L
   return undefined
 }
 
-/** Whether the element behind the one at an index is a tombstone. O(log n). */
-export function isBeforeTombstone(state: TextState, index: number): boolean {
-  const path = pathIn(state.root, null)
-  seekIndex(path, index)
-  if (path.within < spanAt(path).length - 1) return false
-  return stepOn(path)?.isLive === false
-}
-
 /** The element behind the one at an index, tombstones included. O(log n). */
 export function elementBehind(state: TextState, index: number): Dot | undefined {
   const path = pathIn(state.root, null)
@@ -143,7 +135,7 @@ function isSuperseded(state: TextState, op: number, { ops }: MarkIndex): boolean
 }
 
 /** Moves a path to the next span, and gives it. */
-function stepOn<C>(path: Path<C>): Span<C> | undefined {
+export function stepOn<C>(path: Path<C>): Span<C> | undefined {
   const { nodes, at } = path
   let level = path.depth
   at[level] = (at[level] as number) + 1

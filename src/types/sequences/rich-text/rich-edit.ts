@@ -6,13 +6,14 @@ import { checkValue } from '../../../core/codec/check-value'
 import { type Json, valuesEqual } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
 import type { DotEntry } from '../../dot-fun'
-import { edit, finish, insertBehind } from '../editor'
+import { edit, finish, insertAtStart, insertBehind } from '../editor'
 import { seekElement } from '../span-tree'
 import { insertDelta } from '../state'
 import { pairStart, setText, type TextEdit, type TextState, textEdit, viewText, wholeUnits } from '../text/text'
 import { wellFormed } from '../text/unicode'
+import { markedGap } from './mark-gap'
 import { labelOf, type MarkOp, type MarkState, markOp, type Rule } from './mark-op'
-import { covers, edgeBefore, elementAt, isBeforeTombstone, type Located, locate, rangeOf } from './mark-range'
+import { covers, elementAt, type Located, locate, rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 import { marksFrom, valueIn } from './rich-view'
 
@@ -70,10 +71,11 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     const { scope, kind } = this
     const wanted = marks === undefined ? undefined : checkMarks(kind, marks)
     const at = isInside(index, this.length) ? pairStart(scope.peek()[0], index) : index
-    const edge = typeof text === 'string' && text !== '' ? edgeAt(scope, kind, at) : undefined
-    if (edge === undefined) this.plain.insert(at, text)
-    else insertBehindEdge(scope, kind, edge, wellFormed(text))
-    if (wanted !== undefined && text !== '') markExactly(this, at, at + wellFormed(text).length, wanted)
+    const gap = typeof text === 'string' && text !== '' ? markedGap(scope, kind, at) : undefined
+    if (gap?.isBlocked === true) insertBehindEdge(scope, kind, gap.edge, wellFormed(text))
+    else this.plain.insert(at, text)
+    const exact = wanted ?? gap?.values
+    if (exact !== undefined && text !== '') markExactly(this, at, at + wellFormed(text).length, exact)
   },
   delete(index, count) {
     this.plain.delete(index, count)
@@ -146,21 +148,11 @@ export function writeRange(
   return write(from, from + 1)
 }
 
-/** The tombstone behind which text at an index belongs, if marks make a difference. */
-function edgeAt(scope: Scope<RichTextState>, kind: RichKind, index: number): Located | undefined {
-  const [text, marks] = scope.peek()
-  if (marks.size === 0 || !isInside(index, text.root.visible + 1) || !isBeforeTombstone(text, index - 1))
-    return undefined
-  // Its operations are looked into and remembered, so nobody may change them in place.
-  const state = scope.read()
-  return edgeBefore(state[0], index, kind.indexOf(state[1]))
-}
-
-function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Located, content: string): void {
+function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Located | undefined, content: string): void {
   const within = textScope(scope, kind)
   const editor = edit(within.peek(), within.owner())
-  seekElement(editor.path, at.run, at.offset)
-  const piece = insertBehind(editor, within.writer, within.take(content.length), content)
+  const insert = at && seekElement(editor.path, at.run, at.offset) ? insertBehind : insertAtStart
+  const piece = insert(editor, within.writer, within.take(content.length), content)
   within.emit(insertDelta(piece), finish(editor))
 }
 

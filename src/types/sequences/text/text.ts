@@ -9,11 +9,11 @@ import type { Crdt, Scope } from '../../contract'
 import { refuse } from '../../plain'
 import { textContent } from '../content'
 import { textCutting } from '../cut'
-import { deleteAt, type Editor, edit, finish, insertAt, insertBehind, reopen } from '../editor'
+import { deleteAt, type Editor, edit, finish, insertAtStart, insertBehind, reopen } from '../editor'
 import { type Replacement, replacements } from '../myers'
 import { restoreSequence, whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
-import { eachSpan, type Node, nextSpan, type Path, pathIn, seekIndex, spanAt } from '../span-tree'
+import { eachSpan, type Node, nextSpan, type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, type SequenceState } from '../state'
 import { isHigh, isLow, wellFormed } from './unicode'
 
@@ -83,8 +83,8 @@ export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
  * const [green] = change(Note, bob, (note) => note.insert(0, 'green '))
  * view(Note, merge(Note, milk, green)) // => 'green tea with milk'
  *
- * const [coffee] = change(Note, bob, (note) => note.replace(0, 3, 'coffee'))
- * view(Note, merge(Note, milk, coffee)) // => 'coffee with milk'
+ * const [coffee] = change(Note, alice, (note) => note.replace(0, 3, 'coffee'))
+ * view(Note, merge(Note, green, coffee)) // => 'green coffee'
  * ```
  *
  * @see Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11),
@@ -143,10 +143,8 @@ const methods: TextEdit & ThisType<OpenText> = {
     const content = wellFormed(text)
     const editor = openEditor(this, state)
     const counter = scope.take(content.length)
-    const piece =
-      index > 0 && seekBetweenPairs(editor.path, index)
-        ? insertBehind(editor, scope.writer, counter, content)
-        : insertAt(editor, scope.writer, counter, 0, content)
+    const insert = seekBetweenPairs(editor.path, state, index) ? insertBehind : insertAtStart
+    const piece = insert(editor, scope.writer, counter, content)
     this.state = finish(editor)
     scope.emit(scope.needsDelta() ? insertDelta(piece) : state, this.state)
   },
@@ -232,24 +230,15 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
 }
 
 /**
- * Points a path at the unit before an index, or before the pair that the index would cut; false where that is the start.
- * Reads the last unit of a span only where the next one is half of a pair: reading flattens what is being typed.
+ * Like `seekGap`, but stops before a pair that the index would cut. Reads the unit on the left only if the one on the right is
+ * half of a pair: reading flattens what is being typed.
  */
-function seekBetweenPairs(path: Path<string>, index: number): boolean {
-  seekIndex(path, index - 1)
-  const span = spanAt(path)
-  const { within } = path
-  const text = span.content as string
-  if (within === span.length - 1) {
-    if (index === path.root.visible) return true
-    const next = nextSpan(path)
-    const unit = next?.isLive === true ? (next.content as string).charCodeAt(0) : unitIn(path.root, index)
-    if (!isLow(unit)) return true
-  } else if (!isLow(text.charCodeAt(within + 1))) return true
-  if (!isHigh(text.charCodeAt(within))) return true
-  if (index === 1) return false
-  seekIndex(path, index - 2)
-  return true
+function seekBetweenPairs(path: Path<string>, state: TextState, index: number): boolean {
+  if (!seekGap(path, index)) return false
+  const { length, content } = spanAt(path)
+  const next = path.within + 1
+  const unit = next < length ? content?.charCodeAt(next) : nextSpan(path)?.content?.charCodeAt(0)
+  return !isLow(unit ?? 0) || seekGap(path, pairStart(state, index))
 }
 
 /** A range made larger where its ends would cut surrogate pairs. */
