@@ -1,0 +1,169 @@
+/**
+ * Turns an edit in an editor into changes of the stored text.
+ *
+ * An editor shows every stored character, but maybe not its marks or its block, and it may add fillers. So its lines are compared with
+ * those it had before, and only that difference is written.
+ */
+
+import { valuesEqual } from '../core/codec/value'
+import { type Block, compact, paragraph, type Values } from './blocks'
+import { changedLines, filler, type Line, type Span, sliced } from './blocks-lines'
+import { commonItems, commonText, type Run } from './blocks-match'
+import { changedMarks, mergedBlock, sameParents } from './blocks-merge'
+import { isCell, tableIds } from './blocks-tables'
+import { treesOf } from './blocks-tree'
+import type { Changes } from './changes'
+
+/** A run within one old line and one new line. It may include their line feeds. */
+type Piece = readonly [line: number, ...Run]
+
+/**
+ * Compares the lines of an editor before and after an edit. Pass whole top-level blocks, or one line if only its text changed.
+ *
+ * @param stored the stored lines with the editor's fillers: the same texts as `older`.
+ * @param caret where the edit ended, counted over `newer` with line feeds.
+ * @returns changes from the start of the first line, and the lines that replace `stored`: one for each of `newer`.
+ */
+export function editOf(
+  stored: readonly Line[],
+  older: readonly Line[],
+  newer: readonly Line[],
+  caret?: number,
+): readonly [changes: Changes, stored: Line[]] {
+  const pieces = keptPieces(older, newer, caret)
+  const blocks = blocksToStore(stored, older, newer, pieces)
+  const changes: Changes[number][] = []
+  const push = (step: Changes[number], marks: Values = {}): void => {
+    const last = changes.at(-1)
+    if ('retain' in step && last && 'retain' in last && valuesEqual(last.marks ?? {}, marks))
+      changes[changes.length - 1] = { ...last, retain: last.retain + step.retain }
+    else changes.push({ ...step, ...compact<{ marks?: Values }>({ marks }) })
+  }
+  let [index, offset] = [0, 0]
+  const deleteUpTo = (line: number, from: number): void => {
+    let count = from - offset
+    for (const { text, isFiller } of stored.slice(index, line)) count += text.length + Number(!isFiller)
+    if (count > 0) push({ delete: count })
+    index = line
+    offset = from
+  }
+  newer.forEach(({ text, spans }, j) => {
+    let at = 0
+    let ended: Line | undefined
+    const insertUpTo = (to: number): void => {
+      for (const span of sliced(spans, at, to)) push({ insert: span.text }, span.marks)
+    }
+    for (const [i, from, to, length] of pieces[j] as Piece[]) {
+      deleteUpTo(i, from)
+      insertUpTo(to)
+      const parts = [stored[i], older[i]].map(line => sliced((line as Line).spans, from, from + length))
+      eachStretch([...parts, sliced(spans, to, to + length)], (retain, marks) =>
+        push({ retain }, changedMarks(...(marks as [Values, Values, Values]))),
+      )
+      offset += length
+      at = to + length
+      if (at > text.length) [ended, offset] = [stored[index++], 0]
+    }
+    insertUpTo(text.length)
+    const block = blocks[j]
+    if (!block) return
+    const mark = valuesEqual(block, paragraph) ? null : block
+    if (!ended || ended.isFiller) push({ insert: '\n' }, mark ? { block } : {})
+    else push({ retain: 1 }, valuesEqual(block, ended.block) ? {} : { block: mark })
+  })
+  deleteUpTo(stored.length, 0)
+  // The empty step keeps the first lines from being skipped.
+  const lines = changedLines(stored, [{ retain: 0 }, ...changes])[2].values()
+  const last = changes.at(-1)
+  if (last && 'retain' in last && !last.marks) changes.pop()
+  return [changes, blocks.map(block => (block ? (lines.next().value as Line) : filler()))]
+}
+
+/** Visits the stretches in which none of several formattings of one text changes. */
+function eachStretch(lists: readonly (readonly Span[])[], visit: (length: number, marks: Values[]) => void): void {
+  const readers = lists.map(spans => ({ spans, index: -1, end: 0 }))
+  for (let at = 0; ; ) {
+    for (const reader of readers) if (reader.end === at) reader.end += reader.spans[++reader.index]?.text.length ?? 0
+    const end = Math.min(...readers.map(reader => reader.end))
+    if (end === at) return
+    visit(
+      end - at,
+      readers.map(({ spans, index }) => (spans[index] as Span).marks),
+    )
+    at = end
+  }
+}
+
+/** Returns, for each new line, what it keeps of the old ones. */
+function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Number.POSITIVE_INFINITY): Piece[][] {
+  const pieces = newer.map((): Piece[] => [])
+  const size = (line: Line | undefined): number => (line as Line).text.length + 1
+  const joined = (lines: readonly Line[]): string => lines.map(line => `${line.text}\n`).join('')
+  const same = commonItems(older, newer, (a, b) => a.key === b.key && a.text === b.text)
+  let [i, j, passed] = [0, 0, 0]
+  for (const [oldEnd, newEnd] of [...same, [older.length, newer.length] as const]) {
+    const [a, b] = [joined(older.slice(i, oldEnd)), joined(newer.slice(j, newEnd))]
+    let [oldStart, newStart] = [0, 0]
+    for (let [from, to, left] of a && b ? commonText(a, b, Math.min(caret - passed, b.length - 1)) : [])
+      while (left > 0) {
+        while (from >= oldStart + size(older[i])) oldStart += size(older[i++])
+        while (to >= newStart + size(newer[j])) newStart += size(newer[j++])
+        const length = Math.min(left, oldStart + size(older[i]) - from)
+        pieces[j]?.push([i, from - oldStart, to - newStart, length])
+        from += length
+        to += length
+        left -= length
+      }
+    if (newEnd === newer.length) break
+    pieces[newEnd] = [[oldEnd, 0, 0, size(newer[newEnd])]]
+    passed += b.length + size(newer[newEnd])
+    i = oldEnd + 1
+    j = newEnd + 1
+  }
+  return pieces
+}
+
+/** Returns the block to store for each new line, or undefined if it remains a filler. */
+function blocksToStore(
+  stored: readonly Line[],
+  older: readonly Line[],
+  newer: readonly Line[],
+  pieces: readonly (readonly Piece[])[],
+): (Block | undefined)[] {
+  let next = 0
+  // A line takes after the one that its first kept character was in, or else the one that it was inserted into.
+  const heirs = newer.map((line, j) => {
+    const [first, last] = [pieces[j]?.[0], pieces[j]?.at(-1)]
+    const i = first?.[0] ?? next
+    const isEnded = !!last && last[2] + last[3] > line.text.length
+    const follows = i === next
+    if (last) next = last[0] + Number(isEnded)
+    const { block, isFiller } = stored[i] ?? filler()
+    const was = older[i]?.block ?? paragraph
+    const isSame = isEnded && next === i + 1 && valuesEqual(was, line.block) && !(isFiller && line.text)
+    return { line, i, block: isFiller ? was : block, was, isFiller, isSame, follows, isNew: !first }
+  })
+  // Whether a line starts a container depends on the line before it.
+  const isTouched = heirs.map(({ isSame, follows }, j) => !isSame || !follows || heirs[j - 1]?.isSame === false)
+  const isReshaped = isTouched.includes(true) || older.length !== newer.length
+  const byLine = new Map(heirs.map(heir => [heir.line, heir]))
+  const ids = tableIds(isReshaped ? treesOf(newer) : [], (line, depth) => {
+    const { block, isNew } = byLine.get(line) as (typeof heirs)[number]
+    if (isNew || !block.parents?.some(parent => parent.id)) return undefined
+    return block.parents[sameParents(line.block, block).get(depth) ?? -1]?.id
+  })
+  let isAfterFiller = false
+  return heirs.map(({ line, i, block, was, isFiller, isSame, isNew }, j) => {
+    const isSplit = heirs[j - 1]?.i === i
+    const isWritten = isTouched[j] || ids.has(line) || isAfterFiller
+    isAfterFiller = false
+    if (isFiller && isSame) {
+      const isPadding = isCell(was.parents?.at(-1)?.type)
+      const isNeeded = isPadding ? heirs[j + 1]?.isNew : j + 1 < heirs.length && (isWritten || isTouched[j + 1])
+      if (!isNeeded && !(isSplit && (isPadding || valuesEqual(newer[j - 1]?.block, was)))) return undefined
+      isAfterFiller = true
+    } else if (!isWritten) return block
+    const base = isNew ? { ...block, type: was.type, attrs: {} } : block
+    return mergedBlock(isSplit ? { ...base, opens: 0, separate: false } : base, was, line.block, ids.get(line))
+  })
+}

@@ -1,0 +1,134 @@
+/**
+ * The lines of a document, and how changes of the flat text update them.
+ */
+
+import { valuesEqual } from '../core/codec/value'
+import { type Block, paragraph, readBlock, type Values } from './blocks'
+import { type Changes, oldLength } from './changes'
+
+/** Text with equal marks. */
+export interface Span {
+  readonly text: string
+  readonly marks: Values
+}
+
+/** A line without its line feed. */
+export interface Line {
+  readonly text: string
+  readonly spans: readonly Span[]
+  readonly block: Block
+  /** The line feed is not stored: the editor needs this line, for instance to fill a table. */
+  readonly isFiller?: boolean
+  /** Identifies a line of an editor across an edit. It tells equal lines apart, such as empty cells. */
+  readonly key?: unknown
+}
+
+/** Makes a line. */
+export function lineOf(spans: readonly Span[], block: Block, isFiller = false): Line {
+  return { text: spans.reduce((text, span) => text + span.text, ''), spans, block, isFiller }
+}
+
+/** Makes a line whose line feed is not stored. */
+export function filler(spans: readonly Span[] = []): Line {
+  return lineOf(spans, paragraph, true)
+}
+
+function storedLength(line: Line): number {
+  return line.text.length + (line.isFiller ? 0 : 1)
+}
+
+/** Returns the position in the flat text at which a line starts. */
+export function lineStart(lines: readonly Line[], index: number): number {
+  let start = 0
+  for (let i = 0; i < index; i++) start += storedLength(lines[i] as Line)
+  return start
+}
+
+/** Returns the line of a position in the flat text, and the offset in that line. */
+export function lineAt(lines: readonly Line[], position: number): readonly [index: number, offset: number] {
+  let index = 0
+  let offset = position
+  while (index < lines.length - 1 && offset >= storedLength(lines[index] as Line))
+    offset -= storedLength(lines[index++] as Line)
+  return [index, offset]
+}
+
+/** Returns the spans between two offsets. */
+export function sliced(spans: readonly Span[], from: number, to: number): Span[] {
+  let end = 0
+  return spans.flatMap(({ text, marks }) => {
+    const start = end
+    end += text.length
+    return Math.max(from, start) < Math.min(to, end)
+      ? { text: text.slice(Math.max(from - start, 0), to - start), marks }
+      : []
+  })
+}
+
+/**
+ * Applies changes: the lines `from` up to `to` are to be replaced by `changed`. That has no fillers, and untouched lines keep their
+ * identity in it. `changedLines([], content)[2]` reads a whole document.
+ */
+export function changedLines(
+  lines: readonly Line[],
+  changes: Changes,
+): readonly [from: number, to: number, changed: Line[]] {
+  const [first] = changes
+  const skipped = first && 'retain' in first && !first.marks ? first.retain : 0
+  let [from] = lineAt(lines, skipped)
+  while (lines[from - 1]?.isFiller) from--
+  const changed: Line[] = []
+  let spans: Span[] = []
+  let [to, offset] = [from, 0]
+  const add = (text: string, marks: Values): void => {
+    const last = spans.at(-1)
+    if (last && valuesEqual(last.marks, marks)) spans[spans.length - 1] = { text: last.text + text, marks }
+    else if (text) spans.push({ text, marks })
+  }
+  const end = (block: Block): void => {
+    changed.push(lineOf(spans, block))
+    spans = []
+  }
+  const pass = (count: number, isKept: boolean, marks?: Values): void => {
+    for (let left = count; left > 0 && to < lines.length; ) {
+      const line = lines[to] as Line
+      const stop = Math.min(offset + left, storedLength(line))
+      const isEnded = stop > line.text.length
+      if (isKept && isEnded && !marks && offset + spans.length === 0) changed.push(line)
+      else if (isKept) {
+        for (const span of sliced(line.spans, offset, stop)) add(span.text, withMarks(span.marks, marks))
+        if (isEnded) end(marks?.block === undefined ? line.block : readBlock(marks.block))
+      }
+      left -= stop - offset
+      offset = stop < storedLength(line) ? stop : 0
+      if (offset === 0) to++
+    }
+  }
+  pass(skipped - lineStart(lines, from), true)
+  for (const step of changes.slice(skipped && 1)) {
+    if ('insert' in step)
+      step.insert.split('\n').forEach((text, i) => {
+        if (i > 0) end(readBlock(step.marks?.block))
+        add(text, step.marks ?? {})
+      })
+    else pass(oldLength(step), 'retain' in step, 'retain' in step ? step.marks : undefined)
+  }
+  while (offset + spans.length > 0 && to < lines.length) pass(storedLength(lines[to] as Line) - offset || 1, true)
+  if (spans.length > 0) end(paragraph)
+  return [from, to, changed]
+}
+
+/** Returns lines as they are stored. */
+export function withoutFillers(lines: readonly Line[]): Line[] {
+  let carried: readonly Span[] = []
+  return lines.flatMap(line => {
+    const whole = carried.length > 0 ? lineOf([...carried, ...line.spans], line.block) : line
+    carried = line.isFiller ? whole.spans : []
+    return line.isFiller ? [] : whole
+  })
+}
+
+function withMarks(marks: Values, changes: Values | undefined): Values {
+  if (!changes) return marks
+  return Object.fromEntries(Object.entries({ ...marks, ...changes }).filter(([, value]) => value !== null))
+}

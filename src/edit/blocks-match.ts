@@ -1,0 +1,79 @@
+/**
+ * Finds what two lists or two texts have in common.
+ */
+
+/** `length` items at `from` in the old sequence are at `to` in the new one. */
+export type Run = readonly [from: number, to: number, length: number]
+
+/** Bounds the time of a comparison. With more differences, only the common start and end are found. */
+const differencesMax = 1500
+
+type Trail = { readonly run: Run; readonly before: Trail | undefined }
+
+/** Returns the indices of a longest common subsequence (Myers, 1986). */
+export function commonItems<T>(
+  older: readonly T[],
+  newer: readonly T[],
+  isSame: (a: T, b: T) => boolean = Object.is,
+): [from: number, to: number][] {
+  let [n, m] = [older.length, newer.length]
+  const pairs: [number, number][] = []
+  while (n > 0 && m > 0 && isSame(older[n - 1] as T, newer[m - 1] as T)) pairs.push([--n, --m])
+  const reach = (trail: Trail | undefined): number => (trail ? trail.run[0] + trail.run[2] : -1)
+  let found: Trail | undefined
+  let trails: Trail[] = []
+  search: for (let edits = 0; edits <= differencesMax; edits++) {
+    const next: Trail[] = []
+    for (let deleted = 0; deleted <= edits; deleted++) {
+      const [left, above] = [trails[deleted - 1], trails[deleted]]
+      const from = Math.max(reach(left) + 1, reach(above))
+      const to = from + edits - 2 * deleted
+      let length = 0
+      while (from + length < n && to + length < m && isSame(older[from + length] as T, newer[to + length] as T))
+        length++
+      const trail: Trail = { run: [from, to, length], before: from === reach(above) ? above : left }
+      next.push(trail)
+      const isDone = edits === 0 ? length === Math.min(n, m) : from + length >= n && to + length >= m
+      if (isDone || edits === 0) found = trail
+      if (isDone) break search
+    }
+    trails = next
+  }
+  for (; found; found = found.before) for (let [from, to, i] = found.run; i-- > 0; ) pairs.push([from + i, to + i])
+  return pairs.reverse()
+}
+
+/**
+ * Returns the text that an edit kept, in order and in whole surrogate pairs. The last run ends where both texts end.
+ *
+ * @param caret where the edit ended in the new text. It decides between repeated letters.
+ */
+export function commonText(older: string, newer: string, caret = newer.length): Run[] {
+  const shorter = Math.min(older.length, newer.length)
+  const count = (max: number, part: (text: string, from: number, to: number) => string): number => {
+    let length = 0
+    for (const stride of [512, 16, 1])
+      while (length + stride <= max && part(older, length, length + stride) === part(newer, length, length + stride))
+        length += stride
+    return length
+  }
+  const isInPair = (at: number): number => Number((older.codePointAt(at - 1) ?? 0) > 0xffff)
+  let end = count(shorter, (text, from, to) => text.slice(-to, text.length - from))
+  let start = count(shorter - Math.max(Math.min(end, newer.length - caret), 0), (text, from, to) =>
+    text.slice(from, to),
+  )
+  start -= isInPair(start)
+  end = Math.min(end, shorter - start)
+  end -= isInPair(older.length - end)
+  const left = shorter - start - end
+  const words = (text: string): RegExpExecArray[] =>
+    left > 0 ? [...text.slice(start, text.length - end).matchAll(/[\p{L}\p{N}]+|./gsu)] : []
+  const [a, b] = [words(older), words(newer)]
+  const middle = commonItems(a, b, (x, y) => x[0] === y[0]).map(([i, j]): Run => {
+    const [x, y] = [a[i], b[j]] as [RegExpExecArray, RegExpExecArray]
+    return [start + x.index, start + y.index, x[0].length]
+  })
+  // Unrelated texts share little but spaces. Keeping those would interleave concurrent replacements.
+  const isRelated = 3 * middle.reduce((sum, run) => sum + run[2], 0) > left
+  return [[0, 0, start], ...(isRelated ? middle : []), [older.length - end, newer.length - end, end]]
+}

@@ -1,0 +1,122 @@
+/**
+ * Keeps tables rectangular under concurrent edits. Rows and columns have ids, so no single cell decides where a row starts.
+ */
+
+import { compact, paragraph, type Values } from './blocks'
+import { filler, type Line } from './blocks-lines'
+import { linesIn, type Tree } from './blocks-tree'
+
+/** The limit of HTML. */
+const colspanMax = 1000
+
+/** Returns true for the types of cells. */
+export function isCell(type: string | undefined): boolean {
+  return type === 'tableCell' || type === 'tableHeader'
+}
+
+type Row = Tree & { children: Tree[] }
+
+/** Returns the children of a table as rows of equal width, without overlapping cells. Missing cells hold a filler. */
+export function squared(children: readonly Tree[]): Tree[] {
+  const cellOf = (tree: Tree): Tree =>
+    isCell(tree.type) && tree.children ? tree : { type: 'tableCell', children: [tree] }
+  const rows = withoutStrays(
+    children.map(row =>
+      row.type === 'tableRow' && !row.lines?.[0]?.text
+        ? { ...row, children: row.children?.map(cellOf) ?? [] }
+        : { type: 'tableRow', children: [cellOf(row)] },
+    ),
+  )
+  const columns = rows.reduce<Tree[]>((most, row) => (row.children.length > most.length ? row.children : most), [])
+  const span = (value: unknown, max: number): number =>
+    Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
+  /** For each column, the first row that no cell covers yet. */
+  const free: number[] = []
+  const widths = rows.map((row, y) => {
+    let x = 0
+    const isCovered = (column: number): boolean => (free[column] ?? 0) > y
+    row.children = row.children.map(cell => {
+      const { colspan: wanted, rowspan: height, colwidth, ...others } = cell.attrs ?? {}
+      const rowspan = span(height, rows.length - y)
+      let colspan = 0
+      while (isCovered(x)) x++
+      for (; colspan < span(wanted, colspanMax) && !isCovered(x); colspan++) free[x++] = y + rowspan
+      const hasWidths = Array.isArray(colwidth) && colwidth.every(Number.isFinite)
+      const sizes = {
+        colspan: colspan > 1 && colspan,
+        rowspan: rowspan > 1 && rowspan,
+        colwidth: hasWidths && colwidth,
+      }
+      return { ...cell, attrs: { ...others, ...compact<Values>(sizes) } }
+    })
+    return free.filter(end => end > y).length
+  })
+  const hasSpans = rows.some(row => row.children.some(cell => cell.attrs?.rowspan))
+  return rows.map(({ children: cells, lines, ...row }, y) => {
+    let x = 0
+    for (let width = widths[y] as number; width < Math.max(free.length, 1); width++) {
+      // A cell goes where its column is, unless that could push others under a cell from above.
+      while (x < cells.length && (hasSpans || cells.some(cell => cell.id === columns[x]?.id))) x++
+      const type = cells.length > 1 && cells.every(cell => cell.type === 'tableHeader') ? 'tableHeader' : 'tableCell'
+      cells.splice(x++, 0, { type, children: [{ ...paragraph, lines: (cells.length === 0 && lines) || [filler()] }] })
+    }
+    return compact<Tree>({ ...row, children: cells, lines: cells.length > 0 ? [] : lines })
+  })
+}
+
+/** A new row can land between a row and its concurrently added first or last cell. While empty, that cell serves the new row. */
+function withoutStrays(rows: Row[]): Row[] {
+  const main = new Map<unknown, number>()
+  rows.forEach((row, y) => {
+    if (row.id && row.children.length > (rows[main.get(row.id) ?? -1]?.children.length ?? 0)) main.set(row.id, y)
+  })
+  const taken = new Set<Row>()
+  rows.forEach((row, y) => {
+    const side = Math.sign((main.get(row.id) ?? y) - y)
+    const next = rows[y + side] as Row
+    const isKept = (cell: Tree): boolean =>
+      linesIn(cell).some(line => line.text) || next.children.some(({ id }) => id === cell.id)
+    if (!side || row.lines || next.lines || taken.has(next) || row.children.some(isKept)) return
+    next.children[side > 0 ? 'unshift' : 'push'](...row.children)
+    taken.add(row)
+  })
+  return rows.filter(row => !taken.has(row))
+}
+
+/**
+ * Gives an id to the tables, rows and cells of an editor. Returns the ids around each line in a table, by depth.
+ *
+ * @param storedId returns the id that the parent at a depth had before the edit.
+ */
+export function tableIds(
+  trees: readonly Tree[],
+  storedId: (line: Line, depth: number) => string | undefined,
+): Map<Line, string[]> {
+  const ids = new Map<Line, string[]>()
+  const kept = (siblings: readonly Tree[], depth: number): (string | undefined)[] => {
+    const used = new Set<unknown>([undefined])
+    return siblings.map(tree => {
+      const all = linesIn(tree).map(line => storedId(line, depth))
+      // The middle line comes first, since the outer cells of a row may be strays.
+      const id = [all[all.length >> 1], ...all].find(id => !used.has(id))
+      used.add(id)
+      return id
+    })
+  }
+  const visit = (
+    siblings: readonly Tree[],
+    path: string[],
+    own: (string | undefined)[],
+    rows: (typeof own)[],
+  ): void => {
+    const inner = siblings.map(tree => kept(tree.children ?? [], path.length + 1))
+    siblings.forEach(({ type, children, lines = [] }, i) => {
+      if (isCell(type)) own[i] ??= rows.find(row => row[i] && !own.includes(row[i]))?.[i]
+      if (isCell(type) || type === 'table' || type === 'tableRow') own[i] ??= Math.random().toString(36).slice(2, 8)
+      if (children) visit(children, [...path, own[i] ?? ''], inner[i] ?? [], inner)
+      if (path.some(Boolean)) for (const line of lines) ids.set(line, path)
+    })
+  }
+  visit(trees, [], kept(trees, 0), [])
+  return ids
+}

@@ -1,0 +1,62 @@
+/**
+ * Turns lines into nested blocks, and back.
+ */
+
+import { type Block, compact, type Parent, sharedDepth } from './blocks'
+import type { Line } from './blocks-lines'
+
+/** A container has children. Any other block has one line, or several if it is code. */
+export type Tree<L = Line> = Parent & { readonly children?: Tree<L>[]; readonly lines?: L[] }
+
+/** Nests lines. A container has the attributes that its first line gives it. */
+export function treesOf(lines: readonly Line[], isCode = (type: string): boolean => type === 'codeBlock'): Tree[] {
+  const roots: Tree[] = []
+  const open: Tree[] = []
+  const siblings = (): Tree[] => open.at(-1)?.children ?? roots
+  for (const line of lines) {
+    const { parents = [], opens: _, separate, ...shape } = line.block
+    open.length = sharedDepth(open, line.block)
+    for (const parent of parents.slice(open.length)) {
+      const tree = { ...parent, children: [] }
+      siblings().push(tree)
+      open.push(tree)
+    }
+    const last = siblings().at(-1)
+    if (last?.lines && last.type === shape.type && !separate && isCode(shape.type)) last.lines.push(line)
+    else siblings().push({ ...shape, lines: [line] })
+  }
+  return roots
+}
+
+/**
+ * Returns the lines of trees, each with its block.
+ *
+ * Only items, and containers after one of their type, count in `opens`. Otherwise two users who split the first item of a list
+ * would each start a list.
+ */
+export function linesOf<L>(
+  trees: readonly Tree<L>[],
+  isCode = (type: string): boolean => type === 'codeBlock',
+): (readonly [L, Block])[] {
+  const all: (readonly [L, Block])[] = []
+  let opens = 0
+  const visit = (siblings: readonly Tree<L>[], parents: readonly Parent[]): void =>
+    siblings.forEach(({ children, lines = [], ...shape }, i) => {
+      const isRepeated = siblings[i - 1]?.type === shape.type
+      if (children?.length) {
+        if (opens > 0 || isRepeated || shape.type.endsWith('Item')) opens++
+        visit(children, [...parents, compact<Parent>(shape)])
+      }
+      lines.forEach((line, j) => {
+        all.push([line, compact<Block>({ ...shape, parents, opens, separate: !j && isRepeated && isCode(shape.type) })])
+        opens = 0
+      })
+    })
+  visit(trees, [])
+  return all
+}
+
+/** Returns the lines inside a tree. */
+export function linesIn(tree: Tree): Line[] {
+  return tree.children?.flatMap(linesIn) ?? tree.lines ?? []
+}

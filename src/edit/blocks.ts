@@ -1,0 +1,73 @@
+/**
+ * The document format that all rich editors share: the marks `block` and `embed`. See docs/editors/format.md.
+ */
+
+import { isPlainObject, type Json } from '../core/codec/value'
+
+/** Marks or attributes by name. */
+export type Values = Readonly<Record<string, Json>>
+
+/** A node without its content. This is the value of the mark `embed`. */
+export type Shape = { readonly type: string; readonly attrs?: Values }
+
+/** A container around a line. Tables, rows and cells have an `id`; that of a cell names its column. */
+export type Parent = Shape & { readonly id?: string }
+
+/** The value of the mark `block`, on the line feed that ends a line. */
+export type Block = Shape & {
+  /** Outermost first. */
+  readonly parents?: readonly Parent[]
+  /** How many of the innermost parents start here, even if the line before has the same ones. */
+  readonly opens?: number
+  /** Consecutive lines of code are one block, unless the later line has this flag. */
+  readonly separate?: boolean
+}
+
+/** The character of an inline object. */
+export const objectUnit = '\ufffc'
+
+/** The block of a line feed without a mark. */
+export const paragraph: Block = { type: 'paragraph' }
+
+/** Editors render recursively, so deeper parents are ignored. */
+const depthMax = 100
+
+/** Returns an object without the properties that are falsy or empty. */
+export function compact<T extends object>(value: { readonly [Key in keyof T]: T[Key] | undefined }): T {
+  return Object.fromEntries(
+    Object.entries(value).filter(([, part]) => part && (typeof part !== 'object' || Object.keys(part).length > 0)),
+  ) as T
+}
+
+/** Reads an embed or a parent from any value. Returns undefined if it has no type. */
+export function readShape(value: unknown): Parent | undefined {
+  const { type, attrs, id } = Object(value)
+  if (!type || typeof type !== 'string') return undefined
+  return compact<Parent>({ type, attrs: isPlainObject(attrs) && attrs, id: typeof id === 'string' ? id : '' })
+}
+
+/** Reads a block from any value, leaving out what is malformed. */
+export function readBlock(value: unknown): Block {
+  if (!value) return paragraph
+  const { parents: listed, opens, separate } = Object(value)
+  const parents = Array.isArray(listed) ? listed.slice(0, depthMax).flatMap(parent => readShape(parent) ?? []) : []
+  return compact<Block>({
+    ...(readShape(value) ?? paragraph),
+    parents,
+    opens: Number.isInteger(opens) && opens > 0 ? Math.min(opens, parents.length) : 0,
+    separate: separate === true,
+  })
+}
+
+/** Returns how many parents of a block continue those of the line before. An id overrides `opens`. */
+export function sharedDepth(before: readonly Parent[], { parents = [], opens = 0 }: Block): number {
+  const depth = parents.findIndex(
+    ({ type, id }, i) => type !== before[i]?.type || (id ? id !== before[i].id : i >= parents.length - opens),
+  )
+  return depth < 0 ? parents.length : depth
+}
+
+/** Returns true for a URL that runs a script when it is opened. */
+export function isScriptUrl(url: string): boolean {
+  return /^(javascript:|vbscript:|data:(?!image\/|audio\/|video\/))/i.test(url.replace(/[\0- ]/g, ''))
+}
