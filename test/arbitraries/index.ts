@@ -18,7 +18,7 @@ import { presenceFixture, presentFixture } from './presence'
 import { lwwFixture, maxFixture, minFixture, mvFixture, registerFixture } from './registers'
 import { removeWinsFixture } from './remove-wins-flag'
 import { removeWinsSetFixture } from './remove-wins-set'
-import { richFixture } from './rich-text'
+import { richDocumentFixture, richFixture } from './rich-text'
 import { structFixture } from './struct'
 import { textFixture } from './text'
 import { treeFixture } from './tree'
@@ -90,6 +90,7 @@ export const fixtures: readonly Fixture<AnyCrdt, unknown>[] = [
   mapFixture(treeFixture(setFixture)),
   structFixture('struct with a tree', { outline: treeFixture(textFixture), title: lwwFixture }),
   richFixture,
+  richDocumentFixture,
   mapFixture(richFixture),
   structFixture('struct with a rich text', { body: richFixture, title: lwwFixture }),
   ...Object.values(latticeFixtures),

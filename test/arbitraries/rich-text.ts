@@ -1,5 +1,5 @@
 import fc, { type Arbitrary } from 'fast-check'
-import { type RichText, type RichTextEdit, type RichValue, richText } from 'meldkit'
+import { type RichText, type RichTextEdit, type RichValue, richDocument, richText } from 'meldkit'
 import type { Write } from 'meldkit/laws'
 import { emptySequence, type SequenceEdit, visible, withEdits } from '../sequence/naive-fugue'
 import {
@@ -208,6 +208,17 @@ const model: Model<RichOp> = {
 export const richFixture: Fixture<RichText<Rules>, RichOp> = fixture({
   name: 'richText',
   type: richText(rules),
+  edits: richEdits,
+  apply: applyRich,
+  show: showRich,
+  plain: plainRich as never,
+  model,
+})
+
+/** Bold and links have no rule here, and behave the same. */
+export const richDocumentFixture: typeof richFixture = fixture({
+  name: 'richDocument',
+  type: richDocument({ comment: rules.comment }) as unknown as RichText<Rules>,
   edits: richEdits,
   apply: applyRich,
   show: showRich,

@@ -40,6 +40,7 @@ import {
   replica,
   replicaId,
   resettableCounter,
+  richDocument,
   richText,
   struct,
   text,
@@ -249,6 +250,13 @@ export const scripted: Readonly<Record<string, Scripted>> = {
       const index = below(edit.length + 1)
       if (below(3) > 0) edit.insert(index, ...values.slice(below(values.length)).slice(0, of([1, 1, 2, 3])))
       else edit.delete(index, below(Math.min(4, edit.length - index) + 1))
+    },
+  },
+  richDocument: {
+    type: richDocument({ note: { overlaps: true } }),
+    edit(edit, { below, of }) {
+      const name = of(['block', 'embed', 'link', 'bold', 'color', 'note'])
+      edit.insert(below(edit.length + 1), of(['\n', 'né']), { [name]: of<Json>([true, { level: 1 }]) })
     },
   },
   richText: {

@@ -6,12 +6,13 @@
  */
 import type { Json } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
-import { type Path, pathIn, seekGap, seekIndex, seekStart, spanAt } from '../span-tree'
-import type { TextState } from '../text/text'
-import { anchorAt, type MarkOp } from './mark-op'
-import { compareAnchors, edgeBefore, type Located, stepOn } from './mark-range'
-import { type MarkIndex, refsWithin } from './mark-walk'
-import type { RichKind, RichTextState } from './rich-state'
+import { type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
+import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
+import { atStart, contestOf, layoutOf, probeAt } from './mark-layout'
+import { marksFrom, probeOfIndex } from './mark-lookup'
+import { type Anchor, compareRanks, type MarkEntry, type MarkOp, opsOf } from './mark-op'
+import { isWithinRange, type Located, locate } from './mark-range'
+import type { RichTextState } from './rich-state'
 
 /** A row of tombstones with anchors in it. */
 interface MarkedGap {
@@ -24,29 +25,23 @@ interface MarkedGap {
 }
 
 /** Describes the gap at an index. Returns undefined if marks make no difference there, or the index is out of range. */
-export function markedGap(scope: Scope<RichTextState>, kind: RichKind, index: number): MarkedGap | undefined {
+export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap | undefined {
   const [{ root }, { size }] = scope.peek()
   if (size === 0 || !Number.isInteger(index) || index < 0 || index > root.visible) return undefined
   const path = pathIn(root, null)
   if (!seekGap(path, index) || spanAt(path).isLive) return undefined
   const last = locatedAt(path)
-  // The index is remembered, so nobody may change the operations in place.
-  const [text, state] = scope.read()
-  const marks = kind.indexOf(state)
+  const state = scope.read()
+  const { tree } = layoutOf(state)
   if (index > 0) seekIndex(path, index - 1)
-  else seekStart(path)
-  const left = index > 0 ? locatedAt(path) : undefined
-  for (let span = left ? stepOn(path) : spanAt(path); ; span = stepOn(path)) {
-    if (span === undefined || span.isLive) return undefined
-    const first = span.run.start + span.offset
-    if (refsWithin(marks, span.run.id, first, first + span.length - 1).length > 0) break
-  }
-  const edge = left && (edgeBefore(text, index, marks) ?? left)
-  const [near, far] = [opsBehind(text, marks, edge), opsBehind(text, marks, last)]
+  const edge = index > 0 ? (edgeBefore(state, index) ?? locatedAt(path)) : undefined
+  const near = winnersAt(tree, edge ? probeAt(state[0], edge, 1) : atStart)
+  const far = winnersAt(tree, probeAt(state[0], last, 1))
+  if (near === far) return undefined
   return {
     edge,
-    values: Object.fromEntries(near.filter(op => !op.overlaps).map(op => [op.name, op.value])),
-    isBlocked: [...near, ...far].some(op => op.overlaps && near.includes(op) !== far.includes(op)),
+    values: marksFrom(near.filter(op => !op.value?.overlaps)),
+    isBlocked: [...near, ...far].some(op => op.value?.overlaps && near.includes(op) !== far.includes(op)),
   }
 }
 
@@ -55,14 +50,33 @@ function locatedAt(path: Path<string>): Located {
   return { run, offset: offset + path.within }
 }
 
-/** The operations that would cover text right behind an element, ascending by rank. */
-function opsBehind(text: TextState, { ops }: MarkIndex, at: Located | undefined): MarkOp[] {
-  const place = at ? anchorAt({ id: at.run.id, counter: at.run.start + at.offset }, true) : null
-  return ops
-    .map(({ value }) => value as MarkOp)
-    .filter(
-      ({ start, end }) =>
-        (compareAnchors(text, start, place, -1) ?? 1) <= 0 &&
-        (end === null || (compareAnchors(text, end, place, -1) ?? 0) > 0),
-    )
+/**
+ * Returns the last tombstone in a gap after which a mark on a neighbour begins or ends. Before it, a link would grow.
+ *
+ * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches text that shows, and no later
+ * one covers all of it. So text never hangs on a tombstone that a compaction drops. O(log n) for each anchor in the gap.
+ */
+function edgeBefore(state: RichTextState, index: number): Located | undefined {
+  const [text] = state
+  const left = probeOfIndex(text, index - 1)
+  const right = index < text.root.visible ? probeOfIndex(text, index) : null
+  let edge: Anchor | undefined
+  visitBoundaries(layoutOf(state).tree, left, right, ({ anchor, anchored }) => {
+    if (anchored.some(op => counts(state, op, left) || (right !== null && counts(state, op, right))))
+      edge = anchor as Anchor
+    return undefined
+  })
+  return edge && locate(text, edge)
+}
+
+/** Returns true if an operation covers an element, and is neither ended nor within a later one. */
+function counts(state: RichTextState, entry: MarkEntry, element: Probe): boolean {
+  const op = entry.value as MarkOp
+  if (element(op.start) > 0 || (op.end !== null && element(op.end) < 0)) return false
+  const winners = winnersAt(layoutOf(state).tree, element)
+  if (winners.includes(entry)) return true
+  const hides = (other: MarkEntry): boolean =>
+    contestOf(other) === op.name && compareRanks(other, entry) > 0 && isWithinRange(state[0], op, other.value as MarkOp)
+  // All operations are searched only for one that the winner hides in part.
+  return !op.overlaps && !winners.some(hides) && !opsOf(state[1]).some(hides)
 }

@@ -9,7 +9,7 @@ import { type Dot, dotText, isCounter } from '../../../core/clock/dot'
 import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
 import type { Reader, Writer } from '../../../core/codec/format'
 import type { Json } from '../../../core/codec/value'
-import { champEach } from '../../../core/collections/champ'
+import { champEach, champGet } from '../../../core/collections/champ'
 import { champFrom } from '../../../core/collections/champ-build'
 import type { Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../../dot-fun'
@@ -58,6 +58,9 @@ export interface MarkOp {
   readonly overlaps: boolean
 }
 
+/** An operation with its dot and stamp. */
+export type MarkEntry = DotEntry<MarkOp>
+
 /** The operations, each under the text of its dot. */
 export type MarkState = DotMap<string, DotFun<MarkOp>>
 
@@ -95,6 +98,16 @@ export function opsOf(state: MarkState): DotEntry<MarkOp>[] {
     for (const entry of entries) if (isLive(entry)) ops.push(entry)
   })
   return ops
+}
+
+/** Returns the operation with a dot, given as text. */
+export function opAt(state: MarkState, key: string): MarkEntry | undefined {
+  return champGet(state, key)?.find(isLive)
+}
+
+/** Returns the dot, as text, of the overlapping mark that an operation ends; undefined for other operations. */
+export function endedBy({ value }: MarkEntry): string | undefined {
+  return value?.value === null && value.overlaps ? dotText(value.of as Dot) : undefined
 }
 
 /** How an operation is written: marks; those that bring back another one; the same two for unmarks; ends of marks. */

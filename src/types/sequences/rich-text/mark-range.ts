@@ -10,11 +10,9 @@ import { getOf } from '../../../core/clock/replica-map'
 import type { DotEntry } from '../../dot-fun'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
-import type { Span } from '../span'
-import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { nextSpan, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
-import { type AnchorRef, type MarkIndex, refsWithin } from './mark-walk'
 
 /** Where a range begins and ends. */
 export interface MarkRange {
@@ -64,7 +62,7 @@ export function covers(state: TextState, { value }: DotEntry<MarkOp>, element: L
 }
 
 /** Whether the range of one operation lies within that of another; not where anchors are missing. O(log n). */
-function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
+export function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
   const from = compareAnchors(state, outer.start, inner.start, -1)
   const to = compareAnchors(state, inner.end, outer.end, 1)
   return from !== undefined && to !== undefined && from <= 0 && to <= 0
@@ -78,41 +76,11 @@ function order(state: TextState, anchor: Anchor, element: Located): number | und
 }
 
 /** Null is the edge of the text that `edge` says: -1 its start, 1 its end. */
-export function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
+function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
   const [x, y] = [a && locate(state, a), b && locate(state, b)]
   if (x === undefined || y === undefined) return undefined
   if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
   return comparePositions(x.run, x.offset, y.run, y.offset) || Number(a?.isAfter) - Number(b?.isAfter)
-}
-
-// Where text goes that is typed at the visible end of a mark whose last elements are deleted.
-//
-// The mark ends at a tombstone. Right behind the left neighbour, as usual, the text would be within the mark, and a link would
-// grow; so it goes behind that tombstone. Source: "Peritext" (CSCW 2022), section 4.2. We differ in asking whether it
-// matters: an operation counts only if it reaches the text that shows, and none that came later covers all of it. So what
-// hangs on a tombstone never hangs on one that a compaction drops.
-
-/** The tombstone behind which text inserted at an index, not the first, belongs; undefined where it makes no difference. */
-export function edgeBefore(state: TextState, index: number, marks: MarkIndex): Located | undefined {
-  const path = pathIn(state.root, null)
-  seekIndex(path, index - 1)
-  const left = spanAt(path)
-  const neighbour = { run: left.run, offset: left.offset + path.within }
-  const found: (readonly [AnchorRef, Span<string>])[] = []
-  let next = stepOn(path)
-  for (; next !== undefined && !next.isLive; next = stepOn(path)) {
-    const first = next.run.start + next.offset
-    for (const ref of refsWithin(marks, next.run.id, first, first + next.length - 1))
-      if (ref.isAfter) found.push([ref, next])
-  }
-  const right = next && { run: next.run, offset: next.offset }
-  for (const [ref, { run }] of found.reverse()) {
-    const entry = marks.ops[ref.op] as DotEntry<MarkOp>
-    const shown = ref.isStart ? right : neighbour
-    if (shown !== undefined && covers(state, entry, shown) && !isSuperseded(state, ref.op, marks))
-      return { run, offset: ref.counter - run.start }
-  }
-  return undefined
 }
 
 /** The element behind the one at an index, tombstones included. O(log n). */
@@ -121,37 +89,6 @@ export function elementBehind(state: TextState, index: number): Dot | undefined 
   seekIndex(path, index)
   const { run, offset, length } = spanAt(path)
   if (path.within < length - 1) return { id: run.id, counter: run.start + offset + path.within + 1 }
-  const next = stepOn(path)
+  const next = nextSpan(path)
   return next && { id: next.run.id, counter: next.run.start + next.offset }
-}
-
-/** Whether a later operation of a name covers all that an operation does: then that one never counts again. O(m log n). */
-function isSuperseded(state: TextState, op: number, { ops }: MarkIndex): boolean {
-  const inner = (ops[op] as DotEntry<MarkOp>).value as MarkOp
-  if (inner.overlaps) return false
-  return ops
-    .slice(op + 1)
-    .some(({ value }) => value?.name === inner.name && !value.overlaps && isWithinRange(state, inner, value as MarkOp))
-}
-
-/** Moves a path to the next span, and gives it. */
-export function stepOn<C>(path: Path<C>): Span<C> | undefined {
-  const { nodes, at } = path
-  let level = path.depth
-  at[level] = (at[level] as number) + 1
-  if ((at[level] as number) < (nodes[level] as Node<C>).spans.length) return spanAt(path)
-  for (level--; level >= 0; level--) {
-    at[level] = (at[level] as number) + 1
-    const kid = (nodes[level] as Node<C>).kids[at[level] as number]
-    if (kid === undefined) continue
-    let node = kid
-    for (; node.height > 0; node = node.kids[0] as Node<C>) {
-      nodes[++level] = node
-      at[level] = 0
-    }
-    nodes[++level] = node
-    at[level] = 0
-    return spanAt(path)
-  }
-  return undefined
 }

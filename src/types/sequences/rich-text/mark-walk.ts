@@ -4,12 +4,12 @@
  * Anchors are looked up by the dots of each span, so nothing is sorted by position and nothing depends on indices of
  * another version. An operation whose anchors are not both here, in order, covers nothing.
  */
-import { type Dot, dotText } from '../../../core/clock/dot'
+import { dotText } from '../../../core/clock/dot'
 import type { ReplicaId } from '../../../core/clock/replica-id'
 import type { DotEntry } from '../../dot-fun'
 import type { Content, Span } from '../span'
 import { eachSpan, type Node } from '../span-tree'
-import { compareRanks, type MarkOp, type MarkState, opsOf } from './mark-op'
+import { compareRanks, endedBy, type MarkOp, type MarkState, opsOf } from './mark-op'
 
 /** An anchor of one operation. */
 export interface AnchorRef {
@@ -30,9 +30,8 @@ export interface MarkIndex {
 /** The index of some operations: without those that are ended, and what ends them. O(m log m). */
 export function indexMarks(state: MarkState): MarkIndex {
   const all = opsOf(state)
-  const isEnd = ({ value }: DotEntry<MarkOp>): boolean => value?.value === null && value.overlaps
-  const ended = new Set(all.filter(isEnd).map(entry => dotText(entry.value?.of as Dot)))
-  const ops = all.filter(entry => !isEnd(entry) && !ended.has(dotText(entry))).sort(compareRanks)
+  const ended = new Set(all.map(endedBy))
+  const ops = all.filter(entry => endedBy(entry) === undefined && !ended.has(dotText(entry))).sort(compareRanks)
   const anchors = new Map<ReplicaId, AnchorRef[]>()
   ops.forEach(({ value }, op) => {
     for (const isStart of [true, false]) {
@@ -54,7 +53,7 @@ export function indexMarks(state: MarkState): MarkIndex {
 export function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
   const refs = anchors.get(id)
   if (refs === undefined || (refs[refs.length - 1] as AnchorRef).counter < from) return none
-  const first = firstFrom(refs, from)
+  const first = countLeading(refs, ref => ref.counter < from)
   let last = first
   while (last < refs.length && (refs[last] as AnchorRef).counter <= to) last++
   return first === last ? none : refs.slice(first, last)
@@ -62,12 +61,13 @@ export function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, 
 
 const none: readonly AnchorRef[] = []
 
-function firstFrom(refs: readonly AnchorRef[], counter: number): number {
+/** Returns how many leading items pass a test that no later item passes. O(log n). */
+export function countLeading<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
   let low = 0
-  let high = refs.length
+  let high = items.length
   while (low < high) {
     const middle = (low + high) >> 1
-    if ((refs[middle] as AnchorRef).counter < counter) low = middle + 1
+    if (passes(items[middle] as Item)) low = middle + 1
     else high = middle
   }
   return low

@@ -2,9 +2,14 @@
  * What an editor has to do to a rich text to get from one version to another.
  */
 import { type Json, valuesEqual } from '../../../core/codec/value'
-import { textChanges } from '../text/text-changes'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import { isLive } from '../../dot-fun'
+import type { TextState } from '../text/text'
+import { elementChanges, textChanges } from '../text/text-changes'
+import { layoutOf } from './mark-layout'
+import { type Format, formatsIn, indexOfAnchor, type Marks, marksFrom, noMarks, valueIn } from './mark-lookup'
+import { endedBy, type MarkEntry, type MarkOp, opAt } from './mark-op'
 import type { RichTextState } from './rich-state'
-import { type Marks, type RichSpan, type RichValue, valueIn } from './rich-view'
 
 /** One step over the older text. An insert has all its marks; a retain has those that changed, with null for removed ones. */
 export type RichChange =
@@ -12,54 +17,97 @@ export type RichChange =
   | { readonly insert: string; readonly marks?: Marks }
   | { readonly delete: number }
 
-/** The steps from `older` to `newer`, without a plain retain at the end. */
-export function richChanges(
-  older: RichTextState,
-  newer: RichTextState,
-  view: (state: RichTextState) => RichValue,
-): readonly RichChange[] {
-  const [before, after] = [reader(view(older)), reader(view(newer))]
+type Range = readonly [from: number, to: number]
+
+const everywhere: readonly Range[] = [[0, Infinity]]
+
+/**
+ * The steps from `older` to `newer`, without a plain retain at the end. Marks are compared only under operations that differ:
+ * O(log n) for each edit, and for each boundary there.
+ */
+export function richChanges(older: RichTextState, newer: RichTextState): readonly RichChange[] {
+  const steps = elementChanges(older[0], newer[0])
+  const ranges = steps === undefined || older[0].root.visible === 0 ? everywhere : restyledRanges(older, newer)
   const out: RichChange[] = []
-  let [from, to] = [0, 0]
-  const retain = (end: number): void => {
-    while (to < end) {
-      const [[was, old], [is, now]] = [before(from), after(to)]
-      const count = Math.min(old, now, end - to)
-      const marks = difference(was, is)
-      const last = out.at(-1)
-      if (last && 'retain' in last && valuesEqual(last.marks ?? {}, marks))
-        out[out.length - 1] = { ...last, retain: last.retain + count }
-      else out.push(withMarks({ retain: count }, marks))
-      from += count
-      to += count
+  // The index in the newer text, how far the older one is ahead of it, and the first range that is not done.
+  let [at, shift, next] = [0, 0, 0]
+  const retain = (end: number, marks: Marks): void => {
+    if (end <= at) return
+    append(out, { retain: end - at }, marks)
+    at = end
+  }
+  const compare = (end: number): void => {
+    const [before, after] = [formatsIn(older, at + shift, end + shift), formatsIn(newer, at, end)]
+    for (let i = 0, j = 0; at < end; ) {
+      const [was, is] = [before[i] as Format, after[j] as Format]
+      retain(Math.min(was.to - shift, is.to), difference(marksFrom(was.winners), marksFrom(is.winners)))
+      if (was.to - shift === at) i++
+      if (is.to === at) j++
     }
   }
-  for (const step of textChanges(older[0], newer[0])) {
-    if ('retain' in step) retain(to + step.retain)
+  const keep = (end: number): void => {
+    while (at < end) {
+      const [from, to] = ranges[next] ?? [end, end]
+      if (to <= at) next++
+      else if (from > at) retain(Math.min(from, end), noMarks)
+      else compare(Math.min(to, end))
+    }
+  }
+  for (const step of steps ?? textChanges(older[0], newer[0])) {
+    if ('retain' in step) keep(at + step.retain)
     else if ('delete' in step) {
       out.push(step)
-      from += step.delete
-    } else
-      for (const start = to; to < start + step.insert.length; ) {
-        const [marks, count] = after(to)
-        const insert = step.insert.slice(to - start, to - start + count)
-        out.push(withMarks({ insert }, marks))
-        to += insert.length
-      }
+      shift += step.delete
+    } else {
+      for (const { from, to, winners } of formatsIn(newer, at, at + step.insert.length))
+        append(out, { insert: step.insert.slice(from - at, to - at) }, marksFrom(winners))
+      at += step.insert.length
+      shift -= step.insert.length
+    }
   }
-  retain(newer[0].root.visible)
+  keep(newer[0].root.visible)
   const last = out.at(-1)
-  if (last && 'retain' in last && last.marks === undefined) out.pop()
+  if (last !== undefined && 'retain' in last && last.marks === undefined) out.pop()
   return out
 }
 
-/** For ascending indices: the marks there, and for how many units they hold. */
-function reader({ spans }: RichValue): (index: number) => readonly [Marks, number] {
-  let [i, end] = [-1, 0]
-  return index => {
-    while (end <= index) end += (spans[++i] as RichSpan).text.length
-    return [(spans[i] as RichSpan).marks, end - index]
+/** Returns the ranges of the newer text where retained units may have other marks, ascending by start. */
+function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
+  // An operation that both have differs if it is pending in just one.
+  const differing = new Set<MarkEntry | undefined>(layoutOf(older).pending)
+  for (const entry of layoutOf(newer).pending) if (!differing.delete(entry)) differing.add(entry)
+  eachDifference(older[1], newer[1], (_, old = [], now = []) => {
+    for (const entry of [...old, ...now].filter(isLive)) {
+      const key = endedBy(entry)
+      differing.add(key === undefined ? entry : opAt(newer[1], key))
+    }
+  })
+  const ranges: Range[] = []
+  for (const entry of differing) {
+    if (entry === undefined) continue
+    const range = rangeIn(newer[0], entry)
+    if (range !== undefined) ranges.push(range)
+    else if (rangeIn(older[0], entry) !== undefined) return everywhere
   }
+  return ranges.sort((a, b) => a[0] - b[0])
+}
+
+function rangeIn(text: TextState, { value }: MarkEntry): Range | undefined {
+  const { start, end } = value as MarkOp
+  const from = start === null ? 0 : indexOfAnchor(text, start)
+  const to = end === null ? Infinity : indexOfAnchor(text, end)
+  return from === undefined || to === undefined ? undefined : [from, to]
+}
+
+/** Adds a step, or extends the last one if it is of the same kind and has the same marks. */
+function append(out: RichChange[], step: { retain: number } | { insert: string }, marks: Marks): void {
+  const last = out.at(-1)
+  const isAlike = last !== undefined && !('delete' in last) && valuesEqual(last.marks ?? noMarks, marks)
+  if (isAlike && 'retain' in last && 'retain' in step)
+    out[out.length - 1] = { ...last, retain: last.retain + step.retain }
+  else if (isAlike && 'insert' in last && 'insert' in step)
+    out[out.length - 1] = { ...last, insert: last.insert + step.insert }
+  else out.push(Object.keys(marks).length === 0 ? step : { ...step, marks })
 }
 
 function difference(was: Marks, is: Marks): Marks {
@@ -67,8 +115,4 @@ function difference(was: Marks, is: Marks): Marks {
   for (const name of Object.keys({ ...was, ...is }).sort())
     if (!valuesEqual(valueIn(was, name), valueIn(is, name))) changed[name] = valueIn(is, name)
   return changed
-}
-
-function withMarks<Step>(step: Step, marks: Marks): Step {
-  return Object.keys(marks).length === 0 ? step : { ...step, marks }
 }

@@ -10,12 +10,11 @@ import { type Dot, dotText } from '../../../core/clock/dot'
 import { champDelete } from '../../../core/collections/champ'
 import type { DotEntry } from '../../dot-fun'
 import { compactSequence } from '../compact'
-import type { TextState } from '../text/text'
 import { type MarkOp, type MarkState, opsOf } from './mark-op'
-import { type MarkIndex, placesOfMarks } from './mark-walk'
+import { countLeading, type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
 import type { RichKind, RichTextState } from './rich-state'
 
-/** The state without what goes; the same reference when nothing does. O(n), and O(m²) for m operations of one name. */
+/** The state without what goes; the same reference when nothing does. O(n + m log m) for m operations. */
 export function compactRich(state: RichTextState, horizon: CausalContext, kind: RichKind): RichTextState {
   const marks = compactMarks(state, horizon, kind)
   const text = compactSequence(state[0], horizon, anchoredIn(marks))
@@ -33,10 +32,12 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind
   const byName = new Map<string, number[]>()
   index.ops.forEach(({ value }, op) => {
     const name = value?.name as string
-    if (value?.overlaps !== true) byName.set(name, [...(byName.get(name) ?? []), op])
+    if (!byName.has(name)) byName.set(name, [])
+    if (value?.overlaps !== true) byName.get(name)?.push(op)
   })
+  const places = placesOfMarks(text.root, index)
   for (const ops of byName.values())
-    for (const op of idleOps(text, index, ops, isStable)) gone.push(index.ops[op] as Dot)
+    for (const op of idleOps(places, index, ops, isStable)) gone.push(index.ops[op] as Dot)
   return gone.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
 }
 
@@ -45,38 +46,50 @@ function endedMarks(marks: MarkState, isStable: (dot: Dot) => boolean): Dot[] {
   const ops = opsOf(marks).filter(({ value }) => value?.overlaps === true)
   const ends = ops.filter(entry => entry.value?.value === null && isStable(entry))
   const ended = new Set(ends.map(({ value }) => dotText(value?.of as Dot)))
-  const voids = ops.filter(entry => isStable(entry) && ended.has(dotText(entry)))
-  const left = new Set(ops.filter(entry => !voids.includes(entry)).map(entry => dotText(entry)))
+  const voids = new Set(ops.filter(entry => isStable(entry) && ended.has(dotText(entry))))
+  const left = new Set(ops.filter(entry => !voids.has(entry)).map(entry => dotText(entry)))
   return [...voids, ...ends.filter(({ value }) => !left.has(dotText(value?.of as Dot)))]
 }
 
 /** Those of the operations of one name, ascending by rank, that never count again. */
 function idleOps(
-  { root }: TextState,
+  { starts, ends }: MarkPlaces,
   index: MarkIndex,
   ops: readonly number[],
   isStable: (dot: Dot) => boolean,
-): number[] {
-  const { starts, ends } = placesOfMarks(root, index)
+): ReadonlySet<number> {
   const [from, to] = [(op: number) => starts[op] as number, (op: number) => ends[op] as number]
   const entryOf = (op: number): DotEntry<MarkOp> => index.ops[op] as DotEntry<MarkOp>
-  const idle: number[] = []
+  const idle = new Set<number>()
   // The stable ones that no later one covers.
-  const tops: number[] = []
+  const tops: Ranges = []
   for (const op of [...ops].reverse()) {
-    if (!isStable(entryOf(op))) continue
-    if (tops.some(top => from(top) <= from(op) && to(top) >= to(op))) idle.push(op)
-    else tops.push(op)
+    if (!isStable(entryOf(op)) || Number.isNaN(from(op) + to(op))) continue
+    if (reach(tops, from(op)) >= to(op)) idle.add(op)
+    else addRange(tops, from(op), to(op))
   }
-  const below: number[] = []
+  const below: Ranges = []
   for (const op of ops) {
-    if (idle.includes(op)) continue
+    if (idle.has(op)) continue
     const { start, end, value } = entryOf(op).value as MarkOp
     const isFree = value === null && isStable(entryOf(op)) && start?.isAfter !== true && end?.isAfter !== true
     // Where an anchor is missing, the places are not known, and it may lie anywhere.
-    if (isFree && from(op) < to(op) && below.every(other => from(other) >= to(op) || to(other) <= from(op)))
-      idle.push(op)
-    else below.push(op)
+    if (isFree && from(op) < to(op) && reach(below, to(op) - 1) <= from(op)) idle.add(op)
+    else addRange(below, Number.isNaN(from(op)) ? -Infinity : from(op), Number.isNaN(to(op)) ? Infinity : to(op))
   }
   return idle
+}
+
+/** Ranges of which none contains another, so both their starts and their ends ascend. */
+type Ranges = (readonly [from: number, to: number])[]
+
+/** Returns the furthest end of the ranges that start at a place or before it. */
+function reach(ranges: Ranges, place: number): number {
+  return ranges[countLeading(ranges, range => range[0] <= place) - 1]?.[1] ?? -Infinity
+}
+
+function addRange(ranges: Ranges, from: number, to: number): void {
+  if (reach(ranges, from) >= to) return
+  const first = countLeading(ranges, range => range[0] < from)
+  ranges.splice(first, countLeading(ranges, range => range[1] <= to) - first, [from, to])
 }

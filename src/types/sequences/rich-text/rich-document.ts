@@ -3,6 +3,7 @@
  */
 import { InvariantError } from '../../../core/base/error'
 import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
+import { richHistory } from './rich-history'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
@@ -26,7 +27,7 @@ const anyNames: NameCodec = {
 
 /**
  * A {@link richText} that accepts any mark name, so editors with different schemas can share it. Names and rules are no part
- * of its wire identity: each operation follows the rule of its author.
+ * of its wire identity: each operation follows the rule of its author. It keeps its history, for `at`.
  *
  * Marks grow at their end, except for three. `link` does not grow. `block` describes the block that a `"\n"` ends, and `embed`
  * the object that a U+FFFC stands for; these two belong to one character and never spread to other text.
@@ -50,5 +51,6 @@ export function richDocument(rules: MarkRules = {}): RichText<MarkRules> {
       throw new InvariantError('argument', `The rule for "${name}" is built into richDocument. Remove it.`)
     all[name] = { grows: 'none', isSingle: true }
   }
-  return richType('richDocument', all, anyNames, true)
+  const type = richType('richDocument', all, anyNames, true)
+  return { ...type, ...richHistory(type) }
 }

@@ -3,19 +3,19 @@
  */
 import { InvariantError, show } from '../../../core/base/error'
 import { checkValue } from '../../../core/codec/check-value'
-import { type Json, valuesEqual } from '../../../core/codec/value'
+import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
 import type { DotEntry } from '../../dot-fun'
 import { edit, finish, insertAtStart, insertBehind } from '../editor'
 import { seekElement } from '../span-tree'
 import { insertDelta } from '../state'
-import { pairStart, setText, type TextEdit, type TextState, textEdit, viewText, wholeUnits } from '../text/text'
+import { pairStart, setText, type TextEdit, textEdit, viewText, wholeUnits } from '../text/text'
 import { wellFormed } from '../text/unicode'
 import { markedGap } from './mark-gap'
-import { labelOf, type MarkOp, type MarkState, markOp, type Rule } from './mark-op'
-import { covers, elementAt, type Located, locate, rangeOf } from './mark-range'
+import { formatsIn, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { labelOf, type MarkOp, markOp, type Rule } from './mark-op'
+import { type Located, rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
-import { marksFrom, valueIn } from './rich-view'
 
 /** Marks for text that is inserted: by name a value, or null for none. */
 export interface MarkValues {
@@ -71,7 +71,7 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     const { scope, kind } = this
     const wanted = marks === undefined ? undefined : checkMarks(kind, marks)
     const at = isInside(index, this.length) ? pairStart(scope.peek()[0], index) : index
-    const gap = typeof text === 'string' && text !== '' ? markedGap(scope, kind, at) : undefined
+    const gap = typeof text === 'string' && text !== '' ? markedGap(scope, at) : undefined
     if (gap?.isBlocked === true) insertBehindEdge(scope, kind, gap.edge, wellFormed(text))
     else this.plain.insert(at, text)
     const exact = wanted ?? gap?.values
@@ -107,15 +107,18 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     const rule = ruleOf(kind, 'unmark', name)
     if (rule.overlaps === true) throw wrong('unmark', 'a mark that does not overlap (removeMark removes others)', name)
     const range = checkRange(scope, 'unmark', from, to)
-    if (range !== null) writeRange(scope, range, rule, name, null, null)
+    if (range === null) return
+    if (!rule.isSingle) writeRange(scope, range, rule, name, null, null)
+    else
+      for (const part of formatsIn(scope.read(), ...range))
+        if (valueIn(marksFrom(part.winners), name) !== null)
+          writeRange(scope, [part.from, part.to], rule, name, null, null)
   },
   marksAt(index) {
-    const { scope, kind } = this
-    const [text, marks] = scope.read()
-    const { visible } = text.root
+    const visible = this.length
     if (!Number.isInteger(index) || index < 0 || index > visible)
       throw wrong('marksAt', `an index from 0 to ${visible}, as the text has ${visible} units`, index)
-    return marksOver(text, marks, index, kind)
+    return marksFrom(index < visible ? winnersOf(this.scope.read(), index) : [])
   },
   removeMark(id) {
     const { scope, kind } = this
@@ -158,28 +161,20 @@ function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Locat
 
 /** Gives a range, which nothing divides, just these marks. */
 function markExactly({ scope, kind }: OpenRich, from: number, to: number, wanted: MarkValues): void {
-  const [text, marks] = scope.read()
-  const now = marksOver(text, marks, from, kind)
+  const winners = winnersOf(scope.read(), from)
+  const now = marksFrom(winners)
   for (const name of Object.keys({ ...now, ...wanted }).sort()) {
-    const rule = ruleOf(kind, 'insert', name)
     const value = valueIn(wanted, name)
-    if (rule.overlaps === true ? value !== null : !valuesEqual(valueIn(now, name), value))
-      writeRange(scope, [from, to], rule, name, value, null)
+    if (valuesEqual(valueIn(now, name), value)) continue
+    const rule = ruleOf(kind, 'insert', name)
+    // Inherited marks that overlap stay, also where only their author has the rule.
+    const stays = rule.overlaps ? value === null : winners.some(({ value: op }) => op?.overlaps && op.name === name)
+    if (!stays) writeRange(scope, [from, to], rule, name, value, null)
   }
 }
 
-function marksOver(text: TextState, marks: MarkState, index: number, kind: RichKind): Readonly<Record<string, Json>> {
-  const found = kind.indexOf(marks)
-  const element = index < text.root.visible ? locate(text, elementAt(text, index)) : undefined
-  const active: number[] = []
-  if (element !== undefined)
-    found.ops.forEach((entry, op) => {
-      if (covers(text, entry, element)) active.push(op)
-    })
-  return marksFrom(active, found)
-}
-
 function checkMarks(kind: RichKind, marks: MarkValues): MarkValues {
+  if (!isPlainObject(marks)) throw wrong('insert', 'marks as a plain object', marks)
   const checked = checkValue(marks) as MarkValues
   for (const name of Object.keys(checked)) ruleOf(kind, 'insert', name)
   return checked

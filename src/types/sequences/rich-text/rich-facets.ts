@@ -10,11 +10,12 @@ import { contribution, type DotEntry } from '../../dot-fun'
 import { refuse } from '../../plain'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
+import { type Marks, valueIn } from './mark-lookup'
 import { labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
 import { eachStretch } from './mark-walk'
 import { richEdit, writeRange } from './rich-edit'
 import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
-import { type Marks, type RichSpan, type RichValue, valueIn } from './rich-view'
+import type { RichSpan, RichValue } from './rich-view'
 
 /** From one index to another. */
 type Range = readonly [from: number, to: number]

@@ -9,6 +9,7 @@ import { emptyState } from '../state'
 import type { TextState } from '../text/text'
 import { isMarkName, type MarkOp, type MarkState, opsOf, type Rule } from './mark-op'
 import type { MarkIndex } from './mark-walk'
+import { succeeding } from './rich-cache'
 
 /** What a rich text remembers; opaque. */
 export type RichTextState = readonly [text: TextState, marks: MarkState]
@@ -45,7 +46,7 @@ export function textScope(scope: Scope<RichTextState>, { marks }: RichKind): Sco
     read: () => scope.read()[0],
     peek: () => scope.peek()[0],
     take: count => scope.take(count),
-    emit: (delta, next) => scope.emit([delta, marks.bottom], next && [next, scope.peek()[1]]),
+    emit: (delta, next) => scope.emit([delta, marks.bottom], next && succeeding(scope.peek(), [next, scope.peek()[1]])),
     owner: () => scope.owner(),
     needsDelta: () => scope.needsDelta(),
   }

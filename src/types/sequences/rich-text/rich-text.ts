@@ -16,8 +16,10 @@ import {
   type Rule,
 } from './mark-op'
 import { indexMarks } from './mark-walk'
+import { succeeding } from './rich-cache'
 import { type RichChange, richChanges } from './rich-changes'
 import { compactRich } from './rich-compact'
+import { richCutting } from './rich-cut'
 import { type RichTextEdit, richEdit } from './rich-edit'
 import { reconcileRich, whyRich } from './rich-facets'
 import { type RichKind, type RichTextState, withNamesOf } from './rich-state'
@@ -56,8 +58,7 @@ export const usualMarks = {
  * and from where to where; an anchor is 0 for the edge of the text, else 1 before or 2 behind and a writer and counter. The view is a frozen
  * `{ text, spans }`, of which neighbours differ in their marks; `quillOf` gives it as a delta of Quill. The names of marks, and which
  * overlap, are part of the wire identity.
- * Cost: typing as in `text`, plus the deleted runs right of the cursor where marks end in them; a mark O(log n) and 13 bytes;
- * a view O(runs + marks log marks), more where many marks lie over each other.
+ * Cost: typing and marking O(log n), and 13 bytes for a mark. The view is lazy, and spans that did not change keep their identity.
  *
  * @param marks the kinds of marks by name, {@link usualMarks} if left out: with `grows: 'none'` text typed at the end is not marked, `overlaps: true` lets several
  *   of them stand on one text. All replicas must name the same.
@@ -102,22 +103,28 @@ export function richType<Rules extends MarkRules>(
     indexOf: memoByIdentity((state: MarkState) => indexMarks(state)),
   }
   const plain = text()
-  const view = memoByIdentity((state: RichTextState) => viewRich(state[0], kind.indexOf(state[1])))
+  const view = memoByIdentity(viewRich)
+  const parts = productParts([plain, kind.marks]) as unknown as Pick<
+    RichText<MarkRules>,
+    'bottom' | 'join' | 'clear' | 'since' | 'write' | 'read' | 'withoutHistory'
+  >
   return {
-    ...(productParts([plain, kind.marks]) as unknown as Pick<
-      RichText<MarkRules>,
-      'bottom' | 'join' | 'clear' | 'since' | 'write' | 'read' | 'withoutHistory'
-    >),
+    ...parts,
     tag,
     version: 1,
     kind: 'causal',
     children: [],
+    join(a, b, seenByA, seenByB, owner) {
+      const joined = parts.join(a, b, seenByA, seenByB, owner)
+      return joined === a || joined === b || joined === parts.bottom ? joined : succeeding(a, joined)
+    },
     // Marks on nothing do not count.
     alive: state => plain.alive(state[0]),
     compact: (state, horizon) => compactRich(state, horizon, kind),
     view: view as RichText<Rules>['view'],
     edit: scope => richEdit(scope, kind) as RichTextEdit<keyof Rules & string>,
-    changes: (older, newer) => richChanges(older, newer, view),
+    changes: richChanges,
+    cutting: richCutting,
     facets: {
       reconcile: (scope, next) => reconcileRich(scope, next, withNamesOf(kind, scope.read()), view),
       inverse: (scope, before, after, restored) =>

@@ -1,12 +1,14 @@
 /**
  * What a rich text shows: its text, cut where the formatting changes.
  */
-import type { Json } from '../../../core/codec/value'
-import { recordOf } from '../../../core/codec/value'
-import type { TextState } from '../text/text'
-import { isHigh, isLow, wellFormed } from '../text/unicode'
-import { labelOf, type MarkOp, type MarkRules } from './mark-op'
-import { eachStretch, type MarkIndex } from './mark-walk'
+import { type Json, valuesEqual } from '../../../core/codec/value'
+import { viewText } from '../text/text'
+import { textChanges } from '../text/text-changes'
+import { formatsIn, type Marks, marksFrom, marksOf, noMarks } from './mark-lookup'
+import type { MarkRules } from './mark-op'
+import { type Cached, cached } from './rich-cache'
+import { type RichChange, richChanges } from './rich-changes'
+import type { RichTextState } from './rich-state'
 
 /** The marks of some text by name: a value, or, for marks that overlap, their values by mark id. */
 export type MarksOf<Rules extends MarkRules> = {
@@ -29,85 +31,86 @@ export interface RichValue<Marks = Readonly<Record<string, Json>>> {
   readonly spans: readonly RichSpan<Marks>[]
 }
 
-/** The marks of one unit by name. */
-export type Marks = Readonly<Record<string, Json>>
-
-/** The value of a mark, or null. Safe for names such as `constructor`. */
-export function valueIn(marks: Partial<Marks>, name: string): Json {
-  return Object.hasOwn(marks, name) ? (marks[name] ?? null) : null
+/** The view. O(1): `text` and `spans` are computed when they are first read, from those of an earlier version if possible. */
+export function viewRich(state: RichTextState): RichValue {
+  const value: RichValue = {
+    get text() {
+      return cached(state, 'text', textOf)
+    },
+    get spans() {
+      return cached(state, 'spans', spansOf)
+    },
+  }
+  // Otherwise `console.log` in Node prints "[Getter]".
+  return Object.freeze(Object.defineProperty(value, Symbol.for('nodejs.util.inspect.custom'), { value: plainCopy }))
 }
 
-/** The view. O(spans + anchors). */
-export function viewRich({ root }: TextState, index: MarkIndex): RichValue {
-  const marksOf = marksReader(index)
-  const texts: string[] = []
-  const marks: Marks[] = []
-  eachStretch(root, index, ({ isLive, content }, from, to, active) => {
-    if (!isLive) return
-    const text = (content as string).slice(from, to)
-    const now = marksOf(active)
-    const last = texts.length - 1
-    if (last >= 0 && marks[last] === now) texts[last] += text
+function plainCopy(this: RichValue): RichValue {
+  return { ...this }
+}
+
+function textOf([text]: RichTextState, base: Cached<string> | undefined): string {
+  if (base === undefined) return viewText(text)
+  let [out, at] = ['', 0]
+  for (const step of textChanges(base.state[0], text)) {
+    if ('insert' in step) out += step.insert
+    else if ('delete' in step) at += step.delete
     else {
-      texts.push(text)
-      marks.push(now)
+      out += base.value.slice(at, at + step.retain)
+      at += step.retain
     }
-  })
-  keepPairs(texts)
+  }
+  return out + base.value.slice(at)
+}
+
+function spansOf(state: RichTextState, base: Cached<readonly RichSpan[]> | undefined): readonly RichSpan[] {
+  if (base !== undefined) return patched(base.value, richChanges(base.state, state))
+  const text = viewText(state[0])
   const spans: RichSpan[] = []
-  texts.forEach((text, i) => {
-    if (text !== '') spans.push(Object.freeze({ text: wellFormed(text), marks: marks[i] as Marks }))
-  })
-  return Object.freeze({ text: spans.map(span => span.text).join(''), spans: Object.freeze(spans) })
+  for (const { from, to, winners } of text === '' ? [] : formatsIn(state, 0, text.length))
+    append(spans, { text: text.slice(from, to), marks: marksFrom(winners) })
+  return Object.freeze(spans)
 }
 
-/** A pair that only foreign operations can have cut belongs to where it begins. */
-function keepPairs(texts: string[]): void {
-  for (let i = 1; i < texts.length; i++) {
-    const [before, text] = [texts[i - 1] as string, texts[i] as string]
-    if (!isHigh(before.charCodeAt(before.length - 1)) || !isLow(text.charCodeAt(0))) continue
-    texts[i - 1] = before + text[0]
-    texts[i] = text.slice(1)
-  }
-}
-
-/** Gives the marks that some operations make: one object for equal ones. */
-function marksReader(index: MarkIndex): (active: readonly number[]) => Marks {
-  const known = new Map<string, Marks>()
-  let last: readonly number[] | undefined
-  let result: Marks
-  return active => {
-    if (active !== last) {
-      const fresh = marksFrom(active, index)
-      const text = JSON.stringify(fresh)
-      result = known.get(text) ?? fresh
-      known.set(text, result)
-      last = active
+/** Applies changes to spans. Those that they do not touch stay the same objects. */
+function patched(spans: readonly RichSpan[], changes: readonly RichChange[]): readonly RichSpan[] {
+  if (changes.length === 0) return spans
+  const out: RichSpan[] = []
+  let [i, offset] = [0, 0]
+  for (const step of [...changes, { retain: Infinity }]) {
+    if ('insert' in step) {
+      append(out, { text: step.insert, marks: step.marks ?? noMarks })
+      continue
     }
-    return result
+    let left = 'retain' in step ? step.retain : step.delete
+    while (left > 0 && i < spans.length) {
+      const span = spans[i] as RichSpan
+      const count = Math.min(left, span.text.length - offset)
+      if ('retain' in step) append(out, partOf(span, offset, count, step.marks))
+      left -= count
+      offset = (offset + count) % span.text.length
+      if (offset === 0) i++
+      if ('delete' in step || step.marks !== undefined) continue
+      // Whole spans that follow differ from their neighbours already.
+      for (let next = spans[i]; next !== undefined && next.text.length <= left; next = spans[++i]) {
+        out.push(next)
+        left -= next.text.length
+      }
+    }
   }
+  return Object.freeze(out)
 }
 
-/** The marks that some operations make together. */
-export function marksFrom(active: readonly number[], { ops }: MarkIndex): Marks {
-  const values = new Map<string, Json>()
-  const sets = new Map<string, Map<string, Json>>()
-  for (const i of active) {
-    const entry = ops[i] as (typeof ops)[number]
-    const { name, value, overlaps } = entry.value as MarkOp
-    if (!overlaps) values.set(name, value)
-    else sets.set(name, (sets.get(name) ?? new Map()).set(labelOf(entry), value))
-  }
-  for (const [name, set] of sets) values.set(name, sorted(set) as Json)
-  return sorted(new Map([...values].filter(([, value]) => value !== null))) as Marks
+function partOf(span: RichSpan, offset: number, count: number, changed: Marks | undefined): RichSpan {
+  if (changed === undefined && count === span.text.length) return span
+  const marks = changed === undefined ? span.marks : marksOf(new Map(Object.entries({ ...span.marks, ...changed })))
+  return { text: span.text.slice(offset, offset + count), marks }
 }
 
-function sorted(map: ReadonlyMap<string, Json>): object {
-  const keys = [...map.keys()].sort()
-  return recordOf(
-    keys,
-    keys.map(key => map.get(key)),
-  )
+function append(spans: RichSpan[], span: RichSpan): void {
+  const last = spans.at(-1)
+  if (last === undefined || !valuesEqual(last.marks, span.marks)) spans.push(Object.freeze(span))
+  else spans[spans.length - 1] = Object.freeze({ text: last.text + span.text, marks: last.marks })
 }
 
 /** One step of Quill's delta format. */

@@ -13,6 +13,11 @@ export type TextChange = { readonly retain: number } | { readonly insert: string
 
 /** The steps from `older` to `newer`; nothing for equal texts. O(d log n) for versions that differ in d places. */
 export function textChanges(older: TextState, newer: TextState): readonly TextChange[] {
+  return elementChanges(older, newer) ?? ofTexts(viewText(older), viewText(newer))
+}
+
+/** Steps that retain exactly the elements that show in both; undefined if they would cut a surrogate pair. */
+export function elementChanges(older: TextState, newer: TextState): readonly TextChange[] | undefined {
   const steps = stepList()
   walkPair(older, newer, adopter(older.writerLogs), {
     onlyA: (span, from, to) => span.isLive && steps.delete(to - from),
@@ -25,7 +30,7 @@ export function textChanges(older: TextState, newer: TextState): readonly TextCh
     same: visible => steps.retain(visible),
   })
   const changes = steps.done()
-  return cutsNoPair(changes, older, newer) ? changes : ofTexts(viewText(older), viewText(newer))
+  return cutsNoPair(changes, older, newer) ? changes : undefined
 }
 
 interface StepList {

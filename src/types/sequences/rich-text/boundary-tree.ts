@@ -1,0 +1,107 @@
+/**
+ * A persistent AVL tree of the anchors of marks in document order, each with the operations that win from there on.
+ *
+ * It holds dots, not indices or runs, so typing and deleting leave it as it is.
+ */
+import type { Anchor, MarkEntry } from './mark-op'
+
+/** A position where formatting may change. */
+export interface Boundary {
+  /** Null for the start of the text. */
+  readonly anchor: Anchor | null
+  /** The operations that begin or end here, if the anchor is after its element. */
+  readonly anchored: readonly MarkEntry[]
+  /** Up to the next boundary: the latest operation of each name, and all marks that overlap. */
+  readonly winners: readonly MarkEntry[]
+}
+
+interface Branch extends Boundary {
+  readonly left: BoundaryTree
+  readonly right: BoundaryTree
+  readonly height: number
+}
+
+/** Boundaries in order; null for none. */
+export type BoundaryTree = Branch | null
+
+/** A position: returns a negative number for anchors before it, zero at it, and a positive one after it. */
+export type Probe = (anchor: Anchor | null) => number
+
+function heightOf(tree: BoundaryTree): number {
+  return tree === null ? 0 : tree.height
+}
+
+function branch(left: BoundaryTree, { anchor, anchored, winners }: Boundary, right: BoundaryTree): Branch {
+  return { anchor, anchored, winners, left, right, height: 1 + Math.max(heightOf(left), heightOf(right)) }
+}
+
+function balanced(left: BoundaryTree, middle: Boundary, right: BoundaryTree): Branch {
+  if (left !== null && left.height > heightOf(right) + 1) {
+    const inner = left.right
+    if (inner === null || inner.height <= heightOf(left.left))
+      return branch(left.left, left, branch(inner, middle, right))
+    return branch(branch(left.left, left, inner.left), inner, branch(inner.right, middle, right))
+  }
+  if (right !== null && right.height > heightOf(left) + 1) {
+    const inner = right.left
+    if (inner === null || inner.height <= heightOf(right.right))
+      return branch(branch(left, middle, inner), right, right.right)
+    return branch(branch(left, middle, inner.left), inner, branch(inner.right, right, right.right))
+  }
+  return branch(left, middle, right)
+}
+
+/** Builds the tree of sorted boundaries. O(n). */
+export function boundaryTree(sorted: readonly Boundary[], from = 0, to: number = sorted.length): BoundaryTree {
+  if (from === to) return null
+  const middle = (from + to) >> 1
+  return branch(boundaryTree(sorted, from, middle), sorted[middle] as Boundary, boundaryTree(sorted, middle + 1, to))
+}
+
+/** Returns the winners at a position. O(log n). */
+export function winnersAt(tree: BoundaryTree, at: Probe): Boundary['winners'] {
+  let winners: Boundary['winners'] = []
+  for (let node = tree; node !== null; ) {
+    const isBefore = at(node.anchor) <= 0
+    if (isBefore) winners = node.winners
+    node = isBefore ? node.right : node.left
+  }
+  return winners
+}
+
+/** Adds an anchor of an operation, without changing any formatting yet. O(log n). */
+export function withBoundary(root: BoundaryTree, entry: MarkEntry, anchor: Anchor | null, at: Probe): BoundaryTree {
+  const anchored = anchor?.isAfter ? [entry] : []
+  const add = (tree: BoundaryTree, winners: Boundary['winners']): Branch => {
+    if (tree === null) return branch(null, { anchor, anchored, winners }, null)
+    const { left, right } = tree
+    const order = at(tree.anchor)
+    if (order === 0) return branch(left, { ...tree, anchored: tree.anchored.concat(anchored) }, right)
+    return order > 0 ? balanced(add(left, winners), tree, right) : balanced(left, tree, add(right, tree.winners))
+  }
+  return add(root, [])
+}
+
+/**
+ * Visits the boundaries from one position up to before another, in order; null is no limit. Returns the tree with the winners
+ * that `visit` returns, if any. O(log n + visited).
+ */
+export function visitBoundaries(
+  tree: BoundaryTree,
+  from: Probe | null,
+  to: Probe | null,
+  visit: (boundary: Boundary) => Boundary['winners'] | undefined,
+): BoundaryTree {
+  if (tree === null) return null
+  let { anchor, anchored, left, right, winners } = tree
+  if (from !== null && from(anchor) < 0) right = visitBoundaries(right, from, to, visit)
+  else if (to !== null && to(anchor) >= 0) left = visitBoundaries(left, from, to, visit)
+  else {
+    left = visitBoundaries(left, from, null, visit)
+    winners = visit(tree) ?? winners
+    right = visitBoundaries(right, null, to, visit)
+  }
+  return left === tree.left && right === tree.right && winners === tree.winners
+    ? tree
+    : branch(left, { anchor, anchored, winners }, right)
+}

@@ -1,0 +1,159 @@
+/**
+ * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
+ */
+import { dotText } from '../../../core/clock/dot'
+import { getOf } from '../../../core/clock/replica-map'
+import { type Champ, champGet, champOf, champUpdate } from '../../../core/collections/champ'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import { isLive } from '../../dot-fun'
+import { comparePositions, type Run } from '../run'
+import { findRun } from '../run-index'
+import type { WriterLog } from '../state'
+import type { TextState } from '../text/text'
+import { adopter, walkPair } from '../walk'
+import {
+  type Boundary,
+  type BoundaryTree,
+  boundaryTree,
+  type Probe,
+  visitBoundaries,
+  withBoundary,
+} from './boundary-tree'
+import { type Anchor, compareRanks, endedBy, type MarkEntry, type MarkOp, opAt, opsOf } from './mark-op'
+import { type Located, locate } from './mark-range'
+import { countLeading, indexMarks, placesOfMarks } from './mark-walk'
+import { type Cached, cached } from './rich-cache'
+import type { RichTextState } from './rich-state'
+
+/** Where the operations of one state apply. */
+export interface Layout {
+  readonly tree: BoundaryTree
+  /** Operations with an anchor that is not in the text. */
+  readonly pending: readonly MarkEntry[]
+  /** The dots of ended marks; an end may arrive before its mark. */
+  readonly ended: Champ<string, true>
+}
+
+/** Returns the layout of a state. O(log n) after a small edit, plus the boundaries that new operations cover. */
+export function layoutOf(state: RichTextState): Layout {
+  return cached<Layout>(state, 'layout', (_, base) => (base && updated(base, state)) ?? built(state))
+}
+
+/** The position of an element (side 0), or right before (-1) or after it (1), to compare with anchors that are in the text. */
+export function probeAt({ writerLogs }: TextState, { run, offset }: Located, side: -1 | 0 | 1): Probe {
+  return anchor => {
+    if (anchor === null) return -1
+    const own = findRun((getOf(writerLogs, anchor.id) as WriterLog).runs, anchor.counter) as Run
+    return comparePositions(own, anchor.counter - own.start, run, offset) || (anchor.isAfter ? 1 : -1) - side
+  }
+}
+
+/** The position at the start of the text. */
+export const atStart: Probe = anchor => (anchor === null ? 0 : 1)
+
+function probeOf(text: TextState, anchor: Anchor): Probe | undefined {
+  const element = locate(text, anchor)
+  return element && probeAt(text, element, anchor.isAfter ? 1 : -1)
+}
+
+/** A build costs about as much as visiting this many boundaries for each operation. */
+const visitsPerOp = 16
+
+/** Updates the layout of an ancestor. Returns undefined if something was dropped since, or if building is cheaper. */
+function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]: RichTextState): Layout | undefined {
+  if (marks.size > 2 * older[1].size || (layout.tree !== null && dropsElements(older[0], text))) return undefined
+  if (marks === older[1] && layout.pending.length === 0) return layout
+  let { tree, ended } = layout
+  let budget = visitsPerOp * marks.size
+  const todo = new Set(layout.pending)
+  eachDifference(older[1], marks, (_, old, now) => {
+    if (old?.some(isLive)) budget = -1
+    const entry = now?.find(isLive)
+    const key = entry && endedBy(entry)
+    if (key !== undefined) ended = champUpdate(ended, key, () => true as const)
+    const affected = key === undefined ? entry : opAt(marks, key)
+    if (affected !== undefined && endedBy(affected) === undefined) todo.add(affected)
+  })
+  const pending: MarkEntry[] = []
+  for (const entry of [...todo].sort(compareRanks)) {
+    const { start, end, overlaps } = entry.value as MarkOp
+    const isEnded = champGet(ended, dotText(entry)) === true
+    // Only a foreign operation ends a mark that hides others.
+    if (budget < 0 || (isEnded && !overlaps)) return undefined
+    const [from, to] = [start === null ? atStart : probeOf(text, start), end && probeOf(text, end)]
+    if (from === undefined || to === undefined) {
+      if (!isEnded) pending.push(entry)
+      continue
+    }
+    tree = withBoundary(tree, entry, start, from)
+    if (to !== null) tree = withBoundary(tree, entry, end, to)
+    tree = visitBoundaries(tree, from, to, ({ winners }) => {
+      budget--
+      return isEnded ? winners.filter(other => other !== entry) : withWinner(winners, entry)
+    })
+  }
+  return budget < 0 ? undefined : { tree, pending, ended }
+}
+
+function dropsElements(older: TextState, newer: TextState): boolean {
+  let drops = false
+  const onlyA = (): void => {
+    drops = true
+  }
+  if (older.root !== newer.root) walkPair(older, newer, adopter(older.writerLogs), { onlyA, onlyB() {}, both() {} })
+  return drops
+}
+
+/** Operations with the same key hide each other. */
+export function contestOf(entry: MarkEntry): unknown {
+  const { name, overlaps } = entry.value as MarkOp
+  return overlaps ? entry : name
+}
+
+function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly MarkEntry[] {
+  const rival = winners.find(other => contestOf(other) === contestOf(entry))
+  if (rival === undefined) return [...winners, entry]
+  return compareRanks(rival, entry) > 0 ? winners : winners.map(other => (other === rival ? entry : other))
+}
+
+/** Sweeps over all anchors in document order. O(spans + m log m). */
+function built([text, marks]: RichTextState): Layout {
+  const index = indexMarks(marks)
+  const { starts, ends } = placesOfMarks(text.root, index)
+  const pending: MarkEntry[] = []
+  const events: { readonly place: number; readonly op: number; readonly anchor: Anchor | null }[] = []
+  index.ops.forEach((entry, op) => {
+    const { start, end } = entry.value as MarkOp
+    const [from, to] = [starts[op] as number, ends[op] as number]
+    if (Number.isNaN(from + to)) pending.push(entry)
+    if (from < to) events.push({ place: from, op, anchor: start })
+    if (from < to && end !== null) events.push({ place: to, op, anchor: end })
+  })
+  events.sort((a, b) => a.place - b.place)
+  // For each contest, the operations that have begun, ascending by rank. One that is over leaves when it is on top.
+  const contests = new Map<unknown, number[]>()
+  const boundaries: Boundary[] = []
+  const anchored: MarkEntry[] = []
+  events.forEach(({ place, op, anchor }, i) => {
+    const key = contestOf(index.ops[op] as MarkEntry)
+    const stack = contests.get(key) ?? []
+    if (place === starts[op])
+      stack.splice(
+        countLeading(stack, other => other < op),
+        0,
+        op,
+      )
+    while (stack.length > 0 && (ends[stack.at(-1) as number] as number) <= place) stack.pop()
+    if (stack.length === 0) contests.delete(key)
+    else contests.set(key, stack)
+    if (anchor?.isAfter) anchored.push(index.ops[op] as MarkEntry)
+    if (events[i + 1]?.place !== place)
+      boundaries.push({
+        anchor,
+        anchored: anchored.splice(0),
+        winners: [...contests.values()].map(ops => index.ops[ops.at(-1) as number] as MarkEntry),
+      })
+  })
+  const ended = opsOf(marks).flatMap(entry => endedBy(entry) ?? [])
+  return { tree: boundaryTree(boundaries), pending, ended: champOf(ended.map(key => [key, true] as const)) }
+}

@@ -1,0 +1,97 @@
+/**
+ * Reads the marks of a rich text by index, from its layout.
+ */
+import { getOf } from '../../../core/clock/replica-map'
+import { type Json, recordOf } from '../../../core/codec/value'
+import { indexAtPath } from '../cursor'
+import { findRun } from '../run-index'
+import { pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { cutsPair, type TextState } from '../text/text'
+import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
+import { layoutOf, probeAt } from './mark-layout'
+import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp } from './mark-op'
+import type { RichTextState } from './rich-state'
+
+/** The marks of one unit by name. */
+export type Marks = Readonly<Record<string, Json>>
+
+/** The value of a mark, or null. Safe for names such as `constructor`. */
+export function valueIn(marks: Partial<Marks>, name: string): Json {
+  return Object.hasOwn(marks, name) ? (marks[name] ?? null) : null
+}
+
+/** The marks of plain text. */
+export const noMarks: Marks = /* @__PURE__ */ Object.freeze({})
+
+/** Returns frozen marks, ascending by name, without those that are null. */
+export function marksOf(values: ReadonlyMap<string, Json>): Marks {
+  const names = [...values.keys()].filter(name => values.get(name) !== null).sort()
+  return names.length === 0
+    ? noMarks
+    : (recordOf(
+        names,
+        names.map(name => values.get(name)),
+      ) as Marks)
+}
+
+/** Returns the marks that some operations make together. */
+export function marksFrom(ops: readonly MarkEntry[]): Marks {
+  if (ops.length === 0) return noMarks
+  const values = new Map<string, Json>()
+  const sets = new Map<string, Map<string, Json>>()
+  for (const entry of [...ops].sort(compareRanks)) {
+    const { name, value, overlaps } = entry.value as MarkOp
+    if (overlaps) sets.set(name, (sets.get(name) ?? new Map()).set(labelOf(entry), value))
+    else values.set(name, value)
+  }
+  for (const [name, set] of sets) values.set(name, marksOf(set))
+  return marksOf(values)
+}
+
+/** Returns the operations that win at the unit with an index. O(log n). */
+export function winnersOf(state: RichTextState, index: number): readonly MarkEntry[] {
+  return winnersAt(layoutOf(state).tree, probeOfIndex(state[0], index))
+}
+
+/** A range of indices with the same winners. */
+export interface Format {
+  readonly from: number
+  readonly to: number
+  readonly winners: readonly MarkEntry[]
+}
+
+/** Divides a non-empty range at its boundaries. O(log n) for each of them. */
+export function formatsIn(state: RichTextState, start: number, end: number): readonly Format[] {
+  const [text] = state
+  const formats: Format[] = []
+  let from = start
+  let winners = winnersOf(state, start)
+  if (end - start > 1)
+    visitBoundaries(layoutOf(state).tree, probeOfIndex(text, start), probeOfIndex(text, end - 1), next => {
+      const to = indexOfAnchor(text, next.anchor as Anchor) as number
+      if (to > from) formats.push({ from, to, winners })
+      from = to
+      winners = next.winners
+      return undefined
+    })
+  if (end > from) formats.push({ from, to: end, winners })
+  return formats
+}
+
+/** Returns the index of an anchor; undefined if it is not in the text. A surrogate pair goes with its first half. */
+export function indexOfAnchor(text: TextState, { id, counter, isAfter }: Anchor): number | undefined {
+  const runs = getOf(text.writerLogs, id)?.runs
+  const run = runs && findRun(runs, counter)
+  const path = pathIn(text.root, null)
+  if (run === undefined || !seekElement(path, run, counter - run.start)) return undefined
+  const index = indexAtPath(path) + Number(isAfter && spanAt(path).isLive)
+  return index + Number(cutsPair(text, index))
+}
+
+/** The position of the unit with an index. */
+export function probeOfIndex(text: TextState, index: number): Probe {
+  const path = pathIn(text.root, null)
+  seekIndex(path, index)
+  const { run, offset } = spanAt(path)
+  return probeAt(text, { run, offset: offset + path.within }, 0)
+}
