@@ -37,6 +37,7 @@ export async function checkMix(folder) {
       await run(scenario, old, now)
       await run(scenario, now, old)
     }
+  await run(initialThroughServer, old)
   await run(weakThroughServer, old)
   await run(streamWithNewRecords, old)
   clearInterval(alive)
@@ -156,6 +157,19 @@ async function overEngine(m, trimmer, other) {
   const narrow = start(m, { map: m.eventual(m.orMap(m.struct({ votes: m.pnCounter() }))) })
   const reader = await narrow('narrow', on())
   await eventually(() => deepStrictEqual(reader.map.value.get('b'), { votes: 20 }))
+}
+
+/** The release knows no initial content. It must keep one copy, and keep it deleted. */
+async function initialThroughServer(m, old) {
+  const { server, a, b, late } = star(m, ['a', 'b', 'late'])
+  const record = m.struct({ title: m.lwwRegister(''), votes: m.pnCounter() })
+  const now = start(m, { map: m.eventual(m.withInitial(m.orMap(record), { a: { votes: 10 } })) })
+  for (const client of [await now('a', a), await now('b', b)]) client.map.change(vote)
+  const serving = await old('server', server)
+  await eventually(() => deepStrictEqual(serving.map.value.get('a').votes, 12))
+  serving.map.change(map => map.clear())
+  const fresh = await now('late', late)
+  await eventually(() => deepStrictEqual(fresh.map.value.size, 0))
 }
 
 async function weakThroughServer(m, old) {

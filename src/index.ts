@@ -51,6 +51,8 @@ export { type Session, session } from './guarantees/session/declaration'
 export { joinTokens, type SessionToken, sessionToken } from './guarantees/session/token'
 export { type Strong, type StrongOptions, strong } from './guarantees/strong/declaration'
 export { type Weak, type WeakOptions, type WeakType, weak } from './guarantees/weak/declaration'
+// Initial content.
+export { type InitialContent, withInitial } from './initial/with-initial'
 export type { Brief } from './node/sync/brief'
 export { sync } from './node/sync/full-sync'
 export type { Barred, Copied, Rejected, Rejection, Span } from './node/sync/rejection'

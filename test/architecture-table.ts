@@ -84,6 +84,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     also: /^guarantees\/(catalog|facts|schema|receipt-level|[^/]+\/(declaration|token|level))$/,
     mayImport: toDeclarations,
   },
+  initial: { holds: 'the initial content of fields', mayImport: toDeclarations },
   migrate: { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
   planner: { holds: 'predictions and advice', mayImport: toDeclarations },
   node: {
@@ -168,7 +169,7 @@ export const folders: Readonly<Record<string, Folder>> = {
 
 /** The entry files, the only ones that re-export: what each may import. */
 export const entries: Readonly<Record<string, readonly string[]>> = {
-  'index.ts': [...toDeclarations, 'development', 'entries', 'migrate'],
+  'index.ts': [...toDeclarations, 'development', 'entries', 'initial', 'migrate'],
   'entries/clocks.ts': toClock,
   'entries/collections.ts': ['core/collections'],
   'entries/planner.ts': [...toDeclarations, 'planner'],

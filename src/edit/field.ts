@@ -5,7 +5,7 @@
 import { invariant, show } from '../core/base/error'
 import { type StoreField, storeFields } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
-import { type AnyCrdt, type Scope, shownType } from '../types/contract'
+import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import { isStruct } from '../types/shape'
 import { type StructState, scopeOf } from '../types/struct'
@@ -19,9 +19,9 @@ export function fieldOf(call: string, handle: { readonly subscribe: object }): S
   return field
 }
 
-/** Returns the current state of the class that holds a field. */
+/** Returns the current state of the class that holds a field, with initial content. */
 export function classState({ context, place }: StoreField): StructState {
-  return context.state()[place.of].sync.replica.state as StructState
+  return shownState(context.plan[place.of], context.state()[place.of].sync.replica.state as StructState)
 }
 
 /** Returns the scope of the class, given the mutators that `context.change` passes to its recipe. */
@@ -31,7 +31,7 @@ export function classScope(edit: object): Scope<StructState> {
 
 /** Returns the type and state at a path inside a field. A missing key or element counts as empty. */
 export function partAt({ context, place }: StoreField, state: StructState, path: Path): readonly [AnyCrdt, unknown] {
-  let part: readonly [AnyCrdt, unknown] = [context.plan.shown[place.of], state]
+  let part: readonly [AnyCrdt, unknown] = [context.plan.shown[place.of], shownState(context.plan[place.of], state)]
   for (const step of [place.label, ...path]) {
     const shown = shownType(part[0])
     const found = reasonsOf(part[0]).part?.(part[1], step)

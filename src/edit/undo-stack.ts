@@ -7,6 +7,7 @@ import type { StoreField } from '../guarantees/eventual/handle'
 import { type Direction, noneRestored, noteRestored, restoredAs } from '../replica/restored'
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
+import { shownState } from '../types/contract'
 import { partScope } from '../types/product'
 import type { StructState } from '../types/struct'
 import { classScope, classState } from './field'
@@ -56,7 +57,10 @@ function newStack(field: StoreField): UndoStack {
   if (!facets) void import('../types/facets').then(table => (facets = table.facetsOf(type)))
   context.onChange = (state, operation) => {
     onChange?.(state, operation)
-    const [before, after] = [(state[of].sync.replica.state as StructState)[at], classState(field)[at]]
+    const [before, after] = [
+      shownState(context.plan[of], state[of].sync.replica.state as StructState)[at],
+      classState(field)[at],
+    ]
     if (before === after || options.isUndoable === false) return
     const now = context.clock.monotonicMs()
     if (lastMs === undefined || !(options.joins || now - lastMs < 500))

@@ -63,7 +63,9 @@ export function evolvedType(type: AnyCrdt, steps: unknown): AnyCrdt {
   const child = type.children[0]?.[1]
   if (type.lens !== undefined || type.withChild === undefined || child === undefined)
     impossible(`found no struct to change in ${type.tag}. Convert its values with mapped(…) or retyped(…).`)
-  return type.withChild(evolvedType(child, steps) as never)
+  const next = type.withChild(evolvedType(child, steps) as never)
+  const { template, seeding } = type
+  return template === undefined ? next : { ...next, seeding, template: { ...template, type: storedType(next) } }
 }
 
 /** Rejects two fields with one name, shown or stored. */
@@ -143,6 +145,7 @@ function changeOf(slot: Slot, step: Exclude<Step, Added | Removed>): Partial<Slo
       if (!isType(step.type)) impossible('retyped needs a type without a guarantee, such as retyped(name, text()).')
       if (declarations?.[0].guarantee === 'weak')
         impossible(`weak data keeps its type. Use mapped(…). Otherwise: ${copyInstead}`)
+      if (step.type.seeding) impossible('the new type cannot have initial content. Give it to the first type.')
       checkRetyped(type, step.type, step.conversion)
       return wrapped(slot, old => retypedType(old, step.type, step.conversion))
     case 'withGuarantee': {

@@ -15,6 +15,7 @@ import {
   joinContexts,
   subtractContexts,
 } from '../core/clock/causal-context'
+import { authoredDots, isInitialWriter } from '../core/clock/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import type { DotWithStamp, Writer } from '../core/codec/format'
 import { sizeWriter } from '../core/codec/size-writer'
@@ -72,9 +73,13 @@ export function incomingOf(
   delta?: Delta<AnyCrdt>,
 ): IncomingChange {
   const news = subtractContexts(after.seen, before.seen)
-  const writers = [...new Set(news.ids.map(id => replicaIdParts(id).name))]
+  // Initial content is part of the edit that brings it, so it needs the same permissions.
+  const seeds = news.ids.filter(id => isInitialWriter(id))
+  const writers = [...new Set(authoredDots(news).ids.map(id => (isInitialWriter(id) ? from : replicaIdParts(id).name)))]
   const fields = fieldsAcross(type, before.state, after.state, delta?.state ?? type.bottom)
-  const changed = fields.map(({ parts: [old, next] }) => old !== next)
+  const changed = fields.map(
+    ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
+  )
   const changeOf = (are: readonly boolean[]): IncomingChange => {
     const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
     const view = (name: string): unknown => {
@@ -92,7 +97,7 @@ export function incomingOf(
     !isVague &&
     writers.includes(from) &&
     hasLost(
-      news,
+      authoredDots(news),
       named.reduce((all, { dots }) => joinContexts(all, dots), emptyContext()),
       from,
     )

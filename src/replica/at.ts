@@ -1,8 +1,10 @@
 /**
  * The verb that goes back in time, for types that keep their history.
  */
+
 import { InvariantError, invariant } from '../core/base/error'
-import { contextLeq, contextOf, emptyContext } from '../core/clock/causal-context'
+import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
+import { authoredDots } from '../core/clock/initial-writer'
 import type { VersionVector } from '../core/clock/version-vector'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, marksWithin } from './chain'
@@ -30,7 +32,8 @@ import { type Delta, makeDelta } from './replica'
  * ```
  */
 export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: VersionVector): Delta<T> {
-  const seen = contextOf(vector)
+  // Initial content comes before every version.
+  const seen = joinContexts(contextOf(vector), subtractContexts(version.seen, authoredDots(version.seen)))
   invariant(
     contextLeq(seen, version.seen),
     'argument',

@@ -5,6 +5,7 @@
  * value. A change takes a contiguous range of at least one dot, also if it only removes, so that a version vector
  * speaks of all edits.
  */
+
 import { InvariantError } from '../core/base/error'
 import { type CausalContext, emptyContext } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
@@ -14,6 +15,7 @@ import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendChain, type Mark } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
+import { seedingOf } from './seeding'
 
 /** Options of {@link change}. */
 export interface ChangeOptions {
@@ -48,6 +50,7 @@ export function change<T extends AnyCrdt>(
   recipe: (edit: Edit<T>) => unknown,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
+  if (type.seeding) return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options.now === undefined ? 0 : options.now))
   try {
     return settle(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
@@ -63,12 +66,15 @@ export function changeInScope<T extends AnyCrdt>(
   work: (scope: Scope<State<T>>) => unknown,
   { now = 0 }: ChangeOptions,
 ): readonly [Replica<T>, Delta<T>] {
-  const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, now))
-  try {
-    return settle(type, replica, scope, work(scope))
-  } finally {
-    scope.change.isOpen = false
+  const make = (base: Replica<T>): readonly [Replica<T>, Delta<T>] => {
+    const scope = openScope(type, base, hlcTick(base.stamp as Stamp, now))
+    try {
+      return settle(type, base, scope, work(scope))
+    } finally {
+      scope.change.isOpen = false
+    }
   }
+  return seedingOf(type)?.change(type, replica, make) ?? make(replica)
 }
 
 /**

@@ -12,7 +12,7 @@ import { memoByIdentity } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
 import { mayCarry } from '../types/carried'
 import type { AnyCrdt, Value } from '../types/contract'
-import { shownType } from '../types/contract'
+import { shownState, shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
 import { changeInScope } from './change'
@@ -85,9 +85,9 @@ export function draft<T extends AnyCrdt>(
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
   let done: readonly [Replica<T>, Delta<T>] = [replica, emptyDelta(type)]
-  draftView(type, type.view(replica.state), recipe, (next, hints) => {
+  draftView(type, type.view(shownState(type, replica.state)), recipe, (next, hints) => {
     done = changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options)
-    return type.view(done[0].state)
+    return type.view(shownState(type, done[0].state))
   })
   return done
 }

@@ -5,8 +5,10 @@
  * other are one pair, so a burst of typing is remembered as its start and its end. Left out: undoing what others did,
  * and histories that outlive their replica.
  */
+
 import { invariant, show } from '../core/base/error'
 import { contextLeq, subtractContexts } from '../core/clock/causal-context'
+import { authoredDots } from '../core/clock/initial-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import type { Replica } from './replica'
 import { noneRestored, type RestoredDots } from './restored'
@@ -111,7 +113,7 @@ export function record<T extends AnyCrdt>(
   after: Replica<T>,
   { now, groupMs = groupMsDefault, group }: RecordOptions = {},
 ): UndoHistory<T> {
-  const { ids } = subtractContexts(after.seen, before.seen)
+  const { ids } = authoredDots(subtractContexts(after.seen, before.seen))
   invariant(
     before.id === after.id && contextLeq(before.seen, after.seen) && ids.every(id => id === after.id),
     'argument',

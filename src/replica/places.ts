@@ -5,6 +5,7 @@
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt } from '../types/contract'
+import { shownState } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
 import { emptyState, type SequenceState } from '../types/sequences/state'
@@ -121,7 +122,7 @@ export function indexOfCursor<T extends AnyCrdt>(
 }
 
 function sequenceIn<T extends AnyCrdt>(type: T, version: Delta<T>, path: Path, isText: boolean): SequenceState<string> {
-  let part: readonly [AnyCrdt, unknown] = [type, version.state]
+  let part: readonly [AnyCrdt, unknown] = [type, shownState(type, version.state)]
   for (const step of path) {
     const [parent, state]: readonly [AnyCrdt, unknown] = part
     const found: typeof part | undefined = reasonsOf(parent).part?.(state, step)

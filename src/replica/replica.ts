@@ -4,10 +4,11 @@
  * A delta is the same without a writer; `merge` takes either. Every version ever made can still be read, compared,
  * merged and branched. Left out: where replicas live and how deltas travel (`sync/`, `node/`).
  */
+
 import { invariant } from '../core/base/error'
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../core/clock/replica-id'
-import { type AnyCrdt, namedSeen, type State } from '../types/contract'
+import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
 
 /** A part of the history of a datum and what follows from it: one change, several, or all of them. */
@@ -109,6 +110,8 @@ export function emptyDelta<T extends AnyCrdt>(type: T): Delta<T> {
  */
 export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> = emptyDelta(type)): Replica<T> {
   const writer = replicaId(id)
+  // Throws for invalid initial content.
+  shownState(type, type.bottom)
   invariant(
     highestOf(from.seen, writer) === 0,
     'argument',

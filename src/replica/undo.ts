@@ -4,7 +4,9 @@
  * The inverse of a change is a change like any other, made of edits that every replica merges as usual. It is computed
  * when it is wanted, from the states around the change and the state now, so it knows what still stands.
  */
+
 import type { AnyCrdt } from '../types/contract'
+import { shownState } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import { makeGroup, makeHistory, type UndoGroup, type UndoHistory } from './history'
@@ -108,7 +110,7 @@ function cross<T extends AnyCrdt>(
       replica,
       scope => {
         for (const { before, after } of (groups[i] as UndoGroup<T>).steps.slice().reverse())
-          facets.inverse(scope, before, after, {
+          facets.inverse(scope, shownState(type, before), shownState(type, after), {
             find: dot => restoredAs(dots, dot),
             note(from, to, keeps) {
               dots = noteRestored(dots, from, to, direction, keeps)

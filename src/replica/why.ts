@@ -5,7 +5,7 @@
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Explanation } from '../types/contract'
-import { shownType } from '../types/contract'
+import { shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
@@ -32,7 +32,7 @@ import type { Delta } from './replica'
  * ```
  */
 export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {
-  let at: readonly [type: AnyCrdt, state: unknown] = [type, version.state]
+  let at: readonly [type: AnyCrdt, state: unknown] = [type, shownState(type, version.state)]
   path.forEach((step, i) => {
     const [parent, state] = at
     at = reasonsOf(parent).part?.(state as never, step) ?? lost(parent, path, i)

@@ -2,13 +2,14 @@
  * Checks a schema and makes its plan, once for all equal schemas.
  */
 
-import { invariant, show } from '../core/base/error'
+import { invariant, named, show } from '../core/base/error'
 import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import { runtimes } from '../guarantees/runtimes'
 import type { Migrating, Migration, Schema } from '../guarantees/schema'
 import { classOf } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
 import type { AnyCrdt } from '../types/contract'
+import { shownState } from '../types/contract'
 import type { Fields } from '../types/struct'
 import { openStruct } from '../types/struct'
 import { showUncalled } from './options'
@@ -44,7 +45,7 @@ function migrationIn(part: (Migrating & Partial<AnyCrdt>) | undefined): Migratin
 
 function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   const names = Object.keys(schema)
-  const named = (name: string) => ({ name, label: name, ...migration?.names.get(name) })
+  const namesOf = (name: string) => ({ name, label: name, ...migration?.names.get(name) })
   const structOf = (of: DataClass) => openStruct(fieldsOf(schema, of))
   const classes = { eventual: structOf('eventual'), causal: structOf('causal') }
   const shown: { [Of in DataClass]: AnyCrdt } = { ...classes }
@@ -57,7 +58,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   const local = (['eventual', 'causal'] as const).flatMap(of =>
     classes[of].children.map(
       ([name, type], at): LocalField => ({
-        ...named(name),
+        ...namesOf(name),
         key: name,
         of,
         at,
@@ -74,7 +75,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
       .filter(([, datum]) => datum.guarantee === guarantee && classOf(datum) === undefined)
       .map(
         ([name, datum], at): Field => ({
-          ...named(name),
+          ...namesOf(name),
           key: ('group' in datum && datum.group) || name,
           at,
           type: datum.type,
@@ -82,6 +83,12 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
         }),
       ),
   )
+  // Throws for invalid initial content, before the storage is opened.
+  for (const { label, type } of [...Object.values(classes).map(type => ({ label: '', type })), ...others])
+    named(
+      () => label,
+      () => shownState(type, type.bottom),
+    )
   const fields = [...local, ...others]
   const isAgreed = ({ datum }: Field): boolean => runtimes[datum.guarantee].isAgreed === true
   return {

@@ -45,6 +45,10 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   readonly viewIn?: (record: AnyCrdt, state: readonly unknown[]) => unknown
   /** Set by `upcast`. @internal */
   readonly isUpcast?: true
+  /** Set by `withInitial`. @internal */
+  readonly template?: Template
+  /** Set if this type or one of its fields has a template; see `replica/seeding.ts`. @internal */
+  readonly seeding?: { shown(type: AnyCrdt, state: unknown): unknown } | undefined
   /** The state that adds nothing. */
   readonly bottom: State
 
@@ -149,8 +153,20 @@ export function shownType(type: AnyCrdt): AnyCrdt {
   return type.lens?.shape ?? type
 }
 
+/** Initial content, and the type that writes it. @internal */
+export interface Template {
+  readonly type: AnyCrdt
+  readonly content: unknown
+}
+
+/** Returns the state of a whole replica with initial content in its untouched fields. Read this one; merge and send the other. */
+export function shownState<S>(type: AnyCrdt, state: S): S {
+  return type.seeding === undefined ? state : (type.seeding.shown(type, state) as S)
+}
+
 /** Returns what the application sees of a field in a class of a store. */
-export function fieldView(record: AnyCrdt, state: readonly unknown[], at: number): unknown {
+export function fieldView(record: AnyCrdt, stored: readonly unknown[], at: number): unknown {
+  const state = shownState(record, stored)
   const type = record.children[at]?.[1]
   return type?.viewIn ? type.viewIn(record, state) : type?.view(state[at])
 }
@@ -404,7 +420,12 @@ export function emitClear<State>(
 // Refuses what cannot stand inside of a data type: values, functions that were not called, types that cannot be removed.
 
 /** `place` says where the type stands: an outer type, or a field. What `isRemoved` with its key or element must be causal. */
-export function checkType(place: string, type: AnyCrdt, isRemoved = false): void {
+export function checkType(place: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
+  if (isElement && type?.seeding)
+    throw new InvariantError(
+      'argument',
+      `${place}: elements cannot have initial content. Use withInitial(${place}(…), …).`,
+    )
   const tag = type?.tag
   if (type?.kind === 'causal' || (tag && !isRemoved)) return
   const got = tag ? `${tag}, which is a lattice and cannot be removed` : show(type)

@@ -93,6 +93,7 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
     ...parts,
     kind: (children.every(child => child.kind === 'causal') ? 'causal' : 'lattice') as StructKind<F>,
     children: names.map((name, i) => [name, children[i] as AnyCrdt]),
+    seeding: children.find(child => child.seeding)?.seeding,
     view: memoByIdentity((state: StructState) => {
       const view: Record<string, unknown> = {}
       names.forEach((name, i) => {

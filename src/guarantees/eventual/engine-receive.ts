@@ -4,6 +4,7 @@
 
 import { InvariantError } from '../../core/base/error'
 import { highestOf, subtractContexts } from '../../core/clock/causal-context'
+import { authoredDots } from '../../core/clock/initial-writer'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { type ChangeFilter, incomingOf } from '../../node/change-filter'
 import type { ReplicatedRequest } from '../../node/node-event'
@@ -55,7 +56,7 @@ export function taking({ context, label, plan, changeFilter, refused }: TakingPa
   }
 
   function take(of: DataClass, delta: Delta<AnyCrdt>): void {
-    const news = subtractContexts(delta.seen, context.state()[of].sync.replica.seen).ids
+    const news = authoredDots(subtractContexts(delta.seen, context.state()[of].sync.replica.seen)).ids
     if (news.length === 0) return
     const reason = reasonAgainst(of, delta, news)
     if (reason !== undefined) {

@@ -28,6 +28,7 @@ import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import { view } from '../../replica/views/view'
 import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
 import { hasRecords } from '../membership/field-types'
@@ -148,7 +149,7 @@ export function ifReadable<Result>(read: () => Result): Result | undefined {
 function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Delta<T>> {
   // What is joined into it says by absence what was removed, and keeps no marks of what everybody has seen.
   const empty: Delta<T> = { ...emptyDelta(type), names: false }
-  const shown = (copy: Delta<T> = empty) => type.view(copy.state)
+  const shown = (copy: Delta<T> = empty) => view(type, copy)
   return {
     join: (held, offered) => merge(type, held, offered),
     isMadeUp: () => false,
@@ -162,7 +163,7 @@ function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Del
       })
       if (after === before) return undefined
       const made = { id: writer, counter: highestOf(after.seen, writer) }
-      return { copy: merge(type, empty, delta), shown: type.view(after.state), last: made }
+      return { copy: merge(type, empty, delta), shown: shown(after), last: made }
     },
     writtenBy: () => undefined,
     encode: memoByIdentity(copy => encode(isHosted && hasRecords(type) ? (namedForm(type) as T) : type, copy)),

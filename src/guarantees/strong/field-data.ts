@@ -16,6 +16,7 @@ import { layoutOfAll, parseDescription } from '../../node/schema/description'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
 import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
 import type { RegisterEdit } from '../../types/register'
@@ -91,7 +92,7 @@ function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions
  */
 export function valueIn(field: TypedField, data: RegisterValue, versions?: OtherVersions): unknown {
   const { type } = field
-  if (!isPlainDatum(type)) return type.view(decoded(field, data, versions).state)
+  if (!isPlainDatum(type)) return view(type, decoded(field, data, versions))
   return plainView(type, checkedDatum(field, data))
 }
 
@@ -164,7 +165,7 @@ export function withChange(
     return next === undefined ? data : withDatum(field, data, next)
   }
   const found = decoded(field, data, versions)
-  const value = type.view(found.state) as never
+  const value = view(type, found) as never
   const before = replicaOf(replicaId('strong'), { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
   const [after] = change(type, before, edit => recipe(edit as never, value))
   return after === before ? data : withDatum(field, data, encode(type, after))

@@ -15,6 +15,7 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import { authoredDots, isInitialWriter } from '../../core/clock/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
 import type { DotWithStamp, Writer } from '../../core/codec/format'
@@ -26,6 +27,7 @@ import { makeGroup, undoHistory } from '../../replica/history'
 import { merge } from '../../replica/merge'
 import { reconcileIn } from '../../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { seedingOf } from '../../replica/seeding'
 import { undo } from '../../replica/undo'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt, Scope } from '../../types/contract'
@@ -101,17 +103,23 @@ function remakeEach(
   // What the old replica would be with the copy, and the same without what is dropped, for types that cannot take anything back.
   let all: Delta<AnyCrdt> = deltaOf(copy)
   let allowed = all
-  for (const { delta, from } of pending) {
+  for (const { delta: edit, from } of pending) {
     const before = all
-    const dots = subtractContexts(delta.seen, replica.seen)
+    // The change that had brought the initial content may be dropped.
+    const delta = withSeeds(type, edit, subtractContexts(all.seen, replica.seen), edit.state)
+    const dots = subtractContexts(authoredDots(delta.seen), replica.seen)
     all = merge(type, all, delta)
-    const isAgain = contextLeq(delta.seen, dropped.again)
+    const isAgain = contextLeq(authoredDots(delta.seen), dropped.again)
     const rejected =
       dropped.rejected && !contextsDisjoint(dropped.rejected.dots, delta.seen) ? dropped.rejected : undefined
     const isAuthor = from === undefined
     const places = touched(type, delta)
     const isBlocked = dots.ids.some(id => highestOf(dots, id) >= (getOf(doubtful, id)?.[0] ?? Number.POSITIVE_INFINITY))
-    const isLost = (isBlocked && isAuthor) || places.some(place => refersTo(lost, place, delta))
+    const missing = subtractContexts(all.seen, joinContexts(replica.seen, delta.seen)).ids.filter(id =>
+      isInitialWriter(id),
+    )
+    const absent = new Set([...lost, ...missing])
+    const isLost = (isBlocked && isAuthor) || places.some(place => refersTo(absent, place, delta))
     const keep = (): void => {
       const merged = merge(type, replica, delta)
       if (merged !== replica) made.push({ replica: merged, delta, from })
@@ -159,7 +167,7 @@ function remakeAll({ type, old, copy, dropped, lacks, peer, isReachable, brought
   const made: Remade[] = []
   const { reason, data }: Rejection = dropped.rejected ?? madeThere
   const self = nameOf(old.id)
-  const lacking = subtractContexts(old.seen, copy.seen)
+  const lacking = authoredDots(subtractContexts(old.seen, copy.seen))
   const isFast = dropped.rejected?.wallMs !== undefined
   if (dropped.rejected !== undefined && !isFast && !lacking.ids.some(id => nameOf(id) === self))
     return { made, givenUp: [], lost: [] }
@@ -169,7 +177,7 @@ function remakeAll({ type, old, copy, dropped, lacks, peer, isReachable, brought
   const others = mapReplicas(brought, (runs, id) => (nameOf(id) === self ? undefined : runs))
   const theirs = joinContexts(others, dropped.again)
   const dots = mapReplicas(subtractContexts(lacking, theirs), (runs, id) => (isHere(id) ? runs : undefined))
-  const all = withoutDots(type, copy, old, subtractContexts(lacking, dots))
+  const all = withoutDots(type, withSeeds(type, copy, old.seen, old.state), old, subtractContexts(lacking, dots))
   const fields = new Map<string, Place[]>()
   for (const place of touched(type, all)) {
     const [field = ''] = place.names
@@ -187,6 +195,13 @@ function remakeAll({ type, old, copy, dropped, lacks, peer, isReachable, brought
   }
   const again = made.length === 0 ? undefined : lastOf(replica)
   return { made, givenUp: [{ dots, peer, reason: again === undefined ? reason : '', data, again }], lost }
+}
+
+/** Adds the declared seeds among some dots, for the fields that are written in `state`. */
+function withSeeds(type: AnyCrdt, version: Delta<AnyCrdt>, dots: CausalContext, state: unknown): Delta<AnyCrdt> {
+  return (seedingOf(type)?.seeds(type) ?? [])
+    .filter(seed => contextLeq(seed.delta.seen, dots) && !seed.isUntouched(state))
+    .reduce((all, seed) => merge(type, all, seed.delta), version)
 }
 
 /** The copy with all that the old replica has, but for changes that others bring themselves. */
@@ -245,7 +260,7 @@ function without(type: AnyCrdt, version: Delta<AnyCrdt>, gone: readonly Gone[]):
   for (const { before, after, delta } of gone.toReversed()) {
     const undos = [makeGroup<AnyCrdt>([{ before: before.state, after: after.state }], undefined, undefined)]
     // A counter's row is its writer's own, so each change is taken back in the name of who made it.
-    for (const writer of delta.seen.ids)
+    for (const writer of authoredDots(delta.seen).ids)
       left = undo(type, replicaOf(writer, left, emptyDeltaLog()), { ...undoHistory(type), undos }).replica
   }
   return left

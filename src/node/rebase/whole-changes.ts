@@ -3,6 +3,7 @@
  */
 
 import { type CausalContext, rangeContext, subtractContexts } from '../../core/clock/causal-context'
+import { isInitialWriter } from '../../core/clock/initial-writer'
 import { mapReplicas } from '../../core/clock/replica-map'
 import { loggedDeltas } from '../../replica/replica'
 import { declaredField } from '../../types/struct'
@@ -22,6 +23,7 @@ export function isOutside(context: StepContext, { of, type }: ClassSettings, { n
 
 /** Returns true if a writer is known never to change some fields. */
 export function neverChanges(context: StepContext, settings: ClassSettings, writer: string, fields: FieldSet): boolean {
+  if (isInitialWriter(writer)) return [...fields.names].some(name => isInitialWriter(writer, name)) === fields.isInverse
   const without = fieldsOf(context, settings, context.partial.writers.get(writer) ?? [])
   return isOutside(context, settings, minus(fields, without))
 }

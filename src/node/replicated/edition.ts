@@ -4,6 +4,7 @@
  * Both versions have the same value, but they belong to different *editions*. Versions of two editions are never merged directly: without
  * the retired writers, a removed element looks like one that has not arrived. Left out: when to retire writers (`retire.ts`).
  */
+
 import {
   type CausalContext,
   emptyContext,
@@ -11,6 +12,7 @@ import {
   rangeContext,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import { isInitialWriter } from '../../core/clock/initial-writer'
 import { type ReplicaId, replicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { firstReplica, getOf, mapReplicas, type ReplicaMap, setOf } from '../../core/clock/replica-map'
 import { collectIds } from '../../core/codec/id-collector'
@@ -64,7 +66,7 @@ export function finishedWriters(
   const named = new Set<ReplicaId>(ahead.ids)
   for (const place of placesOf(type, state))
     if (!isFoldable(place.type)) collectIds(named, writer => place.type.write(writer, place.get(state)))
-  return quiet.filter(id => !named.has(id))
+  return quiet.filter(id => !named.has(id) && !isInitialWriter(id))
 }
 
 /** A version split into the retired writers and all others. */

@@ -9,6 +9,7 @@ import { diff } from '../../replica/diff'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, type Replica } from '../../replica/replica'
+import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
 import { type Filtered, filterChange } from './change-filter'
@@ -82,7 +83,9 @@ export function applyDelta<T extends AnyCrdt>(
     // Also what is no news is compared: it may be a fork.
     const merged = merge(type, replica, delta)
     if (merged === replica) return { kind: 'joined', state, effects: [], seen: delta.seen }
-    const answer = canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
+    const forgery =
+      state.peers.get(source.from)?.role === 'server' ? undefined : seedingOf(type)?.forgery(type, delta, merged)
+    const answer = forgery ?? canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
     if (answer !== true) return { kind: 'refused', reason: answer || 'It is forbidden by canApply.' }
     const judged = filterChange(context, state, source.from, delta, merged)
     if (judged !== undefined) return judged

@@ -1,6 +1,7 @@
 /**
  * Handles a peer's rejection: finds the rejected delta by resending one at a time, then reports it to the node.
  */
+
 import type { Moment } from '../../core/base/protocol'
 import {
   type CausalContext,
@@ -9,6 +10,7 @@ import {
   emptyContext,
   joinContexts,
 } from '../../core/clock/causal-context'
+import { authoredDots } from '../../core/clock/initial-writer'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import type { Context } from './extensions'
@@ -25,13 +27,14 @@ export function receiveRejection<T extends AnyCrdt>(
   context: Context<T>,
   state: SyncState<T>,
   name: string,
-  { session, by, seen, again, data, reason, word, wallMs }: MessageOf<'rejected'>,
+  { session, by, seen: rejected, again, data, reason, word, wallMs }: MessageOf<'rejected'>,
   { monotonicMs: nowMs }: Moment,
 ): Next<T> {
   const peer = state.peers.get(name)
   if (session !== state.session || peer?.out === undefined || by !== peer.out.life)
     return { state, effects: [{ kind: 'note', note: 'old session dropped' }] }
   const { out } = peer
+  const seen = authoredDots(rejected)
   // It is told each time that it is sent the same.
   if (out.isStopped || contextLeq(seen, peer.seen)) return { state, effects: [] }
   const told = peerWith(markActive(peer, nowMs), { transfer: undefined })

@@ -1,8 +1,10 @@
 /**
  * Reading: the value of a version, lazily and once.
  */
+
 import { memoByIdentity } from '../../core/base/memo'
 import type { AnyCrdt, Value } from '../../types/contract'
+import { shownState } from '../../types/contract'
 import type { Delta } from '../replica'
 
 /**
@@ -24,7 +26,7 @@ import type { Delta } from '../replica'
  * ```
  */
 export function view<T extends AnyCrdt>(type: T, version: Delta<T>): Value<T> {
-  return type.view(version.state) as Value<T>
+  return type.view(shownState(type, version.state)) as Value<T>
 }
 
 /**

@@ -49,6 +49,6 @@ export function list<V = Json>(): List<V>
 export function list<Child extends AnyCrdt>(child: Child): ListOf<Child>
 export function list(child?: AnyCrdt): List<Json> | ListOf<AnyCrdt> {
   if (child === undefined) return listOfValues<Json>()
-  checkType('list', child)
+  checkType('list', child, false, true)
   return listOfChildren(child)
 }
