@@ -53,7 +53,7 @@ const searches = /\bbyDepth\b|\bisDeep\b|fast-check|\/register(s|-histories)'/
 
 const searching = () =>
   readdirSync(here('./test'), { recursive: true, encoding: 'utf8' })
-    .filter(name => /\.test\.tsx?$/.test(name) && !/^(servers|processes|browser)\b|\.cost\.test/.test(name))
+    .filter(name => /\.test\.tsx?$/.test(name) && !/^(servers|processes|browser|editors)\b|\.cost\.test/.test(name))
     .map(name => `test/${name.replaceAll('\\', '/')}`)
     .filter(name => slow.includes(name) || searches.test(readFileSync(here(name), 'utf8')))
 
@@ -65,7 +65,14 @@ const usual = {
   test: {
     name: 'usual',
     include: isSearch ? searching() : ['test/**/*.test.{ts,tsx}'],
-    exclude: ['test/servers/**', 'test/processes/**', 'test/browser/**', 'test/**/*.cost.test.ts', ...left],
+    exclude: [
+      'test/servers/**',
+      'test/processes/**',
+      'test/browser/**',
+      'test/editors/**',
+      'test/**/*.cost.test.ts',
+      ...left,
+    ],
     // Loading src/ anew for each file would take a third of the time.
     isolate: false,
     // Type tests: only their own errors count here; `npm run check:types` reports those of all other files.
@@ -91,7 +98,7 @@ export default defineConfig({
   resolve: { alias: { ...alias, ...react } },
   test: {
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
-    maxWorkers: '100%',
+    maxWorkers: own === 'editors' ? 1 : '100%',
     sequence: { sequencer: Grouped },
     setupFiles: ['test/setup.ts'],
     // Machines are slow at times; a test that hangs is found all the same.

@@ -8,6 +8,7 @@ export const entries = {
   'meldkit/clocks': 'src/entries/clocks.ts',
   'meldkit/collections': 'src/entries/collections.ts',
   'meldkit/edit': 'src/edit/index.ts',
+  'meldkit/editor/codemirror': 'src/edit/bindings/codemirror.ts',
   'meldkit/editor/textarea': 'src/edit/bindings/textarea.ts',
   'meldkit/engine/etcd': 'src/adapters/engine/etcd.ts',
   'meldkit/engine/memcached': 'src/adapters/engine/memcached.ts',

@@ -5,7 +5,7 @@
 // `--servers` runs test/servers instead, against real servers; it skips those that are not installed, unless REQUIRE_SERVERS=1;
 // with `--write` it keeps what engines have shown for the table of docs/engines.md.
 // `--processes` runs test/processes, which starts and kills processes; `--browser` runs test/browser in Chromium, and skips it where
-// there is none, unless REQUIRE_BROWSER=1.
+// there is none, unless REQUIRE_BROWSER=1. `--editors` does the same for test/editors.
 // Other arguments go to vitest.
 
 import { spawnSync } from 'node:child_process'
@@ -21,7 +21,7 @@ ensureInstall()
 
 const env = { ...process.env }
 const given = process.argv.slice(2)
-const own = ['servers', 'processes', 'browser'].find(name => given.includes(`--${name}`))
+const own = ['servers', 'processes', 'browser', 'editors'].find(name => given.includes(`--${name}`))
 const writes = own === 'servers' && given.includes('--write')
 const args = given.filter(
   arg => !['--random', '--all', '--long', '--searches', `--${own}`, ...(writes ? ['--write'] : [])].includes(arg),
@@ -34,7 +34,7 @@ if (given.includes('--random')) env.MELDKIT_SEED ??= String(randomInt(2 ** 31))
 if (env.MELDKIT_SEED)
   console.log(`meldkit: seed ${env.MELDKIT_SEED} (repeat with MELDKIT_SEED=${env.MELDKIT_SEED} npm test)`)
 
-if (own === 'browser' && chromium === undefined) {
+if ((own === 'browser' || own === 'editors') && chromium === undefined) {
   console.log('No Chromium was found; install one, or set CHROMIUM_PATH.')
   if (env.REQUIRE_BROWSER !== '1') {
     console.log('The tests in a browser are skipped. REQUIRE_BROWSER=1 makes that a failure.')

@@ -137,6 +137,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'one entry point for each editor',
     mayImport: [...toDeclarations, 'store', 'edit'],
     packages: {
+      '@codemirror/commands': 'edit/bindings',
       '@codemirror/state': 'edit/bindings',
       '@codemirror/view': 'edit/bindings',
       '@tiptap/core': 'edit/bindings',

@@ -1,0 +1,149 @@
+/**
+ * Binds CodeMirror 6 to a text in a store.
+ *
+ * @packageDocumentation
+ */
+
+import {
+  type ChangeSet,
+  EditorSelection,
+  EditorState,
+  type Extension,
+  Prec,
+  StateEffect,
+  StateField,
+  Text,
+  Transaction,
+  type TransactionSpec,
+} from '@codemirror/state'
+import { Decoration, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
+import type { Binding, BindingOptions, Editable, EditorUpdate, TextHandle } from '../adapter'
+import { applied, type Changes } from '../changes'
+import { editable } from '../editable'
+import { caretDecorations } from './codemirror-carets'
+import { historyRequest, redirectedHistory } from './codemirror-history'
+import { forwardEvents } from './dom-events'
+import { fromReplacements, type Replacement, toReplacements } from './replacements'
+
+/** An extension of CodeMirror. Syncing stops when the view is destroyed or the extension is removed. */
+export interface CodeMirrorBinding extends Omit<Binding, 'destroy'> {
+  readonly extension: Extension
+}
+
+/** Marks a transaction that shows the store, and so is not written to it. */
+const shows = /* @__PURE__ */ StateEffect.define<EditorUpdate>()
+
+/**
+ * Returns an extension that keeps an editor in sync with a text: `new EditorView({ extensions: [codeMirror(store.note)] })`.
+ *
+ * @throws InvariantError `argument` if the field has no text.
+ */
+export function codeMirror(handle: TextHandle, options: BindingOptions = {}): CodeMirrorBinding {
+  // CodeMirror only logs what a plugin throws, so the arguments are checked here.
+  editable(handle, { show() {} }, options).destroy()
+  const cores: Editable[] = []
+  const plugin = ViewPlugin.define(view => connect(view, handle, options, cores))
+  const shown = StateField.define({
+    create: () => ({ carets: Decoration.none, isReadOnly: !!options.readOnly }),
+    update(before, tr) {
+      const update = updateIn(tr)
+      if (update) return { carets: caretDecorations(update.carets), isReadOnly: update.isReadOnly }
+      return tr.docChanged ? { ...before, carets: before.carets.map(tr.changes) } : before
+    },
+  })
+  return {
+    extension: Prec.highest([
+      plugin,
+      shown,
+      EditorView.decorations.from(shown, ({ carets }) => carets),
+      EditorState.readOnly.computeN([shown], state => (state.field(shown).isReadOnly ? [true] : [])),
+      EditorView.updateListener.of(({ view }) => view.plugin(plugin)?.report()),
+      redirectedHistory(shown, direction => !!cores[0]?.can(direction)),
+    ]),
+    undo: () => !!cores[0]?.undo(),
+    redo: () => !!cores[0]?.redo(),
+  }
+}
+
+interface Connection {
+  readonly update: (update: ViewUpdate) => void
+  /** Writes edits to the store. It runs after an update, so that listeners of the store may dispatch. */
+  readonly report: () => void
+  readonly destroy: () => void
+}
+
+/** Connects one view, and lists its core in `cores` until it is destroyed. */
+function connect(view: EditorView, handle: TextHandle, options: BindingOptions, cores: Editable[]): Connection {
+  const unreported: Transaction[] = []
+  const inner = editable(handle, { show, flush: report }, options)
+  const isWritable = (): boolean => !view.state.readOnly && view.state.facet(EditorView.editable)
+  const core = { ...inner, undo: () => isWritable() && inner.undo(), redo: () => isWritable() && inner.redo() }
+  const stop = forwardEvents(view.contentDOM, core)
+  let stopContext: (() => void) | undefined
+  let hasMoved = true
+  if (view.state.doc.toString() !== applied('', core.content)) core.reset(view.state.doc.length)
+  cores.unshift(core)
+
+  function show(update: EditorUpdate): void {
+    // On Android, compositions happen in an EditContext, which is created after the plugins.
+    const { editContext } = view.contentDOM as { readonly editContext?: HTMLElement }
+    if (editContext) stopContext ??= forwardEvents(editContext, core)
+    view.dispatch(transactionFor(view.state, update))
+  }
+
+  function report(): void {
+    for (let tr = unreported.shift(); tr; tr = unreported.shift()) {
+      const direction = tr.annotation(historyRequest)
+      if (direction) core[direction]()
+      else if (tr.docChanged)
+        core.edit(changesOf(tr.changes), { isUndoable: tr.annotation(Transaction.addToHistory) !== false })
+    }
+    if (hasMoved) core.select(view.state.selection.main, view.hasFocus)
+    hasMoved = false
+  }
+
+  return {
+    report,
+    update({ transactions, focusChanged }) {
+      unreported.push(...transactions.filter(tr => !updateIn(tr)))
+      hasMoved ||= focusChanged || unreported.length > 0
+    },
+    destroy() {
+      cores.splice(cores.indexOf(core), 1)
+      stop()
+      stopContext?.()
+      core.destroy()
+    },
+  }
+}
+
+function updateIn(tr: Transaction): EditorUpdate | undefined {
+  return tr.effects.find(effect => effect.is(shows))?.value
+}
+
+function changesOf(changes: ChangeSet): Changes {
+  const parts: Replacement[] = []
+  changes.iterChanges((from, to, _from, _to, text) => parts.push({ from, to, insert: text.toString() }))
+  return fromReplacements(parts)
+}
+
+function transactionFor(state: EditorState, update: EditorUpdate): TransactionSpec {
+  // A string would be split at the application's `lineSeparator`.
+  const changes = state.changes(
+    toReplacements(update.changes).map(part => ({ ...part, insert: Text.of(part.insert.split('\n')) })),
+  )
+  const mapped = state.selection.map(changes)
+  const main = update.selection && EditorSelection.range(update.selection.anchor, update.selection.head)
+  return {
+    changes,
+    // Setting the selection without need would close a list of completions.
+    selection:
+      main && (main.anchor !== mapped.main.anchor || main.head !== mapped.main.head)
+        ? mapped.replaceRange(main)
+        : undefined,
+    effects: shows.of(update),
+    annotations: [Transaction.remote.of(!update.isUndo), Transaction.addToHistory.of(false)],
+    scrollIntoView: update.isUndo,
+    filter: false,
+  }
+}

@@ -1,0 +1,55 @@
+import * as commands from '@codemirror/commands'
+import { Compartment, EditorSelection, EditorState } from '@codemirror/state'
+import { EditorView, keymap } from '@codemirror/view'
+import { codeMirror } from 'meldkit/editor/codemirror'
+import type { Driver } from '../support/driver'
+
+const edits = [
+  commands.insertNewlineAndIndent,
+  commands.deleteCharBackward,
+  commands.deleteGroupForward,
+  commands.deleteLine,
+  commands.moveLineUp,
+  commands.copyLineDown,
+  commands.indentMore,
+  commands.transposeChars,
+  commands.undo,
+  commands.redo,
+]
+
+export const driver: Driver = (parent, source, options) => {
+  const binding = new Compartment()
+  const view = new EditorView({
+    parent,
+    doc: typeof source === 'string' ? source : 'to be replaced',
+    extensions: [
+      commands.history(),
+      keymap.of([...commands.defaultKeymap, ...commands.historyKeymap]),
+      EditorState.allowMultipleSelections.of(true),
+      binding.of(typeof source === 'string' ? [] : codeMirror(source, options)),
+    ],
+  })
+  const insert = (text: string) => view.dispatch(view.state.replaceSelection(text))
+  return {
+    text: () => view.state.doc.toString(),
+    selection: () => view.state.selection.main,
+    select(anchor, head) {
+      view.focus()
+      view.dispatch({ selection: { anchor, head }, scrollIntoView: true })
+    },
+    insert,
+    fuzz(dice) {
+      const { length } = view.state.doc
+      const ranges = Array.from({ length: 1 + dice.below(2) }, () => {
+        const at = dice.below(length + 1)
+        return EditorSelection.range(at, Math.min(length, at + dice.below(3)))
+      })
+      view.focus()
+      view.dispatch({ selection: EditorSelection.create(ranges) })
+      if (dice.below(2) === 0) insert(dice.word())
+      else dice.pick(edits)(view)
+    },
+    unbind: () => view.dispatch({ effects: binding.reconfigure([]) }),
+    destroy: () => view.destroy(),
+  }
+}

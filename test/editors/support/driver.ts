@@ -1,0 +1,36 @@
+// What an editor adds to the shared tests: drivers/<name>.ts exports `driver`, which runs in the page. It may import style sheets.
+
+import type { BindingOptions, TextHandle, TextSelection } from 'meldkit/edit'
+
+/** Seeded choices. */
+export interface Dice {
+  /** Returns a whole number from 0 to below `count`. */
+  below(count: number): number
+  pick<T>(items: readonly T[]): T
+  /** Returns a short text without line breaks, at times with emoji, combining marks or right-to-left letters. */
+  word(): string
+}
+
+/** Positions are offsets in `text()`. The shared tests use them only in documents of plain paragraphs. */
+export interface DrivenEditor {
+  /** Returns the text, with `\n` between blocks and none after the last. */
+  text(): string
+  /** Returns all that two editors must agree on, as JSON. The text if left out. */
+  content?(): unknown
+  /** Focuses the editor and sets its selection. */
+  select(anchor: number, head: number): void
+  selection(): TextSelection
+  /** Types one line of text at the selection through the editor's API, before it returns. */
+  insert(text: string): void
+  /** Runs one random command of the editor. */
+  fuzz(dice: Dice): void
+  /** Only for an editor that the browser's Edit menu cannot reach: runs the command of its own menu. */
+  menu?(command: 'undo' | 'redo'): void
+  /** Ends the binding, and leaves the editor on the page if the editor allows that. */
+  unbind?(): void
+  /** Ends the editor and its binding, also after `unbind`. */
+  destroy(): void
+}
+
+/** Creates an editor in `parent`. For benchmarks, `source` is a string: the editor holds that text and is not bound. */
+export type Driver = (parent: HTMLElement, source: TextHandle | string, options: BindingOptions) => DrivenEditor

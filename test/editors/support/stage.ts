@@ -1,0 +1,84 @@
+// Two pages with one editor each, and their server. The pages load once; each room has new stores and new editors.
+
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { build } from 'esbuild'
+import { open } from 'meldkit/store'
+import { webSocketServer } from 'meldkit/transport/websocket-server'
+import { launch } from './browser'
+import { type Field, schema } from './schema'
+import { newUser } from './user'
+
+export type Stage = Awaited<ReturnType<typeof openStage>>
+export type Room = Awaited<ReturnType<Stage['room']>>
+
+async function filesOf(driver: string): Promise<Record<string, string>> {
+  const { outputFiles } = await build({
+    stdin: {
+      contents: `import { driver } from './drivers/${driver}'; import { start } from './support/tab'; start(driver)`,
+      resolveDir: 'test/editors',
+    },
+    bundle: true,
+    format: 'esm',
+    target: 'es2022',
+    tsconfig: 'tsconfig.json',
+    loader: { '.ttf': 'dataurl', '.svg': 'dataurl' },
+    outfile: 'page.js',
+    write: false,
+  })
+  const [script = '', style = ''] = ['.js', '.css'].map(end => outputFiles.find(({ path }) => path.endsWith(end))?.text)
+  return {
+    '/page.js': script,
+    '/': `<!doctype html><meta charset="utf-8"><style>${style} section { height: 180px; overflow: auto }</style>
+      <script type="module" src="/page.js"></script>`,
+  }
+}
+
+/** Opens the pages with drivers/<driver>.ts. */
+export async function openStage(driver: string) {
+  const files = await filesOf(driver)
+  const http = createServer(({ url = '' }, response) => {
+    response.setHeader('content-type', url.endsWith('.js') ? 'text/javascript' : 'text/html')
+    response.setHeader('cache-control', 'max-age=3600')
+    response.end(files[url])
+  })
+  await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
+  const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}/`
+  const browser = await launch()
+  const errors: string[] = []
+  const user = (name: string) => newUser(browser, url, name, errors)
+  // A name is text, never markup.
+  const [alice, bob] = await Promise.all([user('Alice'), user('<b>Bob</b>')])
+  let rooms = 0
+  return {
+    errors,
+    async room(field: Field) {
+      const room = `room-${rooms++}`
+      const server = await open(schema, {
+        replica: 'server',
+        store: room,
+        peers: [webSocketServer({ server: http, path: `/${room}` })],
+        authorize: () => true,
+        onError: error => errors.push(`server: ${error}`),
+      })
+      await Promise.all([alice, bob].map(user => user.join({ room, field })))
+      return {
+        alice,
+        bob,
+        server,
+        field,
+        /** Inserts text as a third user would. */
+        write: (at: number, text: string) =>
+          void (server[field] as typeof server.note).change(edit => edit.insert(at, text)),
+        async close() {
+          await Promise.all([alice, bob].map(({ page }) => page.evaluate(() => tab.close()))).finally(server.close)
+        },
+      }
+    },
+    async close() {
+      await browser.close()
+      http.closeAllConnections()
+      await new Promise(resolve => http.close(resolve))
+    },
+  }
+}

@@ -1,0 +1,34 @@
+// Declares the browser tests of one editor.
+
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { fuzz, type Scenario, scenarios } from './scenarios'
+import type { Field } from './schema'
+import { openStage, type Stage } from './stage'
+
+/**
+ * Runs all scenarios with drivers/<driver>.ts on the first field, and the fuzz test on each field. Returns a function that adds a test for
+ * this editor alone. Any error in a page fails its test.
+ */
+export function editorSuite(driver: string, fields: readonly [Field, ...Field[]] = ['note']) {
+  let stage: Stage
+  beforeAll(async () => {
+    stage = await openStage(driver)
+  }, 300_000)
+  afterAll(() => stage?.close())
+
+  function scenario(name: string, run: Scenario, field = fields[0]): void {
+    test(name, { timeout: 600_000 }, async () => {
+      const room = await stage.room(field)
+      try {
+        await run(room)
+      } finally {
+        await room.close()
+        expect.soft(stage.errors.splice(0), 'errors in the pages').toEqual([])
+      }
+    })
+  }
+
+  for (const [name, run] of Object.entries(scenarios)) scenario(name, run)
+  for (const field of fields) scenario(`fuzz: random commands on the field ${field} end equal`, fuzz, field)
+  return scenario
+}

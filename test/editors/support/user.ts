@@ -1,0 +1,63 @@
+// One person at one page: real keys, clipboard and input method, sent through the browser.
+
+import type { Browser } from 'playwright'
+import { newPage } from './browser'
+import { storedText } from './schema'
+import type { TabOptions } from './tab'
+
+export type User = Awaited<ReturnType<typeof newUser>>
+
+export async function newUser(browser: Browser, url: string, name: string, errors: string[]) {
+  const page = await newPage(browser, errors, { permissions: ['clipboard-read', 'clipboard-write'] })
+  const devtools = await page.context().newCDPSession(page)
+  let options: TabOptions
+  await page.goto(url)
+  const value = () => page.evaluate(() => tab.handle.value)
+  return {
+    page,
+    value,
+    stored: async () => storedText(options.field, await value()),
+    isSaved: () => page.evaluate(field => tab.store.status().data[field]?.isSaved, options.field),
+    text: () => page.evaluate(() => tab.editor.text()),
+    selection: () =>
+      page.evaluate(() => {
+        const { anchor, head } = tab.editor.selection()
+        return [anchor, head]
+      }),
+    /** Returns the names on the carets of others. */
+    carets: () => page.locator('.meldkit-caret').allTextContents(),
+    select: (anchor: number, head = anchor) =>
+      page.evaluate(range => tab.editor.select(...range), [anchor, head] as const),
+    type: (text: string) => page.keyboard.type(text),
+    press: (keys: string) => page.keyboard.press(keys),
+    /** Shows a word that the input method has not finished. */
+    compose: (text: string) =>
+      devtools.send('Input.imeSetComposition', { text, selectionStart: text.length, selectionEnd: text.length }),
+    /** Finishes a composition, or inserts text as an emoji picker does. */
+    commit: (text: string) => page.keyboard.insertText(text),
+    async paste(text: string) {
+      await page.evaluate(text => navigator.clipboard.writeText(text), text)
+      await page.keyboard.press('ControlOrMeta+v')
+    },
+    /** Sends the editing command of the browser's menu, without its shortcut. */
+    async menu(command: 'undo' | 'redo') {
+      if (await page.evaluate(() => !!tab.editor.menu)) return page.evaluate(name => tab.editor.menu?.(name), command)
+      await devtools.send('Input.dispatchKeyEvent', { type: 'rawKeyDown', commands: [command] })
+      await devtools.send('Input.dispatchKeyEvent', { type: 'keyUp' })
+    },
+    async join(room: Pick<TabOptions, 'room' | 'field'>) {
+      options = { ...room, name, isOnline: true }
+      await page.evaluate(options => join(options), options)
+      await page.evaluate(() => tab.store.synced({ deadline: '2m' }).then(() => {}))
+    },
+    async setOnline(isOnline: boolean) {
+      options = { ...options, isOnline }
+      await page.evaluate(isOnline => tab.setOnline(isOnline), isOnline)
+    },
+    /** Loads the page again without closing its store. An offline page stays offline. */
+    async reload() {
+      await page.goto(url)
+      await page.evaluate(options => join(options), options)
+    },
+  }
+}
