@@ -135,6 +135,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'edit/bindings': {
     holds: 'one entry point for each editor',
+    classes: ['codemirror-carets'],
     mayImport: [...toDeclarations, 'store', 'edit'],
     packages: {
       '@codemirror/commands': 'edit/bindings',

@@ -3,6 +3,7 @@
  */
 
 import type { Editable } from '../adapter'
+import { enableEditMenu } from './edit-menu'
 
 /** Adds listeners that run before those of the editor. Returns a function that removes them. */
 export function listen(
@@ -24,26 +25,57 @@ export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | und
 /** Reports compositions in an element, and takes over undo by keyboard and menu. Returns an unsubscribe function. */
 export function forwardEvents(element: HTMLElement, core: Editable): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined
+  let decoy: HTMLElement | undefined
+  let [isComposing, isMenuShared] = [false, true]
+  const compose = (next: boolean): void => {
+    isComposing = next
+    core.compose(next)
+  }
+  const isMenuBehind = (): boolean =>
+    (['undo', 'redo'] as const).some(
+      name => core.can(name) && element.ownerDocument.queryCommandEnabled?.(name) === false,
+    )
+  const updateMenu = (): void => {
+    if (isComposing || !isMenuShared || !element.matches(':focus') || !isMenuBehind()) return
+    decoy ??= element.ownerDocument.createElement('div')
+    decoy.onbeforeinput = beforeinput
+    enableEditMenu(element, decoy)
+    // A browser may keep a history for each element.
+    isMenuShared = !isMenuBehind()
+  }
+  const updateMenuSoon = (): unknown => setTimeout(updateMenu)
+  const beforeinput = (event: InputEvent): void => {
+    run(event, historyCommand(event))
+    updateMenuSoon()
+  }
   // Browsers and editors report the last edit of a word after `compositionend`.
   const endSoon = (): void => {
     clearTimeout(timer)
-    timer = setTimeout(() => core.compose(false))
+    timer = setTimeout(() => compose(false))
   }
   const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
     if (!command) return
     event.preventDefault()
     event.stopImmediatePropagation()
-    core.compose(false)
+    compose(false)
     core[command]()
   }
-  return listen(element, {
+  const stop = listen(element, {
     compositionstart() {
       clearTimeout(timer)
-      core.compose(true)
+      compose(true)
     },
     compositionend: endSoon,
-    blur: endSoon,
-    beforeinput: event => run(event, historyCommand(event)),
+    blur() {
+      decoy?.remove()
+      endSoon()
+    },
+    beforeinput,
+    contextmenu: updateMenu,
+    click: updateMenuSoon,
+    keyup: updateMenuSoon,
+    paste: updateMenuSoon,
+    cut: updateMenuSoon,
     keydown(event) {
       if (event.isComposing || event.altKey || !(event.ctrlKey || event.metaKey)) return
       // Layouts without Latin letters have their shortcuts on the keys of the US layout.
@@ -51,4 +83,9 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
       if (key === 'z' || (key === 'y' && event.ctrlKey)) run(event, key === 'z' && !event.shiftKey ? 'undo' : 'redo')
     },
   })
+  return () => {
+    stop()
+    decoy?.remove()
+    isMenuShared = false
+  }
 }

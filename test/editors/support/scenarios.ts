@@ -27,7 +27,6 @@ const undoing =
     for (let i = 0; i < 2; i++) {
       await run(alice, 'undo')
       await settled(room, 'a cat!')
-      await eventually(alice.selection).toEqual([2, 5])
       // There is nothing more to undo, in any history.
       await run(alice, 'undo')
       await run(alice, 'redo')

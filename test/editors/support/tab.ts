@@ -45,7 +45,7 @@ function cable(url: string, isOnlineAtFirst: boolean) {
           super(address, protocols)
           socket = this
         }
-      },
+      } as never,
     }),
     setOnline(next: boolean) {
       isOnline = next

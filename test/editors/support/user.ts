@@ -42,8 +42,9 @@ export async function newUser(browser: Browser, url: string, name: string, error
     /** Sends the editing command of the browser's menu, without its shortcut. */
     async menu(command: 'undo' | 'redo') {
       if (await page.evaluate(() => !!tab.editor.menu)) return page.evaluate(name => tab.editor.menu?.(name), command)
+      // Opening a menu takes longer than the page's pending timers.
+      await page.evaluate(() => new Promise(resolve => setTimeout(resolve)))
       await devtools.send('Input.dispatchKeyEvent', { type: 'rawKeyDown', commands: [command] })
-      await devtools.send('Input.dispatchKeyEvent', { type: 'keyUp' })
     },
     async join(room: Pick<TabOptions, 'room' | 'field'>) {
       options = { ...room, name, isOnline: true }

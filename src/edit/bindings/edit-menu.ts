@@ -1,0 +1,29 @@
+/**
+ * Enables Undo and Redo in the browser's menus.
+ *
+ * A browser offers them only while its own history has a step, and a cancelled undo leaves none to redo. So a hidden element gets one
+ * step in each direction. The commands then arrive there, as `beforeinput`.
+ */
+
+const hiddenEvents = ['focus', 'blur', 'focusin', 'focusout', 'input']
+
+/** Puts the steps into `decoy`, and returns the focus and the selection to `element`. */
+export function enableEditMenu(element: HTMLElement, decoy: HTMLElement): void {
+  const document = element.ownerDocument
+  const selection = ((element.getRootNode() as Document).getSelection?.() ?? document.getSelection()) as Selection
+  const { anchorNode, anchorOffset, focusNode, focusOffset } = selection
+  const hide = (event: Event): void => event.stopImmediatePropagation()
+  for (const name of hiddenEvents) document.defaultView?.addEventListener(name, hide, true)
+  decoy.contentEditable = 'true'
+  decoy.style.cssText = 'position:fixed;top:0'
+  // Elements outside of a modal dialog cannot have the focus.
+  ;(element.closest('dialog') ?? document.body).append(decoy)
+  decoy.focus()
+  if (decoy.matches(':focus'))
+    for (const command of ['insertText', 'selectAll', 'insertText', 'undo']) document.execCommand(command, false, '.')
+  decoy.style.display = 'none'
+  element.focus({ preventScroll: true })
+  if (element.isContentEditable && anchorNode && focusNode)
+    selection.setBaseAndExtent(anchorNode, anchorOffset, focusNode, focusOffset)
+  for (const name of hiddenEvents) document.defaultView?.removeEventListener(name, hide, true)
+}
