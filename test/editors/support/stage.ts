@@ -2,9 +2,9 @@
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { build } from 'esbuild'
 import { open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
+import { bundle } from '../../../examples/editors/notes/bundle'
 import { launch } from './browser'
 import { type Field, schema } from './schema'
 import { newUser } from './user'
@@ -13,23 +13,13 @@ export type Stage = Awaited<ReturnType<typeof openStage>>
 export type Room = Awaited<ReturnType<Stage['room']>>
 
 async function filesOf(driver: string): Promise<Record<string, string>> {
-  const { outputFiles } = await build({
-    stdin: {
-      contents: `import { driver } from './drivers/${driver}'; import { start } from './support/tab'; start(driver)`,
-      resolveDir: 'test/editors',
-    },
-    bundle: true,
-    format: 'esm',
-    target: 'es2022',
-    tsconfig: 'tsconfig.json',
-    loader: { '.ttf': 'dataurl', '.svg': 'dataurl' },
-    outfile: 'page.js',
-    write: false,
-  })
-  const [script = '', style = ''] = ['.js', '.css'].map(end => outputFiles.find(({ path }) => path.endsWith(end))?.text)
+  const { js, css } = await bundle(`
+    import { driver } from './test/editors/drivers/${driver}'
+    import { start } from './test/editors/support/tab'
+    start(driver)`)
   return {
-    '/page.js': script,
-    '/': `<!doctype html><meta charset="utf-8"><style>${style} section { height: 180px; overflow: auto }</style>
+    '/page.js': js,
+    '/': `<!doctype html><meta charset="utf-8"><style>${css} section { height: 180px; overflow: auto }</style>
       <script type="module" src="/page.js"></script>`,
   }
 }

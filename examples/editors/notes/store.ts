@@ -1,0 +1,22 @@
+// The store of every page. Add ?name=Alice&color=teal to the address to label your caret.
+
+// #region store
+import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+import { open } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
+import { schema } from './schema'
+
+export const store = await open(schema, {
+  store: 'notes',
+  storage: indexedDbStorage('notes'),
+  peers: [webSocket(`ws://${location.host}/sync`)],
+})
+export const user = { name: 'Guest', ...Object.fromEntries(new URLSearchParams(location.search)) }
+// #endregion
+
+const status = document.querySelector('#status') as HTMLElement
+function showStatus(): void {
+  status.textContent = `${user.name}, ${store.status().peers.server?.isConnected ? 'online' : 'offline'}`
+}
+store.subscribeStatus(showStatus)
+showStatus()

@@ -1,0 +1,31 @@
+// Opens a page of examples/editors/ for two users, on a server of its own.
+
+import { memoryStorage } from 'meldkit/storage/memory'
+import type { Browser } from 'playwright'
+import { serve } from '../../../examples/editors/notes/server'
+import { newPage } from './browser'
+
+export async function openExample(browser: Browser, name: string) {
+  const server = await serve(0, memoryStorage())
+  const errors: string[] = []
+  async function visit(query: string) {
+    const page = await newPage(browser, errors)
+    await page.goto(`${server.url}/${name}?${query}`)
+    await page.locator('#status', { hasText: 'online' }).waitFor()
+    const shows = (text: string) =>
+      page.waitForFunction(
+        text =>
+          `${document.querySelector('main')?.textContent} ${document.querySelector('textarea')?.value}`.includes(text),
+        text,
+      )
+    return { page, shows }
+  }
+  const [alice, bob] = await Promise.all([visit('name=Alice&color=teal'), visit('name=Bob&color=crimson')])
+  return {
+    alice,
+    bob,
+    errors,
+    store: server.store,
+    close: () => Promise.all([alice.page.close(), bob.page.close()]).finally(server.close),
+  }
+}
