@@ -1,6 +1,7 @@
 // @vitest-environment happy-dom
 // The note of examples/vite/note.tsx: what others type moves the caret along, and does not throw it to the end.
 
+import { StrictMode } from 'react'
 import { expect, test } from 'vitest'
 import { Note } from '../../examples/vite/note'
 import { causal, text } from '../../src/index'
@@ -18,5 +19,27 @@ test('the caret stays at its letter when others edit the text', async () => {
   expect([field.value, field.selectionStart, field.selectionEnd]).toEqual(['green tea with milk', 9, 14])
   await doing(() => page.note.change(note => note.insert(note.length, ' and sugar')))
   expect([field.selectionStart, field.selectionEnd]).toEqual([9, 14])
+  await page.close()
+})
+
+test('strict mode binds once, another field replaces the text, and unmounting unbinds', async () => {
+  const page = await open({ a: causal(text()), b: causal(text()) }, { replica: 'page-1' })
+  const noteOf = (name: 'a' | 'b') => (
+    <StrictMode>
+      <Note note={page[name]} />
+    </StrictMode>
+  )
+  const { element, render, unmount } = await show(noteOf('a'))
+  const field = element.querySelector('textarea') as HTMLTextAreaElement
+  const append = (letters: string) => {
+    field.value += letters
+    field.dispatchEvent(new Event('input'))
+  }
+  append('tea')
+  await render(noteOf('b'))
+  append('jam')
+  await unmount()
+  append('!')
+  expect(page.value).toEqual({ a: 'tea', b: 'jam' })
   await page.close()
 })
