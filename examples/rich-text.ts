@@ -65,4 +65,17 @@ state[1] // => [['3@dan', 1, [0, 0, 1, 'dan', 1, 1, 'dan', 2, true]]]
 const [styled] = reconcile(Note, replica(Note, 'erin'), [{ text: 'so ' }, { text: 'much', marks: { bold: true } }])
 view(Note, styled).spans // => [{ text: 'so ', marks: {} }, { text: 'much', marks: { bold: true } }]
 cursorAt(Note, styled, 2, { path: ['text'] }) // => { side: 'after', dot: '2@erin' }
+
+// #endregion
+
+// #region document
+import { richDocument } from 'meldkit'
+
+const Article = richDocument()
+const [article] = change(Article, replica(Article, 'alice'), edit => {
+  edit.insert(0, 'News', { color: 'red' })
+  edit.insert(4, '\n', { block: { type: 'heading' } })
+  edit.insert(5, 'Today')
+})
+view(Article, article).spans.map(span => span.marks) // => [{ color: 'red' }, { block: { type: 'heading' } }, {}]
 // #endregion

@@ -13,7 +13,7 @@ import { type Delta, makeDelta } from './replica'
 /**
  * The version of whoever has seen just the dots of a version vector: to be looked at and compared, not to be edited.
  *
- * Sequences keep their history, and structs of nothing but sequences; other types do not. Any vector will do, also one that no
+ * Sequences and rich documents keep their history, as do structs of nothing else; other types do not. Any vector will do, also one that no
  * replica ever had; elements whose parents it leaves out do not show. Cost: O(n) for n spans.
  *
  * @throws InvariantError `argument` when the vector counts dots that the version has not seen.

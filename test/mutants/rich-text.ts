@@ -59,6 +59,17 @@ const forgetful = (type: AnyCrdt): Partial<AnyCrdt> => ({
   tag: type.tag,
 })
 
+/** A compaction keeps both ends of a row of tombstones anyway, so each edit ends a link in the middle of one. */
+const withInnerAnchors: typeof richFixture = {
+  ...richFixture,
+  apply(edit) {
+    edit.insert(0, 'abd')
+    edit.insert(2, 'c')
+    edit.mark(0, 3, 'link')
+    edit.delete(1, 3)
+  },
+}
+
 export const richTextMutants: readonly Mutant[] = [
   mutant(
     'formats letter by letter',
@@ -96,6 +107,6 @@ export const richTextMutants: readonly Mutant[] = [
     'ends that a compaction drops',
     'A tombstone goes although a mark ends there, and the mark with it.',
     'compaction',
-    broken(richFixture, forgetful),
+    broken(withInnerAnchors, forgetful),
   ),
 ]
