@@ -52,6 +52,21 @@ function Fields({ shop }: { shop: Shop }) {
     </>
   )
 }
+
+// #endregion
+
+// #region undo
+import { undoOf } from 'meldkit/edit'
+import { useUndo } from 'meldkit/react'
+
+function UndoButton({ shop }: { shop: Shop }) {
+  const { canUndo, undo } = useUndo(undoOf(shop, ['note', 'cart']))
+  return (
+    <button type="button" disabled={!canUndo} onClick={undo}>
+      Undo
+    </button>
+  )
+}
 // #endregion
 
 // #region outcome
@@ -97,4 +112,5 @@ if (renderToString(<Stock shop={shop} />) !== '<button type="button">One moment<
   throw new Error('Not asked yet.')
 if (renderToString(<Fields shop={shop} />) !== '<input value="Shopping"/><textarea></textarea>')
   throw new Error('The fields show something else.')
+if (!renderToString(<UndoButton shop={shop} />).includes('disabled')) throw new Error('There is nothing to undo.')
 for (const store of [served, shop, server]) await store.close()

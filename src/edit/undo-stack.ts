@@ -1,110 +1,220 @@
 /**
- * Records the local changes of a store's fields, and undoes them.
+ * Records the local changes of a store's fields, and undoes them. Every editor binding includes this file, so it loads the rest lazily.
  */
 
+import { memoByIdentity } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
+import { champSingle } from '../core/collections/champ'
+import { eachDifference } from '../core/collections/champ-diff'
 import type { StoreField } from '../guarantees/eventual/handle'
+import { classes, type DataClass } from '../node/node-message'
+import type { NodeState } from '../node/node-state'
+import { deltaOf, type Replica } from '../replica/replica'
 import { type Direction, noneRestored, noteRestored, restoredAs } from '../replica/restored'
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
-import { shownState } from '../types/contract'
+import { type AnyCrdt, fieldView, shownState } from '../types/contract'
 import { partScope } from '../types/product'
-import type { StructState } from '../types/struct'
-import { classScope, classState } from './field'
-
-/** How a change is recorded. */
-export interface StepOptions {
-  readonly isUndoable?: boolean | undefined
-  /** The change joins the newest step, however old that is. */
-  readonly joins?: boolean | undefined
-  /** A step keeps the selection of its first change. */
-  readonly selection?: Json | undefined
-}
-
-/** An undo history, as an editor uses it. */
-export interface UndoStack {
-  /** Runs `change`, and records it with these options. */
-  record(options: StepOptions, change: () => void): void
-  /** Returns the selection kept with the step, or undefined if there is nothing to do. Keeps `selection` for the way back. */
-  cross(direction: Direction, selection?: Json): { readonly selection: Json | undefined } | undefined
-  can(direction: Direction): boolean
-}
-
-interface Step {
-  readonly edits: [before: unknown, after: unknown][]
-  readonly selection: Json | undefined
-}
-
-const stacks = /* @__PURE__ */ new WeakMap<StoreContext, Map<LocalField, UndoStack>>()
+import { classScope } from './field'
+import {
+  type Crossed,
+  hasEdit,
+  type Recorder,
+  type Snapshot,
+  type Step,
+  type Track,
+  type UndoStack,
+} from './undo-state'
 
 /** Returns the history that covers a field. Creates one for this field alone if there is none. */
-export function undoStackOf(field: StoreField): UndoStack {
-  const byField = stacks.get(field.context) ?? new Map<LocalField, UndoStack>()
-  const stack = byField.get(field.place) ?? newStack(field)
-  stacks.set(field.context, byField.set(field.place, stack))
-  return stack
+export function undoStackOf({ context, place }: StoreField): UndoStack {
+  const recorder = recorderOf(context)
+  const known = recorder.tracks.get(place)
+  if (known) return known.stack
+  const track = addTrack(recorder, place)
+  if (!track.facets)
+    import('../types/facets').then(code => (track.facets = code.facetsOf(place.type))).catch(context.onError)
+  import('./undo-storage').then(code => code.saveUndo(recorder)).catch(context.onError)
+  return track.stack
 }
 
-function newStack(field: StoreField): UndoStack {
-  const { context, place } = field
-  const { of, at, type } = place
-  const steps: Record<Direction, Step[]> = { undo: [], redo: [] }
-  const { onChange } = context
-  let { facets } = type
-  let options: StepOptions = {}
-  let lastMs: number | undefined
-  let dots = noneRestored()
-  if (!facets) void import('../types/facets').then(table => (facets = table.facetsOf(type)))
-  context.onChange = (state, operation) => {
-    onChange?.(state, operation)
-    const [before, after] = [
-      shownState(context.plan[of], state[of].sync.replica.state as StructState)[at],
-      classState(field)[at],
-    ]
-    if (before === after || options.isUndoable === false) return
-    const now = context.clock.monotonicMs()
-    if (lastMs === undefined || !(options.joins || now - lastMs < 500))
-      steps.undo = [...steps.undo.slice(-99), { edits: [], selection: options.selection }]
-    const { edits } = steps.undo.at(-1) as Step
-    if (edits[0] && edits[0][1] === before) edits[0][1] = after
-    else edits.unshift([before, after])
-    steps.redo = []
-    lastMs = now
-  }
-  function record(given: StepOptions, change: () => void): void {
-    const outer = options
-    options = given
-    try {
-      change()
-    } finally {
-      options = outer
-    }
-  }
-  return {
-    record,
-    can: direction => steps[direction].length > 0,
-    cross(direction, selection) {
-      const before = classState(field)[at]
-      lastMs = undefined
-      while (facets && steps[direction].length > 0) {
-        const step = steps[direction].pop() as Step
-        record({ isUndoable: false }, () =>
-          context.change(of, (edit: object) => {
-            for (const states of step.edits)
-              facets?.inverse(partScope(classScope(edit), context.plan[of].bottom, at), ...states, {
-                find: dot => restoredAs(dots, dot),
-                note(from, to, keeps) {
-                  dots = noteRestored(dots, from, to, direction, keeps)
-                },
-              })
-          }),
-        )
-        const after = classState(field)[at]
-        if (type.view(before) === type.view(after)) continue
-        steps[direction === 'undo' ? 'redo' : 'undo'].push({ edits: [[before, after]], selection })
-        return step
+/** Returns the recorder of a store. The first call starts it. */
+export const recorderOf: (context: StoreContext) => Recorder = /* @__PURE__ */ memoByIdentity(
+  (context: StoreContext) => {
+    const recorder: Recorder = { context, tracks: new Map(), count: 0 }
+    context.onChange = (of, before) => noteChange(recorder, of, before[of].sync.replica)
+    return recorder
+  },
+)
+
+/** Starts to record a field, in a history of its own. */
+export function addTrack(recorder: Recorder, place: LocalField): Track {
+  const stack: UndoStack = {
+    undo: [],
+    redo: [],
+    groupMs: 500,
+    groupsMax: 100,
+    persist: true,
+    options: {},
+    record({ isUndoable, joins, selection }, change) {
+      const outer = stack.options
+      stack.options = { isUndoable: outer.isUndoable !== false && isUndoable, joins: outer.joins || joins, selection }
+      try {
+        return change()
+      } finally {
+        stack.options = outer
       }
-      return undefined
     },
+    cross: (direction, selection) => cross(recorder, stack, direction, selection),
+    can: direction => !!nextStep(recorder.context, stack[direction]),
   }
+  const track: Track = { place, stack, restored: noneRestored(), facets: place.type.facets }
+  recorder.tracks.set(place, track)
+  return track
+}
+
+/** Returns the newest step whose changes the store still has, unless one of its fields cannot be changed now. */
+export function nextStep(context: StoreContext, steps: readonly Step[]): Step | undefined {
+  const step = steps.findLast(step =>
+    [...step.edits].some(([{ place }, edits]) => edits.some(edit => hasEdit(replicaIn(context, place.of).seen, edit))),
+  )
+  for (const [{ place, facets }] of step?.edits ?? []) if (!facets || context.rights.problemOf(place.label)) return
+  return step
+}
+
+function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
+  return context.state()[of].sync.replica
+}
+
+function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>): void {
+  const after = replicaIn(recorder.context, of)
+  const back = recorder.commit?.()
+  const joined: UndoStack[] = []
+  for (const track of recorder.tracks.values()) {
+    const { place, stack } = track
+    const { at } = place
+    if (place.of !== of || before.state[at] === after.state[at]) continue
+    if (!back && !joined.includes(stack)) {
+      if (stack.options.isUndoable === false) continue
+      openStep(recorder, stack)
+      joined.push(stack)
+    }
+    const step = back ?? (stack.undo.at(-1) as Step)
+    const edits = step.edits.get(track) ?? []
+    const last = edits.at(-1)
+    const snapshot = (replica: Replica<AnyCrdt>) => ({ ...deltaOf(replica), state: replica.state[at] })
+    const continued = last?.writer === before.id && last.after.state === before.state[at] ? edits.pop() : undefined
+    edits.push({ writer: before.id, before: continued?.before ?? snapshot(before), after: snapshot(after) })
+    step.edits.set(track, edits)
+  }
+}
+
+/** A step that others have interrupted this often ends, so that endless changes need no endless memory. */
+const editsMax = 256
+
+/** Starts a step, unless the next change joins the newest one. */
+function openStep(recorder: Recorder, stack: UndoStack): void {
+  const { undo, lastMs, options } = stack
+  const now = recorder.context.clock.monotonicMs()
+  const last = undo.at(-1)
+  const joins =
+    last &&
+    lastMs !== undefined &&
+    (options.joins || (now - lastMs < stack.groupMs && [...last.edits.values()].every(all => all.length < editsMax)))
+  if (!joins) undo.push({ id: ++recorder.count, selection: options.selection, edits: new Map() })
+  undo.splice(0, undo.length - stack.groupsMax)
+  stack.redo = []
+  stack.lastMs = now
+}
+
+/** Steps without visible effect are reverted too, since the steps around them build on that. */
+function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selection?: Json): Crossed | undefined {
+  const { context } = recorder
+  const others = stack[direction === 'undo' ? 'redo' : 'undo']
+  const steps = stack[direction]
+  const back: Step = { id: ++recorder.count, selection, edits: new Map() }
+  const operations: Crossed['operations'] = {}
+  context.assertOpen()
+  stack.lastMs = undefined
+  for (let step = nextStep(context, steps); step; step = nextStep(context, steps)) {
+    const { edits } = step
+    const tracks = [...edits.keys()]
+    const before = context.state()
+    for (const of of classes) {
+      const restored = new Map(tracks.filter(track => track.place.of === of).map(track => [track, track.restored]))
+      if (restored.size === 0) continue
+      // Runs before any listener, and not at all if the change fails.
+      recorder.commit = () => {
+        recorder.commit = undefined
+        for (const [track, dots] of restored) {
+          track.restored = dots
+          edits.delete(track)
+        }
+        if (!others.includes(back)) others.push(back)
+        return back
+      }
+      try {
+        const operation = context.change(of, edit => revert(context, edit, edits, restored, direction))
+        if (operation) operations[of] = operation
+      } finally {
+        recorder.commit = undefined
+      }
+    }
+    if (steps.includes(step)) steps.splice(steps.indexOf(step), 1)
+    if (tracks.some(({ place }) => isVisible(context, place, before))) return { selection: step.selection, operations }
+  }
+  if (others.at(-1) === back && (others.length === 1 || back.edits.size === 0)) others.pop()
+  return undefined
+}
+
+/** Reverts the edits of the tracks in `restored`, and updates their dots there. */
+function revert(
+  context: StoreContext,
+  mutators: object,
+  edits: Step['edits'],
+  restored: Map<Track, Track['restored']>,
+  direction: Direction,
+): void {
+  for (let [track, dots] of restored) {
+    const { of, at } = track.place
+    const type = context.plan[of]
+    const scope = partScope(classScope(mutators), type.bottom, at)
+    const shown = ({ state }: Snapshot) => shownState(type, type.bottom.with(at, state))[at]
+    for (const edit of edits.get(track)?.toReversed() ?? [])
+      if (hasEdit(replicaIn(context, of).seen, edit))
+        track.facets?.inverse(scope, shown(edit.before), shown(edit.after), {
+          find: dot => restoredAs(dots, dot),
+          note(from, to, keeps) {
+            dots = noteRestored(dots, from, to, direction, keeps)
+          },
+        })
+    restored.set(track, dots)
+  }
+}
+
+/** Returns true if a field looks different than before. Of a map or set it compares only the keys that have changed. */
+function isVisible(context: StoreContext, { of, at, type }: LocalField, before: NodeState): boolean {
+  const record = context.plan[of]
+  const [old, now] = [before, context.state()].map(state => shownState(record, state[of].sync.replica.state))
+  const pairs: unknown[][] = []
+  if (type.isKeyed)
+    eachDifference(old[at], now[at], (key, ...parts) =>
+      pairs.push(parts.map(part => type.view(part === undefined ? type.bottom : champSingle(key, part)))),
+    )
+  else pairs.push([fieldView(record, old, at), fieldView(record, now, at)])
+  return !looksSame(pairs)
+}
+
+/** Compares pairs of views, without recursion: a tree can be very deep. */
+function looksSame(pairs: unknown[][]): boolean {
+  const parts = (view: object) =>
+    Symbol.iterator in view ? [...(view as [])] : [view instanceof Date && +view, ...Object.entries(view)]
+  for (const [a, b] of pairs) {
+    if (a === b) continue
+    if (!a || !b || typeof a !== 'object' || typeof b !== 'object') return false
+    const [left, right] = [parts(a), parts(b)]
+    if (left.length !== right.length) return false
+    left.forEach((part, i) => pairs.push([part, right[i]]))
+  }
+  return true
 }

@@ -14,6 +14,7 @@ import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-eve
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { sentence } from './connections/refusals'
+import type { Disk, UndoRecords } from './disk'
 import type { FewSet } from './few'
 import type { Plan } from './plan'
 import type { Clock } from './platform'
@@ -50,10 +51,13 @@ export interface StoreContext {
   readonly refusal: () => string
   /** True if there are peers that may say who the members are. */
   readonly isWaitedFor: boolean
+  readonly onError: (error: unknown) => void
+  /** The undo records that the store found when it opened. Those of a storage that it takes over later are another tab's. */
+  undoRecords?: UndoRecords | undefined
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
   /** Set by the first undo history. Called after each local change, before any listener. */
-  onChange?: (before: NodeState, operation: OperationId) => void
+  onChange?: (of: DataClass, before: NodeState) => void
 }
 
 /** Receives the answers of the node. */
@@ -73,7 +77,7 @@ export interface OwnedContext extends StoreContext, ReplyListener {
 export interface ContextOptions
   extends Pick<
     StoreContext,
-    'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor'
+    'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor' | 'onError'
   > {
   readonly supervisor: { readonly current: () => CurrentNode }
 }
@@ -93,6 +97,7 @@ class OpenContext implements OwnedContext {
   readonly relay: EngineRelay | undefined
   private readonly supervisor: ContextOptions['supervisor']
   readonly isWaitedFor: boolean
+  readonly onError: (error: unknown) => void
   questions: ReplyListener | undefined = undefined
   declare onChange?: NonNullable<StoreContext['onChange']>
   isClosed = false
@@ -106,6 +111,7 @@ class OpenContext implements OwnedContext {
     this.strong = parts.strong
     this.relay = parts.relay
     this.supervisor = parts.supervisor
+    this.onError = parts.onError
     this.isWaitedFor = parts.isWaitedFor
   }
 
@@ -138,7 +144,7 @@ class OpenContext implements OwnedContext {
     const { shell } = this.supervisor.current()
     const before = shell.state()
     const operation = operationOf(shell.request(request, now), guarded.thrown())
-    if (operation !== undefined) this.onChange?.(before, operation)
+    this.onChange?.(of, before)
     this.watchers.tellSync()
     return operation
   }
@@ -193,6 +199,7 @@ function operationOf(
 export interface CurrentNode {
   readonly name: string
   readonly shell: Shell
+  readonly disk: Disk
   /** The peers to which there is a connection. */
   readonly connected: FewSet<string>
   readonly refusal: () => string | undefined

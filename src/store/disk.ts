@@ -22,6 +22,18 @@ export interface Disk {
   readonly close: () => Promise<void>
   /** The same before it returns, if the storage can do that. `write` puts what has gathered; all of it is in one last write then. */
   readonly closeNow: (write: () => void) => void
+  /** Missing without a storage. */
+  readonly undo?: UndoRecords
+}
+
+/** Lets undo histories keep records beside the node's, in the same atomic writes. */
+export interface UndoRecords {
+  /** What the storage held when it was opened. */
+  readonly found: Pick<StorageSession, 'records' | 'damaged'>
+  /** Adds to the next write, after which all that was put up to `token` is saved. */
+  collect?: (changes: Map<string, Uint8Array | undefined>, token: number) => void
+  /** Starts a write even if the node has nothing to save. */
+  readonly write: () => void
 }
 
 /** What the disk tells. */
@@ -43,6 +55,17 @@ export function openDisk(session: StorageSession, host: DiskHost): Disk {
   let last: typeof changes | undefined
   let isClosed = false
   let problem: string | undefined
+  let latest = 0
+  let isReleased = false
+  const undo: UndoRecords = {
+    found: session,
+    write() {
+      if (problem !== undefined || isClosed || isReleased) return
+      undo.collect?.(changes, latest)
+      if (changes.size > 0) token = latest
+      flush()
+    },
+  }
 
   async function write(upTo: number): Promise<void> {
     under = { changes, upTo }
@@ -68,6 +91,7 @@ export function openDisk(session: StorageSession, host: DiskHost): Disk {
 
   function flush(): void {
     if (token === undefined) return
+    undo.collect?.(changes, token)
     if (last !== undefined) take(last, token)
     else if (writing === undefined) writing = write(token)
   }
@@ -84,13 +108,17 @@ export function openDisk(session: StorageSession, host: DiskHost): Disk {
     put(key, value, of) {
       if (problem !== undefined || isClosed) return
       changes.set(key, value)
-      token = of
+      token = latest = of
     },
+    undo,
     flush,
     problem: () => problem,
     isIdle: () => writing === undefined && token === undefined,
     written: async () => writing,
-    close: () => session.close(),
+    close() {
+      isReleased = true
+      return session.close()
+    },
     closeNow(gather) {
       if (problem !== undefined || isClosed) return
       if (session.closeNow === undefined) {

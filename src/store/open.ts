@@ -92,6 +92,7 @@ export async function open<const S>(
   // The check is no operation of the application, so it uses the engine without the observer.
   if (copy.engine?.strong) await parts.engines.strong?.checkTypes(versionsOf(plan), copy.engine.strong)
   await parts.supervisor.begin()
+  parts.context.undoRecords = parts.supervisor.current().disk.undo
   await parts.engines.begin()?.catch(async error => {
     await parts.close().catch(onError)
     throw error
@@ -156,6 +157,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     this.context = storeContext({
       ...{ plan, clock, watchers: watchers(onError), waiters: waiting, rights: this.rights, strong, relay },
       supervisor: this.supervisor,
+      onError,
       isWaitedFor: peers.length > 0,
     })
     this.caughtUp = firstSync(peers.length === 0 && relay === undefined, caughtUpWith, plan.causal.children.length > 0)

@@ -1,0 +1,196 @@
+/**
+ * The stored form of one field's undo steps: records that each say what has changed since the one before.
+ *
+ * The first snapshot is written whole, and later ones as differences. See docs/internals/undo.md.
+ */
+
+import { contextLeq } from '../core/clock/causal-context'
+import type { Dot } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { hashWriter } from '../core/codec/hash-writer'
+import type { Json } from '../core/codec/value'
+import { champDelete, champSet } from '../core/collections/champ'
+import { eachDifference } from '../core/collections/champ-diff'
+import { editionOf } from '../node/replicated/edition'
+import { noLimits } from '../node/replicated/load'
+import { type BlobReader, type BlobWriter, checked, opened, readFlag } from '../node/wire/blobs'
+import { diff } from '../replica/diff'
+import { decode, encodeQuickly } from '../replica/encode'
+import { merge } from '../replica/merge'
+import type { Delta } from '../replica/replica'
+import { noneRestored, type RestoredDot, type RestoredDots } from '../replica/restored'
+import { type AnyCrdt, type Schemas, shownState } from '../types/contract'
+import type { FieldEdit, Snapshot, Track } from './undo-state'
+
+/** Seeds the checksum. Another format needs another mark. */
+const mark = 0x756e6431
+
+/** The part of a step that concerns one field. */
+export interface FieldStep {
+  readonly isRedo: boolean
+  readonly selection: Json | undefined
+  readonly edits: readonly FieldEdit[]
+}
+
+/** What the records of a field add up to. */
+export interface Journal {
+  /** The type of the field's class, and the field's position in it. */
+  readonly type: AnyCrdt
+  readonly at: number
+  readonly steps: Map<number, FieldStep>
+  restored: RestoredDots
+  /** The last snapshot, as a version of the class. */
+  tip: Delta<AnyCrdt> | undefined
+  /** The number of records. */
+  length: number
+}
+
+/** The content of a record. */
+export interface Update {
+  readonly removed: readonly number[]
+  /** New steps and those that grew, oldest first. */
+  readonly changed: readonly (readonly [id: number, step: FieldStep])[]
+  readonly restored: RestoredDots
+}
+
+export function emptyJournal({ type, at }: Pick<Journal, 'type' | 'at'>): Journal {
+  return { type, at, steps: new Map(), restored: noneRestored(), tip: undefined, length: 0 }
+}
+
+/** Returns what a journal lacks of a track. */
+export function updateFor({ steps }: Journal, track: Track): Update {
+  const { stack, restored } = track
+  const removed = new Set(steps.keys())
+  const changed: [number, FieldStep][] = []
+  for (const side of stack.persist ? [stack.undo, stack.redo] : [])
+    for (const step of side) {
+      const edits = step.edits.get(track)
+      if (edits === undefined) continue
+      removed.delete(step.id)
+      if (steps.get(step.id)?.edits.at(-1) !== edits.at(-1))
+        changed.push([step.id, { isRedo: side === stack.redo, selection: step.selection, edits: [...edits] }])
+    }
+  return { removed: [...removed], changed: changed.sort(([a], [b]) => a - b), restored }
+}
+
+/** Applies an update to a journal, and returns its record. */
+export function writeRecord(journal: Journal, { removed, changed, restored }: Update): Uint8Array {
+  return checked(mark, to => {
+    const { head } = to
+    head.uint(journal.length++)
+    if (journal.length === 1) head.uint(initialHash(journal))
+    head.list(removed, id => {
+      head.uint(id)
+      journal.steps.delete(id)
+    })
+    head.list(changed, ([id, step]) => {
+      head.uint(id)
+      writeStep(journal, to, journal.steps.get(id), step)
+      journal.steps.set(id, step)
+    })
+    writeDots(to, journal.restored.young, restored.young)
+    writeDots(to, journal.restored.old, restored.old)
+    journal.restored = restored
+  })
+}
+
+/** Applies the next record to a journal. Throws if it is damaged, out of order, or of another type. */
+export function readRecord(journal: Journal, bytes: Uint8Array, schemas: Schemas | undefined): void {
+  opened(bytes, mark, from => {
+    const { head } = from
+    const number = head.uint()
+    if (number !== journal.length++) head.refuse('the next record', number)
+    if (number === 0 && head.uint() !== initialHash(journal)) head.refuse('the same initial content', 'another')
+    head.list(() => journal.steps.delete(head.uint()))
+    head.list(() => {
+      const id = head.uint()
+      journal.steps.set(
+        id,
+        readStep(from, journal.steps.get(id), () => readSnapshot(journal, from, schemas)),
+      )
+    })
+    journal.restored = { young: readDots(from, journal.restored.young), old: readDots(from, journal.restored.old) }
+  })
+}
+
+/** Identifies the initial content, which the snapshot before the first edit shows but does not hold. */
+function initialHash({ type, at }: Journal): number {
+  const state: unknown = shownState(type, type.bottom)[at]
+  if (state === type.bottom[at]) return 0
+  const writer = hashWriter(0)
+  type.children[at]?.[1].write(writer, state)
+  return writer.hash()
+}
+
+/** A known step has grown: its last edit has a new end, and more edits may follow. */
+function writeStep(journal: Journal, to: BlobWriter, known: FieldStep | undefined, step: FieldStep): void {
+  const count = known?.edits.length ?? 0
+  if (known === undefined) {
+    to.head.uint(Number(step.isRedo))
+    to.head.optional(step.selection)
+  } else writeSnapshot(journal, to, (step.edits[count - 1] as FieldEdit).after)
+  to.head.list(step.edits.slice(count), ({ writer, before, after }) => {
+    to.head.id(writer)
+    writeSnapshot(journal, to, before)
+    writeSnapshot(journal, to, after)
+  })
+}
+
+function readStep(from: BlobReader, known: FieldStep | undefined, snapshot: () => Snapshot): FieldStep {
+  const { head } = from
+  const step = known ?? { isRedo: readFlag(from), selection: head.optional() as Json | undefined, edits: [] }
+  const edits = step.edits.map((edit, i, all) => (i === all.length - 1 ? { ...edit, after: snapshot() } : edit))
+  head.list(() => edits.push({ writer: head.id(), before: snapshot(), after: snapshot() }))
+  if (edits.length === 0) head.refuse('a step with edits', 0)
+  return { ...step, edits }
+}
+
+function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): void {
+  const { type, at, tip } = journal
+  const { seen, state } = snapshot
+  const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
+  // After a rejected change or a new edition, the replica does not continue the one before.
+  const follows = tip !== undefined && contextLeq(tip.seen, seen) && editionOf(tip.seen) === editionOf(seen)
+  to.head.uint(Number(follows))
+  to.blob(encodeQuickly(type, follows ? diff(type, version, tip) : version))
+  journal.tip = version
+}
+
+function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {
+  const { type, at, tip } = journal
+  const base = readFlag(from) ? (tip ?? from.head.refuse('a whole snapshot', 'a difference')) : undefined
+  const delta = decode(type, from.blob(), { ...noLimits, schemas })
+  journal.tip = base === undefined ? delta : merge(type, base, delta)
+  return { ...journal.tip, state: journal.tip.state[at] }
+}
+
+type Generation = RestoredDots['young']
+
+/** Types also note made-up dots, so ids and counters are written as plain values. */
+function writeDots({ head }: BlobWriter, known: Generation, dots: Generation): void {
+  const changed: [string, RestoredDot | undefined][] = []
+  eachDifference(known, dots, (key, _, entry) => changed.push([key, entry]))
+  head.list(changed, ([key, entry]) => {
+    head.value(key)
+    head.uint(Number(entry !== undefined))
+    for (const { id, counter } of entry ? [entry.older, entry.newer, entry.now] : []) {
+      head.value(id)
+      head.value(counter)
+    }
+  })
+}
+
+function readDots(from: BlobReader, known: Generation): Generation {
+  const { head } = from
+  const read = (type: string): unknown => {
+    const value = head.value()
+    return typeof value === type ? value : head.refuse(`a ${type}`, value)
+  }
+  const dot = (): Dot => ({ id: read('string') as ReplicaId, counter: read('number') as number })
+  let dots = known
+  head.list(() => {
+    const key = read('string') as string
+    dots = readFlag(from) ? champSet(dots, key, { older: dot(), newer: dot(), now: dot() }) : champDelete(dots, key)
+  })
+  return dots
+}

@@ -1,0 +1,199 @@
+/**
+ * The handle of an undo history over several fields of a store.
+ */
+
+import { invariant, named, show } from '../core/base/error'
+import { valuesEqual } from '../core/codec/value'
+import { type StoreField, storeFields } from '../guarantees/eventual/handle'
+import { type Direction, noneRestored } from '../replica/restored'
+import { refusePromise } from '../store/context'
+import type { Receipt } from '../store/receipt'
+import { receiptFor } from '../store/receipts'
+import type { Subscribe } from '../store/watchers'
+import { facetsOf } from '../types/facets'
+import { addTrack, nextStep, recorderOf } from './undo-stack'
+import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
+import { saveUndo } from './undo-storage'
+
+/** Options of {@link undoOf}. Those of the call that creates the history apply. */
+export interface UndoOptions {
+  /** A change joins the newest step if it follows within this time. Default 500; with 0 each change is a step. */
+  readonly groupMs?: number | undefined
+  /** How many steps are kept. Default 100. */
+  readonly groupsMax?: number | undefined
+  /** Whether the history is kept in the store's storage. Default true; false also deletes a stored one. */
+  readonly persist?: boolean | undefined
+}
+
+/** The fields of the next step in each direction; undefined if there is none, or if it has a read-only field. */
+export interface UndoValue<Name extends string = string> {
+  readonly undo: { readonly fields: readonly Name[] } | undefined
+  readonly redo: { readonly fields: readonly Name[] } | undefined
+}
+
+/** The result of an undo or redo. It has two receipts if it changed both eventual and causal fields. */
+export interface UndoResult {
+  readonly kind: 'undone' | 'redone' | 'nothing'
+  readonly receipts: readonly Receipt[]
+}
+
+/** An undo history over fields of a store. */
+export interface UndoHandle<Name extends string = string> {
+  /** The same reference until it changes. */
+  readonly value: UndoValue<Name>
+  readonly subscribe: Subscribe<UndoValue<Name>>
+  /** Reverts the newest step that has a visible effect. */
+  readonly undo: () => UndoResult
+  /** Reverts the newest undo. A recorded change ends what can be redone. */
+  readonly redo: () => UndoResult
+  /** Makes one step of the changes in a synchronous function. Returns its result. */
+  readonly group: <Result>(changes: () => Result) => Result
+  /** Leaves the changes in a synchronous function out of the history. Returns its result. */
+  readonly ignore: <Result>(changes: () => Result) => Result
+  /** Makes the next change start a new step. */
+  readonly endStep: () => void
+  /** Forgets all steps, also in the storage. */
+  readonly clear: () => void
+}
+
+const handles = /* @__PURE__ */ new WeakMap<UndoStack, { readonly names: string[]; readonly handle: UndoHandle }>()
+
+/**
+ * Returns the undo history of some eventual and causal fields. It records their local changes from the first call on, and editors bound to
+ * them use it. The same fields, in any order, return the same history.
+ *
+ * Under concurrency: it undoes only changes made through this store, and keeps what others did.
+ *
+ * @throws InvariantError `argument` when a name is no eventual or causal field, a type has no facets, or an option is invalid.
+ * @throws InvariantError `argument` when a field is already in a history with other fields.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, causal, eventual, text } from 'meldkit'
+ * import { undoOf } from 'meldkit/edit'
+ * import { open } from 'meldkit/store'
+ *
+ * const shop = await open({ notes: causal(text()), cart: eventual(addWinsSet<string>()) })
+ * const history = undoOf(shop, ['notes', 'cart'])
+ * shop.cart.change(cart => cart.add('milk'))
+ * history.undo().kind // => 'undone'
+ * shop.cart.value.size // => 0
+ * await shop.close()
+ * ```
+ */
+export function undoOf<Values, const Name extends keyof Values & string>(
+  store: { readonly value: Values; readonly transaction: unknown },
+  fields: readonly Name[],
+  options: UndoOptions = {},
+): UndoHandle<Name> {
+  invariant(Array.isArray(fields) && fields.length > 0, 'argument', () => {
+    return `undoOf: expected a store and a list of its fields, such as undoOf(store, ['notes']), got the list ${show(fields)}.`
+  })
+  checkOptions(options)
+  const names = [...new Set<string>(fields)].sort()
+  const found = names.map(name => fieldNamed(store, name))
+  const recorder = recorderOf((found[0] as StoreField).context)
+  for (const { place } of found) {
+    const known = handles.get(recorder.tracks.get(place)?.stack as UndoStack)
+    if (known === undefined) continue
+    invariant(valuesEqual(known.names, names), 'argument', () => {
+      return `undoOf: ${show(place.label)} is already in the history of ${known.names.join(', ')}. A field has one history: pass the same fields.`
+    })
+    return known.handle as UndoHandle<Name>
+  }
+  const facets = found.map(({ place }) =>
+    named(
+      () => place.label,
+      () => facetsOf(place.type),
+    ),
+  )
+  const tracks = found.map(({ place }) => recorder.tracks.get(place) ?? addTrack(recorder, place))
+  const { stack } = tracks[0] as Track
+  tracks.forEach((track, i) => {
+    if (track.stack !== stack) addSteps(stack, track.stack)
+    Object.assign(track, { stack, facets: facets[i] })
+  })
+  const { groupMs = stack.groupMs, groupsMax = stack.groupsMax, persist = true } = options
+  Object.assign(stack, { groupMs, groupsMax, persist, lastMs: undefined })
+  saveUndo(recorder)
+  for (const steps of [stack.undo, stack.redo]) steps.splice(0, steps.length - groupsMax)
+  const handle = newHandle(recorder, stack, tracks)
+  handles.set(stack, { names, handle })
+  return handle as UndoHandle<Name>
+}
+
+function fieldNamed(store: object, name: string): StoreField {
+  invariant(typeof Object(store).transaction === 'function', 'argument', () => {
+    return `undoOf: expected an open store, got ${show(store)}.`
+  })
+  const field = storeFields.get(Reflect.get(store, name)?.subscribe)
+  invariant(field !== undefined, 'argument', () => `undoOf: the store has no eventual or causal field ${show(name)}.`)
+  return field
+}
+
+function checkOptions(options: UndoOptions): void {
+  const check = (isValid: boolean, expected: string, got: unknown): void =>
+    invariant(isValid, 'argument', () => `undoOf: expected ${expected}, got ${show(got)}.`)
+  check(typeof options === 'object' && options !== null, 'options such as { groupMs: 500 }', options)
+  const { groupMs = 0, groupsMax = 1, persist = true, ...rest } = options
+  check(typeof groupMs === 'number' && groupMs >= 0, 'groupMs to be a number of at least 0', groupMs)
+  check(Number.isSafeInteger(groupsMax) && groupsMax >= 1, 'groupsMax to be an integer of at least 1', groupsMax)
+  check(typeof persist === 'boolean', 'persist to be true or false', persist)
+  for (const name of Object.keys(rest)) check(false, 'the option groupMs, groupsMax or persist', name)
+}
+
+function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[]): UndoHandle {
+  const { context } = recorder
+  let value: UndoValue | undefined
+  function next(direction: Direction): UndoValue[Direction] {
+    const step = nextStep(context, stack[direction])
+    const fields = tracks.filter(track => step?.edits.has(track)).map(({ place }) => place.label)
+    return step && Object.freeze({ fields: Object.freeze(fields) })
+  }
+  function read(): UndoValue {
+    const now = Object.freeze({ undo: next('undo'), redo: next('redo') })
+    if (value === undefined || !valuesEqual(value, now)) value = now
+    return value
+  }
+  function cross(direction: Direction): UndoResult {
+    const crossed = stack.cross(direction)
+    const receipts = Object.values(crossed?.operations ?? {}).map(operation => receiptFor(context, operation))
+    // Skipped steps may have changed no data, and then no write follows.
+    if (!crossed) saveUndo(recorder)
+    return { kind: crossed ? `${direction}ne` : 'nothing', receipts }
+  }
+  function endStep(): void {
+    if (!stack.options.joins) stack.lastMs = undefined
+  }
+  return Object.freeze({
+    get value() {
+      return read()
+    },
+    subscribe: context.watchers.watch(read).subscribe,
+    undo: () => cross('undo'),
+    redo: () => cross('redo'),
+    group(changes) {
+      endStep()
+      try {
+        return run('group', stack, { joins: true }, changes)
+      } finally {
+        endStep()
+      }
+    },
+    ignore: changes => run('ignore', stack, { isUndoable: false }, changes),
+    endStep,
+    clear() {
+      context.assertOpen()
+      Object.assign(stack, { undo: [], redo: [] })
+      for (const track of tracks) track.restored = noneRestored()
+      saveUndo(recorder)
+    },
+  } satisfies UndoHandle)
+}
+
+function run<Result>(call: string, stack: UndoStack, options: StepOptions, changes: () => Result): Result {
+  invariant(typeof changes === 'function', 'argument', () => `${call}: expected a function, got ${show(changes)}.`)
+  const result = stack.record(options, changes)
+  refusePromise(result, `${call}: the function must be synchronous. Await first, then call ${call}.`)
+  return result
+}

@@ -1,0 +1,107 @@
+/**
+ * What the undo histories of a store remember. All of it is mutable, and none of it is handed to applications.
+ */
+
+import type { OperationId } from '../core/base/operation-id'
+import { type CausalContext, hasSeen, highestOf } from '../core/clock/causal-context'
+import type { ReplicaId } from '../core/clock/replica-id'
+import type { Json } from '../core/codec/value'
+import type { Delta } from '../replica/replica'
+import type { Direction, RestoredDots } from '../replica/restored'
+import type { StoreContext } from '../store/context'
+import type { LocalField } from '../store/plan'
+import type { AnyCrdt, Facets } from '../types/contract'
+
+/** How a change is recorded. */
+export interface StepOptions {
+  readonly isUndoable?: boolean | undefined
+  /** The change joins the newest step, however old that is. */
+  readonly joins?: boolean | undefined
+  /** A step keeps the selection of its first change. */
+  readonly selection?: Json | undefined
+}
+
+/** A version of a class with the state of one field only. */
+export type Snapshot = Delta<AnyCrdt>
+
+/** Consecutive local changes of one field. */
+export interface FieldEdit {
+  readonly writer: ReplicaId
+  readonly before: Snapshot
+  readonly after: Snapshot
+}
+
+/** What one undo or redo reverts. */
+export interface Step {
+  /** Ascends over all steps of a store. */
+  id: number
+  readonly selection: Json | undefined
+  /** Oldest first. */
+  readonly edits: Map<Track, FieldEdit[]>
+}
+
+/** The steps that can be undone and redone. The next one is the last. */
+export type Steps = Record<Direction, Step[]>
+
+/** An undo history. */
+export interface UndoStack extends Steps {
+  groupMs: number
+  groupsMax: number
+  persist: boolean
+  /** The options of the changes that are being made. */
+  options: StepOptions
+  /** When the newest step last grew; undefined once it has ended. */
+  lastMs?: number | undefined
+  /** Runs `change`, and records it with these options. */
+  record<Result>(options: StepOptions, change: () => Result): Result
+  /** Undoes or redoes a step, and keeps `selection` for the way back. Returns undefined if there is nothing to do. */
+  cross(direction: Direction, selection?: Json): Crossed | undefined
+  can(direction: Direction): boolean
+}
+
+/** The result of an undo or redo. */
+export interface Crossed {
+  /** The selection that was kept with the step. */
+  readonly selection: Json | undefined
+  /** The last change of each class. */
+  readonly operations: Record<string, OperationId>
+}
+
+/** A field whose changes are recorded. */
+export interface Track {
+  readonly place: LocalField
+  stack: UndoStack
+  restored: RestoredDots
+  /** Undefined while they load. */
+  facets: Facets<unknown> | undefined
+}
+
+/** All histories of a store. */
+export interface Recorder {
+  readonly context: StoreContext
+  readonly tracks: Map<LocalField, Track>
+  /** The highest number of any step or stored record. */
+  count: number
+  /** Set during an undo or redo: commits it, and returns the step that reverts it. */
+  commit?: (() => Step) | undefined
+  /** Loads the steps of new tracks, and writes what is not saved. Set by `undo-storage.ts`. */
+  save?: () => void
+}
+
+/** Returns true if a version has the last change of an edit. A replica loses it if it is rejected, or if its writer is retired. */
+export function hasEdit(seen: CausalContext, { writer, after }: FieldEdit): boolean {
+  return hasSeen(seen, writer, highestOf(after.seen, writer))
+}
+
+/** Adds steps to a history, in the order in which they were made. Parts of one step become one again. */
+export function addSteps(stack: UndoStack, steps: Steps): void {
+  for (const direction of ['undo', 'redo'] as const) {
+    const byId = new Map(stack[direction].map(step => [step.id, step]))
+    for (const step of steps[direction]) {
+      const known = byId.get(step.id)
+      if (known === undefined) byId.set(step.id, step)
+      else for (const [track, edits] of step.edits) known.edits.set(track, edits)
+    }
+    stack[direction] = [...byId.values()].sort((a, b) => a.id - b.id)
+  }
+}

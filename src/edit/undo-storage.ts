@@ -1,0 +1,181 @@
+/**
+ * Keeps undo histories in the store's storage: a journal for each field, written together with the data.
+ */
+
+import { highestOf } from '../core/clock/causal-context'
+import { schemasOf } from '../node/schema/state'
+import type { StoreContext } from '../store/context'
+import type { UndoRecords } from '../store/disk'
+import { shownFields } from '../store/plan'
+import { soon } from '../store/platform'
+import { emptyJournal, type Journal, readRecord, type Update, updateFor, writeRecord } from './undo-journal'
+import { addSteps, hasEdit, type Recorder, type Steps, type Track } from './undo-state'
+
+/** A journal is rewritten once it has grown by the size of its first record, plus this. */
+const slackBytes = 16_384
+/** What a storage spends on a record besides its bytes. */
+const overheadBytes = 64
+
+/** A journal in the storage. */
+interface Stored {
+  readonly journal: Journal
+  readonly keys: string[]
+  /** The bytes that may be appended before it is rewritten. */
+  room: number
+}
+
+interface Saving {
+  readonly recorder: Recorder
+  readonly stored: Map<Track, Stored>
+  /** The storage in use; undefined while there is none. */
+  records: UndoRecords | undefined
+  /** Keys that the next write deletes. */
+  readonly garbage: string[][]
+}
+
+type Changes = Map<string, Uint8Array | undefined>
+
+/** Loads the stored steps of fields that are newly recorded, and saves all histories from now on. */
+export function saveUndo(recorder: Recorder): void {
+  recorder.save ??= startSaving(recorder)
+  recorder.save()
+}
+
+function startSaving(recorder: Recorder): () => void {
+  const { context, tracks } = recorder
+  const first = context.undoRecords
+  const saving: Saving = { recorder, stored: new Map(), records: first, garbage: [] }
+  const found = keysIn(first)
+  const keysOf = (field: string): string[] => found.filter(({ name }) => name === field).map(({ key }) => key)
+  numberAfter(recorder, found.at(-1)?.number ?? 0)
+  const names = shownFields(context.plan.local).map(({ name }) => name)
+  saving.garbage.push(
+    found.filter(({ name }) => !names.includes(name) || isHidden(context, name)).map(({ key }) => key),
+  )
+
+  function save(): void {
+    for (const track of tracks.values()) {
+      if (!saving.stored.has(track)) {
+        load(saving, track, keysOf(track.place.name))
+        if (saving.records !== first) restart(saving, track)
+      }
+      if (isHidden(context, track.place.name))
+        for (const step of [...track.stack.undo, ...track.stack.redo]) step.edits.delete(track)
+    }
+    soon(() => context.watchers.tell())
+    const records = context.currentNode().disk.undo
+    if (records !== saving.records) {
+      saving.records = records
+      saving.garbage.push(keysIn(records).map(({ key }) => key))
+      for (const track of tracks.values()) restart(saving, track)
+    }
+    if (records === undefined) return
+    records.collect = (changes, token) => {
+      if (records === context.currentNode().disk.undo) collect(saving, changes, token)
+    }
+    records.write()
+  }
+  context.watchers.watch(() => context.currentNode()).subscribe(save)
+  context.watchers.watch(() => context.state().partial.lacks).subscribe(save)
+  return save
+}
+
+/** Returns true if the store may not read a field. Then no copy of it stays in a history. */
+function isHidden(context: StoreContext, name: string): boolean {
+  return context.state().partial.lacks.includes(name)
+}
+
+/** Returns the undo records of a storage, oldest first. */
+function keysIn(records: UndoRecords | undefined): { key: string; number: number; name: string }[] {
+  const keys = new Set(records && [...records.found.records.keys(), ...records.found.damaged])
+  return [...keys]
+    .flatMap(key => {
+      const [, number, name] = /^undo\/(\d{1,15})\/(.+)$/s.exec(key) ?? []
+      return name === undefined ? [] : [{ key, number: Number(number), name }]
+    })
+    .sort((a, b) => a.number - b.number)
+}
+
+/** Puts the steps that were made while this code loaded after all stored ones. */
+function numberAfter(recorder: Recorder, highest: number): void {
+  recorder.count += highest
+  for (const { undo, redo } of new Set(Array.from(recorder.tracks.values(), ({ stack }) => stack)))
+    for (const step of [...undo, ...redo]) step.id += highest
+}
+
+/** Starts an empty journal for a field, and deletes its previous one with the next write. */
+function restart({ recorder, stored, garbage }: Saving, track: Track, keys: string[] = []): Stored {
+  const { of, at } = track.place
+  const fresh: Stored = { journal: emptyJournal({ type: recorder.context.plan[of], at }), keys, room: slackBytes }
+  garbage.push(stored.get(track)?.keys ?? [])
+  stored.set(track, fresh)
+  return fresh
+}
+
+/** Counts the record that was just read or written. */
+function account(stored: Stored, { length }: Uint8Array): void {
+  stored.room += stored.journal.length === 1 ? length : -length - overheadBytes
+}
+
+function load(saving: Saving, track: Track, keys: string[]): void {
+  const { context } = saving.recorder
+  const { stack } = track
+  const stored = restart(saving, track, keys)
+  try {
+    for (const key of keys) {
+      const bytes = context.undoRecords?.found.records.get(key) ?? new Uint8Array()
+      readRecord(stored.journal, bytes, schemasOf(context.state()))
+      account(stored, bytes)
+    }
+  } catch {
+    // The data do not depend on a history, so an unreadable one is dropped.
+    restart(saving, track)
+    return
+  }
+  if (!stack.persist) return
+  const isEdited = [...stack.undo, ...stack.redo].some(step => step.edits.has(track))
+  const steps: Steps = { undo: [], redo: [] }
+  for (const [id, { isRedo, selection, edits }] of stored.journal.steps)
+    if (!(isRedo && isEdited))
+      steps[isRedo ? 'redo' : 'undo'].push({ id, selection, edits: new Map([[track, [...edits]]]) })
+  addSteps(stack, steps)
+  if (track.restored.young.size === 0) track.restored = stored.journal.restored
+}
+
+function collect(saving: Saving, changes: Changes, token: number): void {
+  const added: Changes = new Map()
+  for (const [track, stored] of saving.stored)
+    try {
+      const update = updateFor(stored.journal, track)
+      if (isDue(saving.recorder.context, track, update, token)) append(saving, track, stored, update, added)
+    } catch (error) {
+      // The data in this write must still be saved.
+      track.stack.persist = false
+      restart(saving, track)
+      saving.recorder.context.onError(error)
+    }
+  for (const key of saving.garbage.splice(0).flat()) changes.set(key, undefined)
+  for (const [key, bytes] of added) changes.set(key, bytes)
+}
+
+/** Returns true if an update is not empty, and its changes are saved once the write of this token is. */
+function isDue(context: StoreContext, { place }: Track, { removed, changed }: Update, token: number): boolean {
+  const last = changed.at(-1)?.[1].edits.at(-1)
+  const { disk, sync } = context.state()[place.of]
+  const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : disk.saved
+  const { id, seen } = sync.replica
+  if (last !== undefined) return hasEdit(saved, last) || !hasEdit(seen, last)
+  // A step may be gone because of an undo that is not saved yet.
+  return removed.length > 0 && highestOf(saved, id) >= highestOf(seen, id)
+}
+
+function append(saving: Saving, track: Track, known: Stored, update: Update, changes: Changes): void {
+  const isEmpty = update.changed.length === 0 && update.removed.length === known.journal.steps.size
+  const stored = isEmpty || known.room < 0 ? restart(saving, track) : known
+  if (isEmpty) return
+  const bytes = writeRecord(stored.journal, stored === known ? update : updateFor(stored.journal, track))
+  const key = `undo/${++saving.recorder.count}/${track.place.name}`
+  account(stored, bytes)
+  stored.keys.push(key)
+  changes.set(key, bytes)
+}

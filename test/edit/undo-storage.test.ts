@@ -1,0 +1,209 @@
+// Undo histories in a storage: crashes, damage, tabs and size.
+
+import fc from 'fast-check'
+import { causal, eventual, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
+import { undoOf } from 'meldkit/edit'
+import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
+import type { RecordChange, Storage, StorageSession } from 'meldkit/store'
+import { expect, test } from 'vitest'
+import { checksum, putUint32 } from '../../src/core/codec/checksum'
+import { append, fakePage, inWorld, Shop, stackOf, storageWith, undoRecords, type World } from './undo-support'
+
+const single = { groupMs: 0 }
+
+/** Lists the writes to a storage. It can close at once, as IndexedDB can. */
+function logged(storage: MemoryStorage, writes: (readonly RecordChange[])[]): Storage {
+  return {
+    label: 'logged',
+    async open() {
+      const session = (await storage.open()) as StorageSession
+      const write: StorageSession['write'] = changes => {
+        writes.push(changes)
+        return session.write(changes)
+      }
+      return { ...session, write, closeNow: write }
+    },
+  }
+}
+
+/** Returns the storage of a store that crashed after the steps a, b and c. */
+async function typed({ open, pass }: World): Promise<MemoryStorage> {
+  const storage = memoryStorage()
+  const shop = await open({ storage, random: () => 1 })
+  undoOf(shop, ['notes'], single)
+  for (const selection of 'abc') {
+    stackOf(shop.notes).record({ selection }, () => append(shop, selection))
+    await pass(100)
+  }
+  storage.crash()
+  return storage
+}
+
+test(
+  'after every write, the stored steps are those of the stored data',
+  inWorld(async ({ open, pass }) => {
+    const [storage, page, writes] = [memoryStorage(), fakePage(), [] as RecordChange[][]]
+    const shop = await open({ storage: logged(storage, writes), page })
+    const history = undoOf(shop, ['notes', 'cart'])
+    const acts = [
+      () => append(shop, 'x'),
+      (i: number) => shop.cart.change(cart => cart.add(`${i}`)),
+      history.endStep,
+      history.undo,
+      storage.hold,
+      () => Promise.all([storage.release(), pass(0)]),
+      () => pass(100),
+    ]
+    for (const [i, act] of fc.sample(fc.noBias(fc.constantFrom(...acts)), { seed: 1, numRuns: 200 }).entries())
+      await act(i)
+    append(shop, 'last')
+    page.send('hide')
+    expect(writes.length).toBeGreaterThan(20)
+    for (const count of writes.keys()) {
+      const again = await open({ storage: await storageWith(writes.slice(0, count + 1).flat()) })
+      expect(again.notes.value.endsWith('last')).toBe(count === writes.length - 1)
+      while (undoOf(again, ['notes', 'cart']).undo().kind === 'undone');
+      expect([again.notes.value, again.cart.value.size], `write ${count}`).toEqual(['', 0])
+    }
+  }),
+)
+
+test(
+  'an editor finds its steps and selections, also if it types while they load',
+  inWorld(async world => {
+    const shop = await world.open({ storage: await typed(world) })
+    const stack = stackOf(shop.notes)
+    stack.record({ selection: 'd' }, () => append(shop, 'd'))
+    await world.until(() => stack.undo.length > 1)
+    expect([1, 2, 3, 4].map(() => `${stack.cross('undo')?.selection} ${shop.notes.value}`)).toEqual([
+      'd abc',
+      'c ab',
+      'b a',
+      'a ',
+    ])
+  }),
+)
+
+test(
+  'an editor inside a map loads the code to undo there',
+  inWorld(async ({ open, until }) => {
+    const { pages } = await open({}, { pages: causal(orMap(text())) })
+    stackOf(pages).record({}, () => pages.change(edit => edit.at('a').insert(0, 'x')))
+    await until(() => stackOf(pages).can('undo'))
+    stackOf(pages).cross('undo')
+    expect(pages.value.size).toBe(0)
+  }),
+)
+
+test.each(['clear', 'persist: false', 'removed field', 0, 1, 2])(
+  '%s: the history is deleted and the data stay',
+  inWorld(async (world, how: string | number) => {
+    const storage = await typed(world)
+    if (typeof how === 'number') storage.damage(undoRecords(storage)[how]![0])
+    const shop = await world.open({ storage }, how === 'removed field' ? ({ cart: Shop.cart } as typeof Shop) : Shop)
+    const history = undoOf(shop, [shop.notes ? 'notes' : 'cart'], { persist: how !== 'persist: false' })
+    if (how === 'clear') history.clear()
+    await world.wait(shop.close())
+    expect([history.value.undo, undoRecords(storage)]).toEqual([undefined, []])
+    expect((await world.open({ storage })).notes.value).toBe('abc')
+  }),
+)
+
+test(
+  'changed bytes with a valid checksum leave the store usable',
+  inWorld(async world => {
+    const storage = await typed(world)
+    const records = Array.from(storage.records(), ([key, value]) => ({ key, value }))
+    const kinds = new Set<string>()
+    for (const [which, at, byte] of fc.sample(fc.tuple(fc.nat(2), fc.nat(), fc.nat(255)), { seed: 1, numRuns: 200 })) {
+      const [key, bytes] = undoRecords(storage)[which]!
+      const value = bytes.with(at % bytes.length, byte)
+      putUint32(value, 0, checksum(value, 4, value.length, 0x756e6431))
+      const shop = await world.open({ storage: await storageWith([...records, { key, value }]) })
+      kinds.add(undoOf(shop, ['notes']).undo().kind)
+      expect(shop.notes.value).toMatch(/^(abc|ab|ac|bc)$/)
+      await world.wait(shop.close())
+    }
+    expect([...kinds].sort()).toEqual(['nothing', 'undone'])
+  }),
+)
+
+test.each([
+  ['Agenda', 'Agenda'],
+  ['Topics', 'Agenda!'],
+])(
+  'undo keeps initial content when the next release declares %s',
+  inWorld(async ({ open, wait }, next: string, shown: string) => {
+    const storage = memoryStorage()
+    const release = (content: string) => open({ storage }, { notes: causal(withInitial(text(), content)) })
+    const old = await release('Agenda')
+    undoOf(old, ['notes'])
+    append(old, '!')
+    await wait(old.close())
+    const shop = await release(next)
+    undoOf(shop, ['notes']).undo()
+    expect(shop.notes.value).toBe(shown)
+  }),
+)
+
+test(
+  'steps survive when records gain and lose fields',
+  inWorld(async ({ open, wait }) => {
+    const storage = memoryStorage()
+    const rows = (other: string) => ({
+      rows: eventual(orMap(struct({ title: lwwRegister(''), [other]: lwwRegister('') }))),
+    })
+    for (const other of ['a', 'b']) {
+      const shop = await open({ storage }, rows(other))
+      undoOf(shop, ['rows'])
+      shop.rows.change(edit => [edit.at('1').title.set(other), edit.at('1')[other]!.set('set')])
+      await wait(shop.close())
+    }
+    const shop = await open({ storage }, rows('a'))
+    expect([1, 2].map(() => undoOf(shop, ['rows']).undo() && shop.rows.value.get('1'))).toEqual([
+      { a: 'set', title: 'a' },
+      undefined,
+    ])
+  }),
+)
+
+test.each(['before', 'after'])(
+  'a tab that edits %s it takes a storage over has only its own steps',
+  inWorld(async (world, when: string) => {
+    const { open, pass } = world
+    const storage = await typed(world)
+    const [first, second] = [await open({ storage }), await open({ storage })]
+    if (when === 'after') await world.wait(first.close()).then(() => pass(100))
+    undoOf(second, ['notes'])
+    append(second, 'mine')
+    await world.wait(first.close()).then(() => pass(100))
+    storage.crash()
+    for (const shop of [await open({ storage }), second])
+      expect([1, 2].map(() => `${undoOf(shop, ['notes']).undo().kind} ${shop.notes.value}`)).toEqual([
+        'undone abc',
+        'nothing abc',
+      ])
+  }),
+)
+
+test(
+  'a keystroke writes little, and the stored history stays bounded',
+  inWorld(async ({ open, pass }) => {
+    const [storage, writes] = [memoryStorage(), [] as RecordChange[][]]
+    const shop = await open({ storage: logged(storage, writes) })
+    const start = fc.sample(fc.noBias(fc.uuid()), { seed: 1, numRuns: 1000 }).join()
+    append(shop, start)
+    undoOf(shop, ['notes'], { ...single, groupsMax: 10 })
+    for (let i = 0; i < 600; i++) {
+      append(shop, 'x')
+      await pass(100)
+    }
+    const sizes = writes.flat().flatMap(({ key, value }) => (key.startsWith('undo/') && value ? [value.length] : []))
+    expect(sizes.filter(size => size < 200).length).toBeGreaterThan(594)
+    expect(undoRecords(storage).length).toBeLessThan(300)
+    storage.crash()
+    const again = await open({ storage })
+    while (undoOf(again, ['notes']).undo().kind === 'undone');
+    expect(again.notes.value).toBe(start + 'x'.repeat(590))
+  }),
+)
