@@ -146,6 +146,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'monaco-editor': 'edit/bindings',
       'prosemirror-model': 'edit/bindings',
       'prosemirror-state': 'edit/bindings',
+      'prosemirror-transform': 'edit/bindings',
       'prosemirror-view': 'edit/bindings',
       quill: 'edit/bindings',
     },

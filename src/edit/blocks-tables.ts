@@ -70,13 +70,16 @@ function withoutStrays(rows: Row[]): Row[] {
   rows.forEach((row, y) => {
     if (row.id && row.children.length > (rows[main.get(row.id) ?? -1]?.children.length ?? 0)) main.set(row.id, y)
   })
+  const sideOf = (y: number): number => Math.sign((main.get(rows[y]?.id) ?? y) - y)
   const taken = new Set<Row>()
   rows.forEach((row, y) => {
-    const side = Math.sign((main.get(row.id) ?? y) - y)
-    const next = rows[y + side] as Row
+    // Two strays next to each other have changed places.
+    const side = sideOf(y + sideOf(y)) ? -sideOf(y) : sideOf(y)
+    const next = rows[y + side]
+    if (!side || !next || sideOf(y + side)) return
     const isKept = (cell: Tree): boolean =>
-      linesIn(cell).some(line => line.text) || next.children.some(({ id }) => id === cell.id)
-    if (!side || row.lines || next.lines || taken.has(next) || row.children.some(isKept)) return
+      linesIn(cell).some(line => line.text) || (side === sideOf(y) && next.children.some(({ id }) => id === cell.id))
+    if (row.lines || next.lines || row.children.some(isKept)) return
     next.children[side > 0 ? 'unshift' : 'push'](...row.children)
     taken.add(row)
   })

@@ -1,0 +1,87 @@
+/**
+ * Reads ProseMirror nodes as lines that know their position.
+ */
+
+import type { Fragment, Node } from 'prosemirror-model'
+import type { Block } from '../blocks'
+import { type Line, lineOf } from '../blocks-lines'
+import { linesOf, type Tree } from '../blocks-tree'
+import type { Translator } from './prosemirror-schema'
+
+/** A line of the editor. */
+export interface ShownLine extends Line {
+  /** The position of its content; for a node without text, one past the start of the node. */
+  at: number
+  readonly content: Fragment
+  /** The node that the line is in. Its content may be out of date. */
+  readonly node: Node
+}
+
+type Place = Pick<ShownLine, 'at' | 'content' | 'node'>
+
+/** Reads one line. */
+export function shownLine(schema: Translator, { at, content, node }: Place, block: Block): ShownLine {
+  const { text, spans } = lineOf(schema.spansOf(content), block)
+  return { text, spans, block, at, content, node }
+}
+
+/** Reads blocks that start at a position. */
+export function shownLines(schema: Translator, blocks: readonly Node[], start: number): ShownLine[] {
+  const trees = (nodes: readonly Node[], from: number): Tree<Place>[] => {
+    let next = from + 1
+    return nodes.map(node => {
+      const at = next
+      next += node.nodeSize
+      if (isContainer(node)) return { ...schema.shapeOf(node), children: trees(node.children, at) }
+      let end = -1
+      const lines = unitsOf(node.content)
+        .split('\n')
+        .map(({ length }) => {
+          end += length + 1
+          return { at: at + end - length, content: node.content.cut(end - length, end), node }
+        })
+      return { ...schema.shapeOf(node), lines }
+    })
+  }
+  return linesOf(trees(blocks, start), schema.isCode).map(([place, block]) => shownLine(schema, place, block))
+}
+
+/** Returns true for a node that holds blocks. */
+export function isContainer(node: Node): boolean {
+  return !!node.firstChild?.isBlock
+}
+
+/** Returns one character for each position of inline content. */
+export function unitsOf({ content }: Fragment): string {
+  return content.reduce((text, node) => text + (node.text ?? '\0'.repeat(node.nodeSize)), '')
+}
+
+/** Returns the position at which a line ends. */
+export function endOf(line: ShownLine): number {
+  return line.at + line.content.size
+}
+
+/** Returns the position of an offset in a line. An inline node is one character, whatever its size. */
+export function positionIn({ at, content }: ShownLine, offset: number): number {
+  let position = offset
+  content.forEach((node, start) => {
+    if (!node.isText && start < position) position += node.nodeSize - 1
+  })
+  return at + Math.min(position, content.size)
+}
+
+/** Returns the line at or after a position, and the offset in it. */
+export function lineAround(lines: readonly ShownLine[], position: number): readonly [index: number, offset: number] {
+  let [low, high] = [0, lines.length - 1]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (endOf(lines[middle] as ShownLine) < position) low = middle + 1
+    else high = middle
+  }
+  const { at, content } = lines[low] as ShownLine
+  let offset = 0
+  content.forEach((node, start) => {
+    offset += Math.max(Math.min(position - at - start, node.text?.length ?? 1), 0)
+  })
+  return [low, offset]
+}

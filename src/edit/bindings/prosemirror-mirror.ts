@@ -1,0 +1,241 @@
+/**
+ * Holds the stored lines next to the lines of a ProseMirror document, and translates changes of either.
+ *
+ * An edit within a line looks at that line. Any other edit looks at the blocks between the nearest top-level lines of text.
+ */
+
+import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
+import type { EditorState, Transaction } from 'prosemirror-state'
+import { paragraph } from '../blocks'
+import { editOf } from '../blocks-edit'
+import { changedLines, filler, type Line, lineAt, lineStart, withoutFillers } from '../blocks-lines'
+import type { Changes } from '../changes'
+import { built } from './prosemirror-build'
+import { endOf, lineAround, positionIn, type ShownLine, shownLine, shownLines, unitsOf } from './prosemirror-lines'
+import type { Translator } from './prosemirror-schema'
+import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemirror-steps'
+
+/** Both sides of one editor. */
+export interface Mirror {
+  /** Returns the changes for a transaction of the user. */
+  readonly read: (tr: Transaction) => Changes
+  /** Takes note of an empty last block that a plugin added. It is stored once the user edits it. */
+  readonly addTail: (doc: Node) => void
+  /** Returns a transaction that shows changes of the store. */
+  readonly show: (state: EditorState, changes: Changes) => Transaction
+  /** Shows the blocks that the user edited as others see them; everything if `isForeign`, for a document of unknown origin. */
+  readonly settle: (state: EditorState, isForeign: boolean) => Transaction | undefined
+  readonly toStored: (position: number) => number
+  readonly toShown: (position: number) => number
+  /** Returns the ranges of the blocks that stand in for another type, and that type. */
+  readonly standIns: () => (readonly [from: number, to: number, type: string])[]
+}
+
+/** Starts with the content of the store. Call `settle` first. */
+export function mirror(schema: Translator, content: Changes): Mirror {
+  let lines = changedLines([], content)[2]
+  let shown: ShownLine[] = []
+  /** How many lines at the start and at the end need no settling. */
+  let settled: readonly [number, number] | undefined
+  let hasTail = false
+
+  const isBorder = (i: number): boolean => {
+    const [line, { node, block }] = [lines[i] as Line, shown[i] as ShownLine]
+    return (
+      !line.isFiller &&
+      !line.block.parents &&
+      !block.parents &&
+      node.isTextblock &&
+      !schema.isCode(line.block.type) &&
+      !schema.isCode(block.type) &&
+      !unitsOf(node.content).includes('\n')
+    )
+  }
+
+  /** Widens a range of lines to top-level blocks that do not depend on their neighbours. Adds their positions. */
+  function widened(doc: Node, first: number, last: number): readonly [number, number, number, number] {
+    let [from, to] = lines.length === shown.length ? [first, last] : [0, shown.length]
+    while (from > 0 && !isBorder(from - 1)) from--
+    while (to < shown.length && !isBorder(to)) to++
+    const [before, after] = [shown[from - 1], shown[to]]
+    return [from, to, before ? endOf(before) + 1 : 0, after ? after.at - 1 : doc.content.size]
+  }
+
+  const readBlocks = (doc: Node, start: number, end: number): ShownLine[] =>
+    doc.inlineContent ? shownLines(schema, [doc], -1) : shownLines(schema, doc.content.cut(start, end).content, start)
+
+  function update(from: number, to: number, stored: Line[], now: ShownLine[], growth: number): void {
+    for (let i = to; i < shown.length; i++) (shown[i] as ShownLine).at += growth
+    lines = spliced(lines, from, to, stored)
+    shown = spliced(shown, from, to, now)
+  }
+
+  /** Shows `changed` in place of some lines. */
+  function redraw(state: EditorState, first: number, last: number, changed: Line[], isWhole = false): Transaction {
+    const { doc } = state
+    const [from, to, start, end] = isWhole ? widened(doc, 0, shown.length) : widened(doc, first, last)
+    const isLast = to === shown.length
+    const stored = withoutFillers(lines.slice(from, first).concat(changed, lines.slice(last, isLast ? undefined : to)))
+    let { tr } = state
+    if (doc.inlineContent) {
+      patchInline(tr, 0, doc.content, schema.inlineOf(stored[0]?.spans ?? [], doc.type))
+      lines = stored
+      shown = readBlocks(tr.doc, 0, 0)
+      return tr
+    }
+    const matchAt = (position: number): ContentMatch => doc.contentMatchAt(doc.resolve(position).index(0))
+    const result = built(schema, stored, doc.type, matchAt(start), isLast)
+    if (!isLast && result.match !== matchAt(end)) return redraw(state, first, last, changed, true)
+    const tail = isLast && hasTail && lines.at(-1)?.isFiller && doc.lastChild
+    const before = result.nodes.at(-1) ?? shown[from - 1]?.node
+    if (tail && !tail.childCount && tail.type !== before?.type && result.match?.matchType(tail.type)) {
+      result.nodes.push(tail)
+      result.lines.push(lines.at(-1) as Line)
+    }
+    const wanted = Fragment.from(result.nodes)
+    const now = shownLines(schema, result.nodes, start)
+    const finder = (all: ShownLine[], own: Line[]) => (position: number) => all[0] && own[lineAround(all, position)[0]]
+    const moved = rewrapped(shown.slice(from, to), now)
+    let isPatched = false
+    try {
+      if (!moved || !rewrap(tr, start, doc.content.cut(start, end), wanted, ...moved))
+        patchBlocks(
+          tr,
+          [doc.content.cut(start, end), start, finder(shown, lines)],
+          [wanted, start, finder(now, result.lines)],
+        )
+      isPatched = tr.doc.content.cut(start, end + growthOf(tr)).eq(wanted)
+    } catch {
+      // One large step has no invalid states on the way.
+    }
+    if (!isPatched) {
+      tr = state.tr
+      replace(tr, start, end, wanted)
+    }
+    update(from, isLast ? Math.max(lines.length, to) : to, result.lines, now, growthOf(tr))
+    return tr
+  }
+
+  return {
+    read(tr) {
+      const [start, end] = changedRange(tr)
+      const growth = growthOf(tr)
+      let [from] = lineAround(shown, start)
+      let to = from + 1
+      const line = shown[from] as ShownLine
+      const isWithin = line.text && line.at <= start && end <= endOf(line)
+      const slice = isWithin ? tr.doc.slice(line.at, endOf(line) + growth) : undefined
+      const isInline =
+        slice?.content.firstChild?.isInline && !unitsOf(slice.content).includes('\n') && !lines[from]?.isFiller
+      let [older, newer]: [Line[], ShownLine[]] = [[line], []]
+      if (isInline) newer = [shownLine(schema, { ...line, content: slice.content }, line.block)]
+      else {
+        const range = widened(tr.before, from, lineAround(shown, end)[0] + 1)
+        ;[from, to] = range
+        newer = readBlocks(tr.doc, range[2], range[3] + growth)
+        older = shown.slice(from, to).map(old => {
+          const { pos, deleted } = tr.mapping.mapResult(endOf(old), old.node.isLeaf ? -1 : 1)
+          return { ...old, key: deleted || pos }
+        })
+      }
+      const [index, offset] = newer[0] ? lineAround(newer, end + growth) : [0, 0]
+      const keyed = isInline ? newer : newer.map(now => ({ ...now, key: endOf(now) }))
+      const [changes, stored] = editOf(lines.slice(from, to), older, keyed, lineStart(newer, index) + offset)
+      if (!isInline || changes.some(step => 'retain' in step && step.marks))
+        settled = [Math.min(from, settled?.[0] ?? from), Math.min(lines.length - to, settled?.[1] ?? lines.length)]
+      update(from, to, stored, newer, growth)
+      return changes.length > 0 ? [{ retain: lineStart(lines, from) }, ...changes] : []
+    },
+    addTail(doc) {
+      hasTail = true
+      update(shown.length, shown.length, [filler()], readBlocks(doc, doc.content.size - 2, doc.content.size), 0)
+    },
+    show(state, changes) {
+      const { tr } = state
+      if (changes.length === 0) return tr
+      const [from, to, changed] = changedLines(lines, changes)
+      const patches: [number, Line, Fragment][] = []
+      const isInline =
+        changed.length === to - from &&
+        changed.every((line, i) => {
+          const [old, view] = [lines[from + i] as Line, shown[from + i]]
+          if (line === old) return true
+          // How a line shows may depend on whether it is empty.
+          if (!view?.text || !line.text || old.isFiller || old.block !== line.block) return false
+          const content = schema.inlineOf(line.spans, view.node.type)
+          patches.push([from + i, line, content])
+          return view.node.type.validContent(content)
+        })
+      // Each patch moves all later lines, so many are cheaper in one go.
+      if (!isInline || patches.length > 8) return redraw(state, from, to, changed)
+      for (const [i, line, content] of patches) {
+        const old = shown[i] as ShownLine
+        patchInline(tr, old.at, old.content, content)
+        update(i, i + 1, [line], [shownLine(schema, { ...old, content }, old.block)], content.size - old.content.size)
+      }
+      return tr
+    },
+    settle(state, isForeign) {
+      if (isForeign) [lines, shown, settled] = [withoutFillers(lines), [], [0, 0]]
+      if (!settled) return undefined
+      const [from, to] = [settled[0], lines.length - settled[1]]
+      settled = undefined
+      return redraw(state, from, to, lines.slice(from, to))
+    },
+    toStored(position) {
+      const [index, offset] = shown[0] ? lineAround(shown, position) : [0, 0]
+      return lineStart(lines, index) + offset
+    },
+    toShown(position) {
+      const [index, offset] = lineAt(lines, position)
+      const line = shown[index] ?? shown.at(-1)
+      return line ? positionIn(line, offset) : 0
+    },
+    standIns: () =>
+      shown.flatMap((line, i) => {
+        const { type } = (lines[i] as Line).block
+        return type === line.block.type || type === paragraph.type
+          ? []
+          : [[line.at - 1, endOf(line) + 1, type] as const]
+      }),
+  }
+}
+
+/** Returns the old and new range of the lines whose depth changed, if the number of lines stayed. */
+function rewrapped(older: ShownLine[], newer: ShownLine[]): readonly [Range, Range] | undefined {
+  const isMoved = ({ block }: ShownLine, i: number): boolean =>
+    block.parents?.length !== newer[i]?.block.parents?.length
+  const [first, last] = [older.findIndex(isMoved), older.findLastIndex(isMoved)]
+  const rangeIn = (lines: ShownLine[]): Range => {
+    const line = lines[last] as ShownLine
+    return [(lines[first] as ShownLine).at - 1, endOf(line) + Number(!line.node.isLeaf)]
+  }
+  return older.length === newer.length && first >= 0 ? [rangeIn(older), rangeIn(newer)] : undefined
+}
+
+function growthOf(tr: Transaction): number {
+  return tr.doc.content.size - tr.before.content.size
+}
+
+/** Returns the range of the old document that a transaction touched. A step of an unknown kind touches everything. */
+function changedRange({ steps, docs, before }: Transaction): readonly [number, number] {
+  let [start, rest] = [before.content.size, before.content.size]
+  steps.forEach((step, i) => {
+    const { size } = (docs[i] as Node).content
+    const {
+      pos,
+      from = pos ?? 0,
+      to = pos === undefined ? size : pos + 1,
+    } = step as { pos?: number; from?: number; to?: number }
+    start = Math.min(start, from)
+    rest = Math.min(rest, size - to)
+  })
+  return [start, before.content.size - rest]
+}
+
+/** Replaces items, in place if it is one for one. */
+function spliced<T>(all: T[], from: number, to: number, items: readonly T[]): T[] {
+  if (to - from !== 1 || items.length !== 1) return all.slice(0, from).concat(items, all.slice(to))
+  all[from] = items[0] as T
+  return all
+}

@@ -1,0 +1,59 @@
+/**
+ * The ProseMirror plugin: it gives each view a session, and keeps that when the state is reconfigured.
+ */
+
+import type { Node } from 'prosemirror-model'
+import { Plugin, type Transaction } from 'prosemirror-state'
+import { DecorationSet, type EditorView } from 'prosemirror-view'
+import type { Editable, TextHandle } from '../adapter'
+import { fieldOf } from '../field'
+import { type Overlay, type ProseMirrorOptions, type Session, session } from './prosemirror-session'
+
+/** Returns a plugin, and a function that finds the core of a view, or of the newest one. `check` may reject a view. */
+export function bindingPlugin(
+  handle: TextHandle,
+  options: ProseMirrorOptions,
+  check?: (view: EditorView) => void,
+): readonly [Plugin, (view?: EditorView) => Editable | undefined] {
+  fieldOf('Editor', handle)
+  const causes = new WeakMap<Node, Transaction>()
+  const sessions = new Map<EditorView | undefined, Session>()
+  const sync = (view: EditorView): void => sessions.get(view)?.sync()
+  const plugin: Plugin<Overlay> = new Plugin<Overlay>({
+    state: {
+      init: () => ({ decorations: DecorationSet.empty, isReadOnly: !!options.readOnly }),
+      apply(tr, overlay) {
+        const next: Overlay | undefined = tr.getMeta('meldkit')
+        if (next || !tr.docChanged) return next ?? overlay
+        if (tr.doc !== tr.before) causes.set(tr.doc, tr)
+        return { ...overlay, decorations: overlay.decorations.map(tr.mapping, tr.doc) }
+      },
+    },
+    filterTransaction: tr => [...sessions.values()].every(({ allows }) => allows(tr)),
+    props: {
+      decorations: state => plugin.getState(state)?.decorations,
+      editable: state => !plugin.getState(state)?.isReadOnly,
+      handleDOMEvents: { focus: sync, blur: sync },
+    },
+    view(view) {
+      check?.(view)
+      const { schema, plugins } = view.state
+      const direct = view.props.plugins
+      const own = sessions.get(view) ?? session(view, handle, options, causes)
+      sessions.set(view, own)
+      own.refresh()
+      return {
+        update: own.sync,
+        destroy() {
+          const { state } = view
+          // ProseMirror destroys and creates all plugin views when its list of plugins is another one.
+          const isKept = state.plugins !== plugins || view.props.plugins !== direct
+          if (isKept && state.plugins.includes(plugin) && state.schema === schema) return
+          sessions.delete(view)
+          own.destroy()
+        },
+      }
+    },
+  })
+  return [plugin, view => (sessions.get(view) ?? [...sessions.values()].at(-1))?.core]
+}

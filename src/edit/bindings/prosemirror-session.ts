@@ -1,0 +1,188 @@
+/**
+ * Connects one ProseMirror view to a store.
+ *
+ * Transactions are written when the view shows their result, since a state can be computed and thrown away.
+ */
+
+import type { Node, ResolvedPos } from 'prosemirror-model'
+import { type EditorState, Selection, TextSelection, type Transaction } from 'prosemirror-state'
+import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
+import type { BindingOptions, Editable, EditorUpdate, TextHandle } from '../adapter'
+import { editable } from '../editable'
+import { richModel } from '../rich-model'
+import { caretElement, selectionColor } from './caret-element'
+import { forwardEvents } from './dom-events'
+import { mirror } from './prosemirror-mirror'
+import { translator, type UnknownContent } from './prosemirror-schema'
+
+/** The options of `proseMirror` and `tiptap`. */
+export interface ProseMirrorOptions extends BindingOptions {
+  /** Stored names for nodes and marks of the schema, such as `{ quote: 'blockquote' }`. */
+  readonly names?: Readonly<Record<string, string>> | undefined
+  /** Called once for each kind of stored content that the schema cannot show. */
+  readonly onUnknown?: ((content: UnknownContent) => void) | undefined
+}
+
+/** The state of the plugin. Transactions of the binding carry the next one as the meta `meldkit`. */
+export interface Overlay {
+  readonly decorations: DecorationSet
+  readonly isReadOnly: boolean
+}
+
+/** One bound view. */
+export interface Session {
+  readonly core: Editable
+  /** Reports what happened in the view. */
+  readonly sync: () => void
+  /** Shows carets and permission again, for a plugin state that may be new. */
+  readonly refresh: () => void
+  /** Returns false for an edit that a plugin appends to a change of the store. Its author has run the plugins already. */
+  readonly allows: (tr: Transaction) => boolean
+  readonly destroy: () => void
+}
+
+/** `causes` has the transaction that made each document. */
+export function session(
+  view: EditorView,
+  handle: TextHandle,
+  options: ProseMirrorOptions,
+  causes: WeakMap<Node, Transaction>,
+): Session {
+  const document = view.dom.ownerDocument
+  const reported = new Set<string>()
+  let hasStandIns = false
+  const schema = translator(
+    view.state.schema,
+    options.names,
+    document.implementation.createHTMLDocument(),
+    (kind, name) => {
+      if (!reported.has(kind + name)) queueMicrotask(() => options.onUnknown?.({ kind, name }))
+      reported.add(kind + name)
+      hasStandIns ||= kind === 'block'
+    },
+  )
+  /** The document that the mirror describes; undefined while the view has a foreign one. */
+  let known: Node | undefined
+  let replaced: EditorState | undefined
+  let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }
+  let isStale = false
+  let isSyncing = false
+  const core = editable(handle, { model: richModel(schema.knowsMark), flush, show }, options)
+  const both = mirror(schema, core.content)
+  const stop = forwardEvents(view.dom, core)
+
+  function sync(): void {
+    if (isSyncing) return
+    isSyncing = true
+    try {
+      while (known && known !== view.state.doc) {
+        let tr = causes.get(view.state.doc)
+        while (tr && tr.before !== known) tr = causes.get(tr.before)
+        known = tr?.doc
+        if (tr) write(tr)
+      }
+    } finally {
+      isSyncing = false
+    }
+    const { anchor, head } = view.state.selection
+    core.select({ anchor: both.toStored(anchor), head: both.toStored(head) }, view.hasFocus())
+  }
+
+  function write(tr: Transaction): void {
+    causes.delete(tr.doc)
+    const root: Transaction | undefined = tr.getMeta('appendedTransaction')
+    if (root && addsTail(tr)) return void both.addTail(tr.doc)
+    const changes = both.read(tr)
+    const isUndoable = [tr, root].every(each => each?.getMeta('addToHistory') !== false)
+    if (changes.length > 0) core.edit(changes, { isUndoable })
+  }
+
+  function flush(): void {
+    if (view.isDestroyed) return // The browser reports a moved caret late, and an update would put it back.
+    ;(view as { domObserver?: { flush(): void } }).domObserver?.flush()
+    if (known !== view.state.doc) sync()
+    const isForeign = !known
+    const tr = both.settle(view.state, isForeign)
+    if (isForeign)
+      tr?.setSelection(Selection.near(tr.doc.resolve(Math.min(view.state.selection.head, tr.doc.content.size))))
+    if (isForeign || isStale || tr?.docChanged) dispatch(tr ?? view.state.tr)
+  }
+
+  function show(update: EditorUpdate): void {
+    if (view.isDestroyed) return
+    const { changes, selection, isUndo } = update
+    const old = view.state.selection
+    const tr = both.show(view.state, changes)
+    latest = update
+    if (selection && (isUndo || old instanceof TextSelection)) {
+      const end = (side: 'anchor' | 'head'): ResolvedPos => {
+        // A stable position at the start of a block would move into a block or cell that is inserted before it.
+        const { pos, deleted } = tr.mapping.mapResult(old[side], -1)
+        const isMapped = !isUndo && !deleted && old.empty && old.$head.parentOffset === 0
+        return tr.doc.resolve(isMapped ? pos : both.toShown(selection[side]))
+      }
+      const next = TextSelection.between(end('anchor'), end('head'))
+      if (!next.eq(tr.selection)) tr.setSelection(next)
+    }
+    dispatch(isUndo ? tr.scrollIntoView() : tr)
+    if (tr.docChanged && view.state.selection.$head.parentOffset === 0) queueMicrotask(sync)
+  }
+
+  function decorations(): Decoration[] {
+    const standIns = (hasStandIns ? both.standIns() : []).map(([from, to, type]) =>
+      Decoration.node(from, to, { class: 'meldkit-unknown', 'data-type': type, style: 'outline:1px dashed #999' }),
+    )
+    const carets = latest.carets.flatMap(caret => {
+      const [anchor, head] = [both.toShown(caret.anchor), both.toShown(caret.head)]
+      const key = caret.id + caret.name + caret.color
+      return [
+        Decoration.widget(head, () => caretElement(document, caret), { key, side: 1, ignoreSelection: true }),
+        Decoration.inline(Math.min(anchor, head), Math.max(anchor, head), {
+          class: 'meldkit-selection',
+          style: `background:${selectionColor(caret)}`,
+        }),
+      ]
+    })
+    return standIns.concat(carets)
+  }
+
+  function dispatch(tr: Transaction): void {
+    const { state } = view
+    const overlay: Overlay = { decorations: DecorationSet.create(tr.doc, decorations()), isReadOnly: latest.isReadOnly }
+    if (state.storedMarks) tr.setStoredMarks(state.storedMarks)
+    known = tr.doc
+    replaced = state
+    isStale = false
+    try {
+      view.dispatch(tr.setMeta('meldkit', overlay).setMeta('addToHistory', false))
+    } finally {
+      replaced = undefined
+    }
+    // A filter may stop what this user does, but not what others have done.
+    if (view.state === state) view.updateState((state as unknown as Unfiltered).applyInner(tr))
+  }
+
+  return {
+    core,
+    sync,
+    refresh() {
+      isStale = true
+      sync()
+    },
+    allows: tr => view.state !== replaced || !tr.docChanged || !!tr.getMeta('meldkit') || addsTail(tr),
+    destroy() {
+      stop()
+      core.destroy()
+    },
+  }
+}
+
+type Unfiltered = { applyInner(tr: Transaction): EditorState }
+
+/** Returns true if a transaction only adds an empty block of text at the end. */
+function addsTail({ before, doc }: Transaction): boolean {
+  const { size } = before.content
+  return (
+    doc.content.size === size + 2 && !!doc.lastChild?.isTextblock && before.content.findDiffStart(doc.content) === size
+  )
+}

@@ -1,0 +1,52 @@
+/**
+ * Binds ProseMirror to a text in a store. See docs/editors/prosemirror.md.
+ *
+ * @packageDocumentation
+ */
+
+import type { Command, Plugin } from 'prosemirror-state'
+import { invariant } from '../../core/base/error'
+import type { TextHandle } from '../adapter'
+import { bindingPlugin } from './prosemirror-plugin'
+import type { ProseMirrorOptions } from './prosemirror-session'
+
+export type { UnknownContent } from './prosemirror-schema'
+export type { ProseMirrorOptions }
+
+/** A plugin with undo and redo. Call them without arguments, or use them as commands in a menu. */
+export interface ProseMirrorBinding extends Plugin {
+  readonly undo: (...command: Partial<Parameters<Command>>) => boolean
+  readonly redo: (...command: Partial<Parameters<Command>>) => boolean
+}
+
+/**
+ * Returns a plugin that keeps an editor equal to a field, with undo and the carets of others. It works with any schema.
+ *
+ * @throws InvariantError `argument` if the handle is not a field. Creating the view throws if the field has no text at the path, or
+ * the state also has the `history` plugin.
+ *
+ * @example
+ * ```ts
+ * import { causal, richDocument } from 'meldkit'
+ * import { proseMirror } from 'meldkit/editor/prosemirror'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ page: causal(richDocument()) })
+ * const plugin = proseMirror(store.page) // for EditorState.create({ schema, plugins: [plugin] })
+ * plugin.undo() // => false
+ * await store.close()
+ * ```
+ */
+export function proseMirror(handle: TextHandle, options: ProseMirrorOptions = {}): ProseMirrorBinding {
+  const [plugin, coreOf] = bindingPlugin(handle, options, ({ state }) =>
+    invariant(!('history$' in state), 'argument', () => {
+      return 'ProseMirror: remove the history() plugin. Use undo and redo of proseMirror() as commands instead.'
+    }),
+  )
+  const command =
+    (direction: 'undo' | 'redo'): ProseMirrorBinding['undo'] =>
+    (state, dispatch, view) =>
+      // A click handler passes an event.
+      !!(state?.doc && !dispatch ? coreOf(view)?.can(direction) : coreOf(view)?.[direction]())
+  return Object.assign(plugin, { undo: command('undo'), redo: command('redo') })
+}

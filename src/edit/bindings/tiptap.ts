@@ -1,0 +1,53 @@
+/**
+ * Binds Tiptap to a text in a store. See docs/editors/tiptap.md.
+ *
+ * @packageDocumentation
+ */
+
+import { type Command, type Editor, Extension } from '@tiptap/core'
+import type { Binding, TextHandle } from '../adapter'
+import { bindingPlugin } from './prosemirror-plugin'
+import type { ProseMirrorOptions } from './prosemirror-session'
+
+/**
+ * Returns an extension that keeps an editor equal to a field, with the carets of others. It takes over the commands `undo` and `redo`.
+ *
+ * @throws InvariantError `argument` if the handle is not a field. Mounting the editor throws if the field has no text at the path.
+ *
+ * @example
+ * ```ts
+ * import { causal, richDocument } from 'meldkit'
+ * import { tiptap } from 'meldkit/editor/tiptap'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ page: causal(richDocument()) })
+ * const extension = tiptap(store.page) // for new Editor({ extensions: [StarterKit, extension] })
+ * extension.name // => 'meldkit'
+ * await store.close()
+ * ```
+ */
+export function tiptap(handle: TextHandle, options: ProseMirrorOptions = {}): Extension & Omit<Binding, 'destroy'> {
+  const [plugin, coreOf] = bindingPlugin(handle, options)
+  const command =
+    (direction: 'undo' | 'redo') =>
+    (): Command =>
+    ({ tr, dispatch, view }) => {
+      if (!dispatch) return !!coreOf(view)?.can(direction)
+      // The command's transaction starts from the document before the undo.
+      tr.setMeta('preventDispatch', true)
+      return !!coreOf(view)?.[direction]()
+    }
+  const start = ({ editor }: { readonly editor: Editor }): void => {
+    editor.unregisterPlugin('history')
+    coreOf(editor.view)?.pull()
+  }
+  const extension = Extension.create({
+    name: 'meldkit',
+    // The commands of the last extension win.
+    priority: 1,
+    onBeforeCreate: ({ editor }) => void editor.on('mount', start),
+    addCommands: () => ({ undo: command('undo'), redo: command('redo') }) as object,
+    addProseMirrorPlugins: () => [plugin],
+  })
+  return Object.assign(extension, { undo: () => !!coreOf()?.undo(), redo: () => !!coreOf()?.redo() })
+}

@@ -1,0 +1,3 @@
+import { editorSuite } from './support/suite'
+
+editorSuite('prosemirror', ['page', 'rich', 'note'])
