@@ -9,6 +9,7 @@ export const entries = {
   'meldkit/collections': 'src/entries/collections.ts',
   'meldkit/edit': 'src/edit/index.ts',
   'meldkit/editor/codemirror': 'src/edit/bindings/codemirror.ts',
+  'meldkit/editor/monaco': 'src/edit/bindings/monaco.ts',
   'meldkit/editor/prosemirror': 'src/edit/bindings/prosemirror.ts',
   'meldkit/editor/textarea': 'src/edit/bindings/textarea.ts',
   'meldkit/editor/tiptap': 'src/edit/bindings/tiptap.ts',

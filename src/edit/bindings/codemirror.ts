@@ -75,21 +75,17 @@ interface Connection {
 /** Connects one view, and lists its core in `cores` until it is destroyed. */
 function connect(view: EditorView, handle: TextHandle, options: BindingOptions, cores: Editable[]): Connection {
   const unreported: Transaction[] = []
-  const inner = editable(handle, { show, flush: report }, options)
+  const inner = editable(
+    handle,
+    { show: update => view.dispatch(transactionFor(view.state, update)), flush: report },
+    options,
+  )
   const isWritable = (): boolean => !view.state.readOnly && view.state.facet(EditorView.editable)
   const core = { ...inner, undo: () => isWritable() && inner.undo(), redo: () => isWritable() && inner.redo() }
   const stop = forwardEvents(view.contentDOM, core)
-  let stopContext: (() => void) | undefined
   let hasMoved = true
   if (view.state.doc.toString() !== applied('', core.content)) core.reset(view.state.doc.length)
   cores.unshift(core)
-
-  function show(update: EditorUpdate): void {
-    // On Android, compositions happen in an EditContext, which is created after the plugins.
-    const { editContext } = view.contentDOM as { readonly editContext?: HTMLElement }
-    if (editContext) stopContext ??= forwardEvents(editContext, core)
-    view.dispatch(transactionFor(view.state, update))
-  }
 
   function report(): void {
     for (let tr = unreported.shift(); tr; tr = unreported.shift()) {
@@ -111,7 +107,6 @@ function connect(view: EditorView, handle: TextHandle, options: BindingOptions, 
     destroy() {
       cores.splice(cores.indexOf(core), 1)
       stop()
-      stopContext?.()
       core.destroy()
     },
   }

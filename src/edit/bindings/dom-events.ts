@@ -25,6 +25,7 @@ export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | und
 /** Reports compositions in an element, and takes over undo by keyboard and menu. Returns an unsubscribe function. */
 export function forwardEvents(element: HTMLElement, core: Editable): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined
+  let stopContext: (() => void) | undefined
   let decoy: HTMLElement | undefined
   let [isComposing, isMenuShared] = [false, true]
   const compose = (next: boolean): void => {
@@ -60,12 +61,22 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
     compose(false)
     core[command]()
   }
-  const stop = listen(element, {
+  const composition = {
     compositionstart() {
       clearTimeout(timer)
       compose(true)
     },
     compositionend: endSoon,
+  }
+  // An element with an EditContext gets no composition events. An editor may attach one at any time before the focus.
+  const followContext = (): void => {
+    const { editContext } = element as { readonly editContext?: EventTarget }
+    if (editContext) stopContext = listen(editContext, composition)
+  }
+  followContext()
+  const stop = listen(element, {
+    ...composition,
+    focus: followContext,
     blur() {
       decoy?.remove()
       endSoon()
@@ -85,6 +96,7 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
   })
   return () => {
     stop()
+    stopContext?.()
     decoy?.remove()
     isMenuShared = false
   }

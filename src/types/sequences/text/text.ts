@@ -273,7 +273,7 @@ export function unitIn(root: Node<string>, index: number): number {
  * As few units as there are; a middle that differs much is one replacement. Those that would cut a surrogate pair are moved outwards, and
  * those that then touch are one.
  */
-function textReplacements(now: string, wanted: string): Replacement[] {
+export function textReplacements(now: string, wanted: string): Replacement[] {
   const out: Replacement[] = []
   const found = replacements(now.length, wanted.length, (i, j) => now.charCodeAt(i) === wanted.charCodeAt(j))
   for (const { at, removed, from, to } of found) {

@@ -1,0 +1,63 @@
+import { bindMonaco } from 'meldkit/editor/monaco'
+import * as monaco from 'monaco-editor/editor'
+import 'monaco-editor/features/find/register'
+import 'monaco-editor/features/linesOperations/register'
+import type { Driver } from '../support/driver'
+
+declare global {
+  /** The newest editor, for the tests of Monaco alone. */
+  var code: {
+    monaco: typeof monaco
+    bindMonaco: typeof bindMonaco
+    editor: monaco.editor.ICodeEditor
+    model: monaco.editor.ITextModel
+    /** Options for the editors that are created next. */
+    next?: monaco.editor.IEditorOptions
+  }
+}
+
+const commands = [
+  ...['deleteLeft', 'deleteRight', 'tab', 'undo', 'redo'],
+  ...['insertLineAfter', 'deleteLines', 'moveLinesUpAction', 'copyLinesDownAction', 'joinLines'].map(
+    name => `editor.action.${name}`,
+  ),
+]
+
+export const driver: Driver = (parent, source, options) => {
+  const model = monaco.editor.createModel(typeof source === 'string' ? source : 'to be\r\nreplaced')
+  const editor = monaco.editor.create(parent, { model, minimap: { enabled: false }, ...globalThis.code?.next })
+  const binding = typeof source === 'string' ? undefined : bindMonaco(source, editor, options)
+  const range = (anchor: number, head: number) =>
+    monaco.Selection.fromPositions(model.getPositionAt(anchor), model.getPositionAt(head))
+  const insert = (text: string) => editor.trigger('keyboard', 'type', { text })
+  globalThis.code = { monaco, bindMonaco, editor, model }
+  return {
+    text: () => model.getValue(),
+    selection: () => ({
+      anchor: model.getOffsetAt(editor.getSelection()!.getSelectionStart()),
+      head: model.getOffsetAt(editor.getPosition()!),
+    }),
+    select(anchor, head) {
+      editor.focus()
+      editor.setSelection(range(anchor, head))
+      editor.revealPosition(model.getPositionAt(head))
+      editor.render()
+    },
+    insert,
+    fuzz(dice) {
+      const starts = Array.from({ length: 1 + dice.below(3) }, () => dice.below(model.getValueLength() + 1))
+      editor.focus()
+      editor.setSelections(starts.map(at => range(at, at + dice.below(3))))
+      const kind = dice.below(12)
+      if (kind < 5) insert(dice.word())
+      else if (kind < 10) editor.trigger('keyboard', dice.pick(commands), null)
+      else if (kind < 11) model.setValue(`${dice.word()}\r\n${model.getValue()}`)
+      else model.pushEOL(monaco.editor.EndOfLineSequence.CRLF)
+    },
+    unbind: () => binding?.destroy(),
+    destroy() {
+      editor.dispose()
+      model.dispose()
+    },
+  }
+}
