@@ -12,6 +12,13 @@ const store = await open(schema, {
   storage: indexedDbStorage(storeName),
   peers: [broadcastChannel(storeName), webSocket(`ws://${location.host}/sync`)],
 })
+
+// #endregion
+
+// #region notes
+import { bindTextarea } from 'meldkit/editor/textarea'
+
+bindTextarea(store.notes, document.querySelector('textarea') as HTMLTextAreaElement)
 // #endregion
 
 // #region view

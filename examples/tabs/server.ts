@@ -39,6 +39,7 @@ const html = `<!doctype html>
 <title>Meldkit: two tabs and a server</title>
 <form><input autofocus placeholder="A thing to do"></form>
 <ul id="todos"></ul>
+<textarea rows="6" cols="40" placeholder="Shared notes"></textarea>
 <p id="status"></p>
 <script type="module" src="/page.js"></script>
 `

@@ -48,6 +48,8 @@ test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () =
     await shows(first, 'bread', 'milk')
     await shows(second, 'bread', 'milk')
     await expect.poll(() => [...server.store.todos.value].sort(), patience).toEqual(['bread', 'milk'])
+    await first.fill('textarea', 'by noon')
+    await expect.poll(() => second.inputValue('textarea'), patience).toBe('by noon')
 
     // Without the server the tabs go on among themselves.
     const port = Number(new URL(server.url).port)

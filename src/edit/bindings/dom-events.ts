@@ -67,6 +67,7 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
       compose(true)
     },
     compositionend: endSoon,
+    textupdate: updateMenuSoon,
   }
   // An element with an EditContext gets no composition events. An editor may attach one at any time before the focus.
   const followContext = (): void => {

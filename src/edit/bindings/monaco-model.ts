@@ -3,10 +3,9 @@
  */
 
 import type { IDisposable, IRange, editor as monaco } from 'monaco-editor'
-import { textReplacements } from '../../types/sequences/text/text'
 import type { Editable } from '../adapter'
 import { applied, type Changes } from '../changes'
-import { fromReplacements, toReplacements } from './replacements'
+import { fromReplacements, replacementsBetween, toReplacements } from './replacements'
 
 /** A model whose edits are reported. */
 export interface TrackedModel extends IDisposable {
@@ -53,12 +52,7 @@ export function trackModel(
     const before = value
     value = model.getValue()
     version = model.getVersionId()
-    const parts = textReplacements(before, value).map(({ at, removed, from, to }) => ({
-      from: at,
-      to: at + removed,
-      insert: value.slice(from, to),
-    }))
-    onEdit(fromReplacements(parts))
+    onEdit(fromReplacements(replacementsBetween(before, value)))
   }
 
   const listener = model.onDidChangeContent(event => {

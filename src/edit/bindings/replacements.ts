@@ -2,6 +2,7 @@
  * Code editors describe an edit as ranges of the old text, each with its new content.
  */
 
+import { textReplacements } from '../../types/sequences/text/text'
 import { type Changes, oldLength } from '../changes'
 
 /** A range of the old text and its new content. */
@@ -32,4 +33,20 @@ export function toReplacements(changes: Changes): readonly Replacement[] {
     parts.push({ from: last.from, to, insert: last.insert + ('insert' in step ? step.insert : '') })
   }
   return parts
+}
+
+/** Returns the ascending ranges in which two texts differ, counted from `start`. */
+export function replacementsBetween(before: string, after: string, start = 0): readonly Replacement[] {
+  return textReplacements(before, after).flatMap(({ at, removed, from, to }) => {
+    const insert = after.slice(from, to)
+    const [old, lines] = [before.slice(at, at + removed).split('\n'), insert.split('\n')]
+    let end = start + at
+    if (old.length === 1 || old.length !== lines.length) return { from: end, to: end + removed, insert }
+    // The comparison gives up on a passage with many edits. After "replace all" or indenting, its lines still pair up.
+    return old.flatMap((line, i) => {
+      const parts = replacementsBetween(line, lines[i] as string, end)
+      end += line.length + 1
+      return parts
+    })
+  })
 }

@@ -40,7 +40,7 @@ export const scenarios: Record<string, Scenario> = {
     const [letters, digits] = ['abcdefghij'.repeat(25), '0123456789'.repeat(25)]
     await given(room, '|')
     await Promise.all([alice.select(0), bob.select(1)])
-    await Promise.all([alice.type(letters), bob.type(digits)])
+    await Promise.all([alice.typeFast(letters), bob.typeFast(digits)])
     await settled(room, `${letters}|${digits}`)
   },
 

@@ -45,6 +45,10 @@ function cable(url: string, isOnlineAtFirst: boolean) {
           super(address, protocols)
           socket = this
         }
+        // Chromium logs an error for what is sent between the cut and the close event.
+        override send(data: BufferSource) {
+          if (this.readyState === this.OPEN) super.send(data)
+        }
       } as never,
     }),
     setOnline(next: boolean) {

@@ -29,6 +29,19 @@ export async function newUser(browser: Browser, url: string, name: string, error
     select: (anchor: number, head = anchor) =>
       page.evaluate(range => tab.editor.select(...range), [anchor, head] as const),
     type: (text: string) => page.keyboard.type(text),
+    /** Presses ten keys at a time, where `type` waits for the page after each. */
+    async typeFast(text: string) {
+      for (const burst of text.match(/.{1,10}/g) ?? [])
+        await Promise.all(
+          [...burst].flatMap(key => {
+            const event = { key, windowsVirtualKeyCode: key.toUpperCase().charCodeAt(0) }
+            return [
+              devtools.send('Input.dispatchKeyEvent', { ...event, type: 'keyDown', text: key }),
+              devtools.send('Input.dispatchKeyEvent', { ...event, type: 'keyUp' }),
+            ]
+          }),
+        )
+    },
     press: (keys: string) => page.keyboard.press(keys),
     /** Shows a word that the input method has not finished. */
     compose: (text: string) =>
