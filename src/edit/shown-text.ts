@@ -67,10 +67,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       checkChanges(place.label, typed, length)
       catchUp()
       length = lengthAfter(length, typed)
-      const before = drift
-      // It stays so if the change throws.
-      drift = 'lost'
-      if (!isAllowed || before === 'lost') return
+      if (!isAllowed) drift = 'lost'
+      if (drift === 'lost') return
       let changes = trimmed(
         typed.map(step => ('insert' in step ? { ...step, insert: withLineFeeds(step.insert) } : step)),
       )
@@ -80,14 +78,17 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
         return later
       })
       waiting = [lineFeedsFor(typed), ...waiting].map(trimmed).filter(other => other.length > 0)
-      let isExact = true
-      context.change(place.of, (edit: object) => {
-        const readEdited = (): unknown => read(classScope(edit).read())
-        isExact = model.write(editAt(field, edit, path) as TextEdit, trimmed(changes), readEdited)
-        // Listeners may change the text again before `change` returns.
-        base = readEdited()
-      })
-      drift = isExact ? before : 'inexact'
+      try {
+        context.change(place.of, (edit: object) => {
+          const readEdited = (): unknown => read(classScope(edit).read())
+          if (!model.write(editAt(field, edit, path) as TextEdit, trimmed(changes), readEdited)) drift = 'inexact'
+          // Listeners may change the text again before `change` returns.
+          base = readEdited()
+        })
+      } catch (error) {
+        drift = 'lost'
+        throw error
+      }
     },
     pull() {
       catchUp()

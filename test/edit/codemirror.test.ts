@@ -139,6 +139,14 @@ test.each([EditorState.readOnly.of(true), EditorView.editable.of(false)])(
   },
 )
 
+test('the option readOnly locks the editor, and takes back edits of programs', async () => {
+  const { store, view, slot, holds, type } = await editorWith('tea', EditorState.readOnly.of(false))
+  view.dispatch({ effects: slot.reconfigure(codeMirror(store.note, { readOnly: true })) })
+  type(0, 'no')
+  await holds('tea')
+  expect(view.state.readOnly).toBe(true)
+})
+
 test("without the extension, CodeMirror's history works again", async () => {
   const { store, view, slot, holds, type } = await editorWith('tea', history())
   view.dispatch({ effects: slot.reconfigure([]) })

@@ -100,6 +100,16 @@ scenario("the application's own read-only setting holds", async room => {
   expect(await alice.page.evaluate(() => code.editor.getRawOptions().readOnly)).toBe(true)
 })
 
+scenario('the option readOnly locks the editor until the binding ends', async ({ alice: { page } }) => {
+  const isLocked = () => page.evaluate(() => code.editor.getRawOptions().readOnly)
+  await page.evaluate(() => {
+    tab.editor = tab.mount({ readOnly: true })
+  })
+  await eventually(isLocked).toBe(true)
+  await page.evaluate(() => tab.editor.unbind?.())
+  expect(await isLocked()).toBe(false)
+})
+
 scenario('a byte order mark counts as a character', async room => {
   await given(room, '\uFEFFtea')
   await room.alice.page.evaluate(() => void tab.mount())

@@ -132,7 +132,7 @@ export const scenarios: Record<string, Scenario> = {
     await settled(room, 'green hot spot')
   },
 
-  async 'offline, reload, reconnect'(room) {
+  async 'offline, reload, reconnect, undo'(room) {
     const { alice, bob } = room
     await given(room, 'tea')
     await alice.setOnline(false)
@@ -145,6 +145,9 @@ export const scenarios: Record<string, Scenario> = {
     expect(await bob.text()).toBe('teapot')
     await alice.setOnline(true)
     await settled(room, 'greenteapot')
+    await alice.select(0)
+    await alice.press(undo)
+    await settled(room, 'teapot')
   },
 
   async 'carets have names, and vanish with the tab'(room) {
