@@ -21,7 +21,7 @@ const [bob] = change(Steps, merge(Steps, replica(Steps, 'bob'), start), steps =>
   steps.delete(0)
   steps.insert(0, 'wait')
 })
-view(Steps, merge(Steps, alice, bob)) // => ['wait', 'warm the pot', 'add tea', 'pour']
+view(Steps, merge(Steps, alice, bob)) // => ['warm the pot', 'add tea', 'wait', 'pour']
 
 // #endregion
 

@@ -45,7 +45,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [
       ...toContract,
       ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
-      ...['carried', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'looks-same', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
     ],
   },
   'types/versions': {
@@ -60,7 +60,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/reasons',
       'types/shape',
       'types/named-fields',
-      ...['carried', 'record-fields', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'looks-same', 'record-fields', 'view-source'].map(file => `types/${file}`),
       'types/sequences',
       'types/versions',
     ],

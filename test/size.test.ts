@@ -62,16 +62,16 @@ const rows: readonly Row[] = [
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 20_450, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 21_000 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 27_700 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 31_650 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 39_300 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 36_050 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 43_750 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 52_700,
+    budget: 57_150,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 17_150 },
+  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 17_550 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 155_150, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 159_550, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

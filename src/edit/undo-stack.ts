@@ -14,6 +14,7 @@ import { type Direction, noneRestored, noteRestored, restoredAs } from '../repli
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
 import { type AnyCrdt, fieldView, shownState } from '../types/contract'
+import { looksSame } from '../types/looks-same'
 import { partScope } from '../types/product'
 import { classScope } from './field'
 import {
@@ -202,19 +203,5 @@ function isVisible(context: StoreContext, { of, at, type }: LocalField, before: 
       pairs.push(parts.map(part => type.view(part === undefined ? type.bottom : champSingle(key, part)))),
     )
   else pairs.push([fieldView(record, old, at), fieldView(record, now, at)])
-  return !looksSame(pairs)
-}
-
-/** Compares pairs of views, without recursion: a tree can be very deep. */
-function looksSame(pairs: unknown[][]): boolean {
-  const parts = (view: object) =>
-    Symbol.iterator in view ? [...(view as [])] : [view instanceof Date && +view, ...Object.entries(view)]
-  for (const [a, b] of pairs) {
-    if (a === b) continue
-    if (!a || !b || typeof a !== 'object' || typeof b !== 'object') return false
-    const [left, right] = [parts(a), parts(b)]
-    if (left.length !== right.length) return false
-    left.forEach((part, i) => pairs.push([part, right[i]]))
-  }
-  return true
+  return pairs.some(([a, b]) => !looksSame(a, b))
 }

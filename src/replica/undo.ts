@@ -5,9 +5,10 @@
  * when it is wanted, from the states around the change and the state now, so it knows what still stands.
  */
 
-import type { AnyCrdt } from '../types/contract'
+import type { AnyCrdt, Restored, Scope, State } from '../types/contract'
 import { shownState } from '../types/contract'
 import { facetsOf } from '../types/facets'
+import { showsSame } from '../types/looks-same'
 import { type ChangeOptions, changeInScope } from './change'
 import { makeGroup, makeHistory, type UndoGroup, type UndoHistory } from './history'
 import { type Delta, emptyDelta, type Replica } from './replica'
@@ -27,10 +28,11 @@ export interface Undone<T extends AnyCrdt> {
  * Takes the newest group of recorded changes back, as one change.
  *
  * Under concurrency: only what the group did goes, and only as far as it stands. What others wrote stays, also under a key
- * that the group had created; where they have written over it, nothing is undone. What the group removed or replaced comes back
+ * that the group had created; where they have written over it, nothing is undone. Deleted text and list elements come back as
+ * themselves, once every deletion of them is undone. Whatever else the group removed or replaced comes back
  * as a new write, so undoing one removal on two replicas brings a counter's amount back twice. Lattices cannot forget and are left.
  *
- * A group of which nothing stands is dropped and the next one taken. Cost: O(d log n) for a group that touched d keys, plus
+ * If a group has no visible effect, the next one is undone with it. Cost: O(d log n) for a group that touched d keys, plus
  * O(w) for w writers.
  *
  * @param options `now` for the stamp of the change, as in `change`.
@@ -91,7 +93,7 @@ export function redo<T extends AnyCrdt>(
   return cross(type, replica, history, 'redo', options)
 }
 
-/** Takes the newest group of which anything stands from one side, undoes it, and puts the undoing on the other side. */
+/** Undoes the newest groups of one side until the view changes, and puts the undoing on the other side as one group. */
 function cross<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
@@ -103,31 +105,26 @@ function cross<T extends AnyCrdt>(
   const groups = isUndo ? history.undos : history.redos
   const others = isUndo ? history.redos : history.undos
   const facets = facetsOf(type)
-  for (let i = groups.length - 1; i >= 0; i--) {
-    let dots = history.restored
-    const [next, delta] = changeInScope(
-      type,
-      replica,
-      scope => {
-        for (const { before, after } of (groups[i] as UndoGroup<T>).steps.slice().reverse())
-          facets.inverse(scope, shownState(type, before), shownState(type, after), {
-            find: dot => restoredAs(dots, dot),
-            note(from, to, keeps) {
-              dots = noteRestored(dots, from, to, direction, keeps)
-            },
-          })
-      },
-      options,
-    )
-    if (next === replica) continue
-    const left = groups.slice(0, i)
-    const more = [...others, makeGroup<T>([{ before: replica.state, after: next.state }], undefined, undefined)]
-    const after = makeHistory(isUndo ? left : more, isUndo ? more : left, history.groupsMax, dots)
-    return { replica: next, delta, history: after, changed: true }
+  let dots = history.restored
+  const restored: Restored = {
+    find: dot => restoredAs(dots, dot),
+    note(from, to, keeps) {
+      dots = noteRestored(dots, from, to, direction, keeps)
+    },
   }
-  const after =
-    groups.length === 0
-      ? history
-      : makeHistory(isUndo ? [] : others, isUndo ? others : [], history.groupsMax, history.restored)
-  return { replica, delta: emptyDelta(type), history: after, changed: false }
+  if (groups.length === 0) return { replica, delta: emptyDelta(type), history, changed: false }
+  const left = groups.slice()
+  const revert = (scope: Scope<State<T>>): void => {
+    const start = scope.read()
+    do {
+      for (const { before, after } of (left.pop() as UndoGroup<T>).steps.slice().reverse())
+        facets.inverse(scope, shownState(type, before), shownState(type, after), restored)
+    } while (left.length > 0 && showsSame(type, start, scope.read()))
+  }
+  const [next, delta] = changeInScope(type, replica, revert, options)
+  const changed = next !== replica
+  const step = { before: replica.state, after: next.state }
+  const more = changed ? [...others, makeGroup<T>([step], undefined, undefined)] : others
+  const after = makeHistory(isUndo ? left : more, isUndo ? more : left, history.groupsMax, dots)
+  return { replica: next, delta, history: after, changed }
 }

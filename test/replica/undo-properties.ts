@@ -55,9 +55,8 @@ export function walks(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[read
       if (one.kind === 'edit') {
         const [next, delta] = change(type, alice, edit => one.ops.forEach(op => fixture.apply(edit, op)))
         if (next === alice || fixture.undoes?.(plain(fixture, alice), plain(fixture, next)) === false) continue
-        // A counter counted under a key that the same change removes: nothing to see, and nothing to undo.
-        const isSeen = shown(fixture, next) !== shown(fixture, alice)
-        if (!isSeen && !undo(type, next, record(type, undoHistory(type), alice, next)).changed) continue
+        // Undo passes over what cannot be seen, so the stops would not be those of `views`.
+        if (shown(fixture, next) === shown(fixture, alice)) continue
         history = verbs.record(type, history, alice, next)
         alice = next
         bob = merge(type, bob, delta)

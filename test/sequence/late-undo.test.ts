@@ -1,4 +1,4 @@
-// An undo can restore elements behind a tombstone that another replica has already compacted away.
+// An undo can restore elements whose deletion another replica has already compacted.
 
 import {
   type AnyCrdt,

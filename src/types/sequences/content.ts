@@ -3,10 +3,12 @@
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
+import type { VersionVector } from '../../core/clock/version-vector'
 import type { Reader, Writer } from '../../core/codec/format'
 import { packer } from '../../core/codec/pack'
 import { type Gap, type Seen, touchesOnlyNamed } from '../contract'
 import type { Editor } from './editor'
+import type { Revivals } from './revival'
 import type { Content, Span } from './span'
 import type { Patch, Pending, SequenceState } from './state'
 
@@ -77,6 +79,7 @@ interface PatchSteps<C extends Content> {
     seenByA: Seen,
     seenByB: Seen,
   ): void
+  joinRevivedChildren(a: Revivals<C>, b: Revivals<C>, floor: VersionVector, seenByA: Seen, seenByB: Seen): Revivals<C>
   joinedFresh(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C>
   joinedAbsent(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C> | null
   patchPlaced(editor: Editor<C>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean

@@ -13,6 +13,7 @@ import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
+import { partOfRevival, type Revival } from './revival'
 import { nextStart } from './run-index'
 import { pieceOf } from './since'
 import { type Content, partOf } from './span'
@@ -20,7 +21,7 @@ import { emptyTree, spanAt } from './span-tree'
 import { makePending, makeState, noWriterLog, type Piece, type SequenceState, type WriterLog } from './state'
 import { eachPart } from './tombstones'
 
-/** Where the next part begins: in the log of a writer, and behind all of them in a pending piece. */
+/** Where the next part begins: in the log of a writer, and behind all of them in a pending piece, then in a revival. */
 interface Place {
   readonly writerLog: number
   readonly counter: number
@@ -41,8 +42,14 @@ export const listCutting: Cutting = /* @__PURE__ */ cutting(1)
 function cutting(each: number): Cutting {
   return {
     size(state) {
-      const { root, pending } = state as SequenceState
-      return each * pending.pieces.reduce((sum, { length }) => sum + length, root.visible)
+      const { root, pending, revivals } = state as SequenceState
+      return (
+        each *
+        [...pending.pieces, ...revivals.filter(({ content }) => content)].reduce(
+          (sum, { length }) => sum + length,
+          root.visible,
+        )
+      )
     },
     isTangled(state) {
       const { root, writerLogs } = state as SequenceState
@@ -59,7 +66,7 @@ function nextPart<C extends Content>(
   from: Place,
   most: number,
 ): readonly [part: SequenceState<C>, next: Place | undefined] {
-  const { writerLogs, pending, floor } = state
+  const { writerLogs, pending, floor, revivals } = state
   const taken: Taken<C> = { pieces: [], ids: [], values: [], lost: emptyContext() }
   const editor = edit(state, null)
   let { writerLog, counter, piece, offset } = from
@@ -79,11 +86,15 @@ function nextPart<C extends Content>(
     counter = isEnd ? 1 : to + 1
     if (isEnd) writerLog++
   }
-  while (left > 0 && piece < pending.pieces.length) {
-    const of = pending.pieces[piece] as Piece<C>
-    const end = Math.min(of.length, offset + left)
-    taken.pieces.push(partOfPiece(of, offset, end))
-    left -= end - offset
+  const loose = [...pending.pieces, ...revivals]
+  const revived: Revival<C>[] = []
+  while (left > 0 && piece < loose.length) {
+    const of = loose[piece] as Piece<C> | Revival<C>
+    const isEmpty = 'revocations' in of && of.content === null
+    const end = isEmpty ? of.length : Math.min(of.length, offset + left)
+    if ('revocations' in of) revived.push(partOfRevival(of, of.counter + offset, of.counter + end - 1))
+    else taken.pieces.push(partOfPiece(of, offset, end))
+    left -= isEmpty ? 1 : end - offset
     offset = end === of.length ? 0 : end
     if (offset === 0) piece++
   }
@@ -93,9 +104,9 @@ function nextPart<C extends Content>(
   // What little else there is comes with the first part.
   const [gone, dropped, known] = from === start ? [pending.lost, pending.dropped, floor] : [nothing, nothing, nothing]
   const parts = makePending<C>(null, pieces, null, joinContexts(lost, gone), dropped, [])
-  const isLast = writerLog === writerLogs.ids.length && piece === pending.pieces.length
+  const isLast = writerLog === writerLogs.ids.length && piece === loose.length
   return [
-    settled(makeState(emptyTree<C>(), { ids, values }, parts, known), null),
+    settled(makeState(emptyTree<C>(), { ids, values }, parts, known, revived), null),
     isLast ? undefined : { writerLog, counter, piece, offset },
   ]
 }

@@ -5,7 +5,10 @@
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
  * replaced when it grows; the others stand in a log that versions share.
  */
+import { memoByIdentity } from '../../core/base/memo'
+import { type CausalContext, contextOfDots, runReaching } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
+import { everyReplica, getOf } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logFindLast, logFrom, logGet, logItems, logPush } from '../../core/collections/log'
 
 /**
@@ -90,6 +93,25 @@ export function* deletionsOf(log: DeleteLog): IterableIterator<Deletion> {
   yield* logItems(log.closed)
   if (log.last !== null) yield log.last
 }
+
+/** The deletions of a log, ascending, without the full chunks that delete nothing between the ends of some elements. */
+export function* deletionsNear({ closed, last }: DeleteLog, elements: CausalContext): IterableIterator<Deletion> {
+  let passed = 0
+  for (const chunk of closed.full) {
+    passed += chunk.length
+    const isApart = everyReplica(elements, (wanted, id) => {
+      const runs = getOf(deletedBy(chunk), id) ?? []
+      return (runs[runReaching(runs, wanted[0] as number)] ?? Infinity) > (wanted.at(-1) as number)
+    })
+    if (!isApart) yield* chunk
+  }
+  yield* logItems(closed, passed)
+  if (last !== null) yield last
+}
+
+const deletedBy = /* @__PURE__ */ memoByIdentity((chunk: readonly Deletion[]) =>
+  contextOfDots(chunk.map(({ id, from, length }) => ({ id, counter: from, to: from + length - 1 }))),
+)
 
 /** The lowest dot of a log, 0 if it has none. */
 export function firstDot({ closed, last }: DeleteLog): number {

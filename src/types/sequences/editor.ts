@@ -97,7 +97,7 @@ export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   // Nodes that were changed in place keep their root: such a state is made anew all the same.
   if (path.root === start.root && writerLogs === start.writerLogs && pending === start.pending && floor === start.floor)
     return start
-  return settledState(path.root, writerLogs, pending, floor)
+  return settledState(path.root, writerLogs, pending, floor, start.revivals)
 }
 
 /** Makes the log of a writer the current one. */
@@ -278,7 +278,7 @@ export function deleteAt<C extends Content>(
 }
 
 /** Deletes `length` elements that show from the one at which the path points on, all in its span, by one dot. */
-export function deleteDots<C extends Content>(
+function deleteDots<C extends Content>(
   editor: Editor<C>,
   by: ReplicaId,
   counter: number,

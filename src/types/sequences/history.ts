@@ -19,6 +19,7 @@ import { edit, finish } from './editor'
 import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
 import { eachRange } from './pending'
+import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
 import { makePending, makeState, noWriterLog, type Piece, type SequenceState } from './state'
@@ -98,7 +99,7 @@ export function sequenceAt<C extends Content>(
   const own = mapReplicas(left, writerLog =>
     writerLog.runs.length === 0 && writerLog.deletes === noWriterLog().deletes ? undefined : writerLog,
   )
-  return makeState(root, own, rest, floor)
+  return withRevivals(makeState(root, own, rest, floor), revivalsAt(state, seen))
 }
 
 function dotsOfTree(spans: readonly Span<unknown>[]): CausalContext {
@@ -118,5 +119,5 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   if (countReplicas(deleted) === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  return finish(editor)
+  return reviveAboveFloor(state, finish(editor))
 }

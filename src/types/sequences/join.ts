@@ -2,7 +2,7 @@
  * The join of two sequences: what either side has is there, what either side has deleted does not show.
  *
  * Most often one side is a delta of pending parts, which are placed one by one. Two trees are walked side by side, and what
- * only the second has is placed in the first. A deletion is final, so elements need no causal join; only what a compaction
+ * only the second has is placed in the first. Facts are only added, so elements need no causal join; only what a compaction
  * has dropped is known by its absence.
  */
 import {
@@ -31,6 +31,8 @@ import { dropElements, hasParentIn } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
 import { partOfPiece, placePiece, seekPlace } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
+import { joinRevivals } from './revival'
+import { differingElements, revive, withRevivals } from './revive'
 import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
 import { isEmptyTree, treeOf } from './span-tree'
@@ -40,6 +42,32 @@ import { adopter, type PairVisitor, walkPair } from './walk'
 
 /** The join; `a` itself when `b` adds nothing. `rules` say what is joined within elements, if anything is. */
 export function joinSequences<C extends Content>(
+  a: SequenceState<C>,
+  b: SequenceState<C>,
+  seenByA: Seen,
+  seenByB: Seen,
+  owner: object | null,
+  rules: ElementRules<C> | null,
+): SequenceState<C> {
+  if (a.revivals.length + b.revivals.length === 0) return joinElements(a, b, seenByA, seenByB, owner, rules)
+  if (isWithin(seenByB, seenByA)) return a
+  // The trees are compared afterwards, so the first must stay as it is.
+  const joined = joinElements(a, b, seenByA, seenByB, isEmptyTree(a.root) ? owner : null, rules)
+  if (joined === b && a !== b) return b
+  const { floor, writerLogs, pending } = joined
+  const ours = floor === a.floor ? a.revivals : joinRevivals([], a.revivals, floor)
+  const revivals =
+    rules?.joinRevivedChildren(ours, b.revivals, floor, seenByA, seenByB) ??
+    (ours === b.revivals ? ours : joinRevivals(ours, b.revivals, floor))
+  const isWide = floor !== a.floor || (rules !== null && mayLose(seenByB, seenByA))
+  const changed = revivals === a.revivals ? [] : isWide ? revivals : b.revivals
+  const next = revive(joined, revivals, joinContexts(differingElements(joined, a), dotsOfPieces(changed)))
+  const isSame = next.revivals === a.revivals && writerLogs === a.writerLogs && pending === a.pending
+  return isSame && countReplicas(differingElements(next, a)) === 0 ? a : next
+}
+
+/** The join as if no deletion had been revoked. */
+function joinElements<C extends Content>(
   a: SequenceState<C>,
   b: SequenceState<C>,
   seenByA: Seen,
@@ -85,7 +113,7 @@ export function settled<C extends Content>(parts: SequenceState<C>, rules: Eleme
   const editor = edit<C>(emptyState(), null)
   editor.floor = parts.floor
   joinParts(editor, parts, emptyContext(), emptyContext(), rules)
-  return finish(editor)
+  return withRevivals(finish(editor), parts.revivals)
 }
 
 /** Whether a side has seen all that the other one has, so that the other adds nothing; an empty context says nothing. */

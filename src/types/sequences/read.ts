@@ -22,6 +22,7 @@ import { edit, finish } from './editor'
 import { joinParts } from './join'
 import { continuesPiece } from './pending'
 import { readTree } from './read-tree'
+import { readRevivals } from './revival-codec'
 import { left, right, rootRun, runLengthMax } from './run'
 import type { Content } from './span'
 import { emptyTree } from './span-tree'
@@ -46,18 +47,22 @@ export function readSequence<C extends Content>(
   kind: ContentKind<C>,
   readPatch: (reader: Reader) => unknown,
 ): SequenceState<C> {
-  const state = reader.tuple(() => readParts(reader, kind, readPatch))
+  const state = reader.tuple(() => {
+    const flags = reader.uint()
+    if (flags > 255) reader.refuse('flags of the parts of a sequence', flags)
+    const rest = readParts(reader, flags % parts.revivals, kind, readPatch)
+    return flags < parts.revivals ? rest : readRevivals(reader, rest, kind)
+  })
   noteGone(state, (id, from, to) => reader.gone(id, from, to))
   return state
 }
 
 function readParts<C extends Content>(
   reader: Reader,
+  flags: number,
   kind: ContentKind<C>,
   readPatch: (reader: Reader) => unknown,
 ): SequenceState<C> {
-  const flags = reader.uint()
-  if (flags > 127) reader.refuse('flags of the parts of a sequence', flags)
   if (flags === 0) return emptyState()
   const has = (part: keyof typeof parts): boolean => (flags & parts[part]) !== 0
   const floor = has('floor') ? readFloor(reader) : emptyReplicaMap<number>()

@@ -17,6 +17,8 @@ import type { ContentKind, ElementRules } from './content'
 import { remembersAll, sequenceAt, sequenceWithoutHistory } from './history'
 import { joinSequences } from './join'
 import { readSequence } from './read'
+import { ending, holderOf, lastOf } from './revival'
+import { revivalDelta, withRevivals } from './revive'
 import { sequenceSince } from './since'
 import type { Content } from './span'
 import { eachSpan, emptyTree } from './span-tree'
@@ -85,8 +87,10 @@ function clearSequence<C extends Content>(state: SequenceState<C>, rules: Elemen
     const removal = rules === null || hasSeen(shown, id, counter) ? rules?.nothing : rules.clear(delta)
     if (removal !== rules?.nothing) patches.push({ id, counter, delta: removal })
   }
-  if (countReplicas(shown) === 0 && patches.length === 0) return emptyState()
+  const endings = state.revivals.filter(holderOf).map(revival => ending(revival, revival.counter, lastOf(revival)))
+  if (countReplicas(shown) === 0 && patches.length === 0) return revivalDelta(endings)
   const nothing = emptyReplicaMap<never>()
   const gone = patches.length === 0 ? null : shown
-  return makeState<C>(emptyTree(), nothing, makePending<C>(null, [], gone, shown, nothing, patches), nothing)
+  const pending = makePending<C>(null, [], gone, shown, nothing, patches)
+  return withRevivals(makeState<C>(emptyTree(), nothing, pending, nothing), endings)
 }

@@ -9,6 +9,7 @@ import {
   contextLeq,
   eachDotRange,
   emptyContext,
+  hasSeen,
   joinContexts,
   rangeContext,
   subtractContexts,
@@ -25,6 +26,7 @@ import { edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
 import { eachRange } from './pending'
+import { eachStretchOf, lastOf, partOfRevival, type Revival, type Revivals, revivalAt, revocationIn } from './revival'
 import { type Run, right, rootRun } from './run'
 import { type Content, partOf, type Span } from './span'
 import { emptyTree, spanAt } from './span-tree'
@@ -113,7 +115,8 @@ export function sequenceSince<C extends Content>(
     eachRange(within(claimed, piece.id, piece.counter, piece.counter + piece.length - 1), (low, high) =>
       pieces.push(partOfPiece(piece, low - piece.counter, high - piece.counter + 1)),
     )
-  const patches = children?.finish() ?? []
+  const patches =
+    children?.finish().filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch)) ?? []
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
   lost = joinContexts(lost, unknownLost)
   // What waits for its parent at the reader is not in its tree.
@@ -142,7 +145,37 @@ export function sequenceSince<C extends Content>(
   const floor = isRaised ? newer.floor : emptyReplicaMap<number>()
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
-  return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor), rules)
+  return settled(
+    makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivalsSince(newer, older, gap, rules)),
+    rules,
+  )
+}
+
+/** The revivals that say something new to a reader, with what it lacks of their children. */
+function revivalsSince<C extends Content>(
+  { revivals }: SequenceState<C>,
+  older: SequenceState<C>,
+  gap: Gap,
+  rules: ElementRules<C> | null,
+): Revivals<C> {
+  const lacking: Revival<C>[] = []
+  for (const revival of revivals === older.revivals && !gap.resend ? [] : revivals)
+    eachStretchOf(older.revivals, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
+      if (known === revival && !gap.resend) return
+      const revocations = revival.revocations.flatMap(ours => {
+        const theirs = revocationIn(known, ours)
+        // A reader who has ended a revocation, or replaced it, takes nothing for its child.
+        const isOver = theirs?.isEnded ?? hasSeen(gap.seenByOlder, ours.id, ours.counter)
+        const delta = ours.child && !isOver ? rules?.since(ours.child, 0, theirs?.child ?? null, 0, gap) : undefined
+        const isNews =
+          !theirs || hasSeen(gap.claimed, ours.id, ours.counter) || (ours.isEnded && (gap.resend || !theirs.isEnded))
+        const child = ours.child && rules?.holding(delta === undefined ? rules.nothing : delta)
+        return isNews || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
+      })
+      if (revocations.length > 0 || (revival.isLost && (gap.resend || !known?.isLost)))
+        lacking.push({ ...partOfRevival(revival, from, to), revocations })
+    })
+  return lacking
 }
 
 /** Those of some removed elements that the reader still holds, or may come to hold; `isBare` leaves out its bare tombstones. */

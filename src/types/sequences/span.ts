@@ -68,3 +68,8 @@ export function joined<C extends Content>(span: Span<C>, next: Span<C>): Span<C>
 export function appended<C extends Content>(content: C, more: C): C {
   return (typeof content === 'string' ? content + (more as string) : [...content, ...(more as readonly unknown[])]) as C
 }
+
+/** Several contents, at least one, as one. */
+export function concatenated<C extends Content>(contents: readonly C[]): C {
+  return (typeof contents[0] === 'string' ? contents.join('') : contents.flat(1)) as Content as C
+}

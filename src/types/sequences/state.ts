@@ -24,6 +24,7 @@ import {
 } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
+import type { Revivals } from './revival'
 import { makeRun, type Run, rootRun, type Side } from './run'
 import { addRun, countRuns, emptyRunIndex, type RunIndex } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
@@ -78,7 +79,11 @@ export interface SequenceState<C extends Content = Content> {
   readonly pending: Pending<C>
   /** Deletions up to these dots are not told one by one any more, and what they deleted is dropped. */
   readonly floor: VersionVector
+  /** Which deletions were undone, for placed and other elements alike. */
+  readonly revivals: Revivals<C>
 }
+
+const noRevivals: Revivals<never> = []
 
 class StateRecord<C extends Content> implements SequenceState<C> {
   constructor(
@@ -86,6 +91,7 @@ class StateRecord<C extends Content> implements SequenceState<C> {
     readonly writerLogs: ReplicaMap<WriterLog>,
     readonly pending: Pending<C>,
     readonly floor: VersionVector,
+    readonly revivals: Revivals<C>,
   ) {}
 }
 
@@ -140,8 +146,9 @@ export function makeState<C extends Content>(
   writerLogs: ReplicaMap<WriterLog>,
   pending: Pending<C>,
   floor: VersionVector,
+  revivals: Revivals<C> = noRevivals,
 ): SequenceState<C> {
-  return new StateRecord(root, writerLogs, pending, floor)
+  return new StateRecord(root, writerLogs, pending, floor, revivals)
 }
 
 /** Makes a piece; all are made here. */
@@ -184,10 +191,11 @@ export function settledState<C extends Content>(
   writerLogs: ReplicaMap<WriterLog>,
   pending: Pending<C>,
   floor: VersionVector,
+  revivals: Revivals<C>,
 ): SequenceState<C> {
   const isEmpty =
     root === emptyTree() && countReplicas(writerLogs) === 0 && pending === nothingPending && floor.ids.length === 0
-  return isEmpty ? bottom : makeState(root, writerLogs, pending, floor)
+  return isEmpty && revivals.length === 0 ? bottom : makeState(root, writerLogs, pending, floor, revivals)
 }
 
 /** Whether the second of two states has something that the first has not, as far as a look at their sizes tells. */

@@ -37,7 +37,7 @@ export function markRangeDeleted<C extends Content>(
     length => {
       const span = spanAt(path)
       if (span.isLive) markDeleted(path, path.within, length, keeps)
-      else if (span.content !== null && !keeps) empty(path, path.within, length)
+      else if (span.content !== null && !keeps) replacePart(path, length, false, null)
     },
     (first, last) => noteGone(editor, id, first, last, keeps),
   )
@@ -52,8 +52,8 @@ export function eachPart<C extends Content>(
   id: ReplicaId,
   from: number,
   to: number,
-  placed: (length: number) => void,
-  absent: (from: number, to: number) => void,
+  placed: (length: number, counter: number) => void,
+  absent?: (from: number, to: number) => void,
 ): void {
   const { path } = editor
   for (let counter = from; counter <= to; ) {
@@ -61,13 +61,13 @@ export function eachPart<C extends Content>(
     const run = findRun(runs, counter)
     if (run === undefined || !seekElement(path, run, counter - run.start)) {
       const next = Math.min(to + 1, nextStart(runs, counter))
-      absent(counter, next - 1)
+      absent?.(counter, next - 1)
       counter = next
       continue
     }
     const length = Math.min(to - counter + 1, spanAt(path).length - path.within)
+    placed(length, counter)
     counter += length
-    placed(length)
   }
 }
 
@@ -76,23 +76,30 @@ export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: Causa
   eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
 }
 
-/** Drops what tombstones hold. */
-function empty<C extends Content>(path: Path<C>, from: number, length: number): void {
+/** Sets whether elements of one span show and what they hold, from the one at the path on. */
+export function replacePart<C extends Content>(
+  path: Path<C>,
+  length: number,
+  isLive: boolean,
+  content: C | null,
+): void {
+  const from = path.within
   const span = spanAt(path)
   const at = path.at[path.depth] as number
-  let bare = makeSpan<C>(span.run, span.offset + from, length, false, null)
+  let part = makeSpan<C>(span.run, span.offset + from, length, isLive, content)
   const before = from > 0 ? partOf(span, 0, from) : null
   const after = from + length < span.length ? partOf(span, from + length, span.length) : null
   const previous = before === null ? spanBefore(path) : undefined
   const next = after === null ? spanAfter(path) : undefined
-  const joinsPrevious = previous !== undefined && continues(previous, bare)
-  const joinsNext = next !== undefined && continues(bare, next)
-  if (joinsPrevious) bare = joined(previous, bare)
-  if (joinsNext) bare = joined(bare, next)
+  const joinsPrevious = previous !== undefined && continues(previous, part)
+  if (joinsPrevious) part = joined(previous, part)
+  const joinsNext = next !== undefined && continues(part, next)
+  if (joinsNext) part = joined(part, next)
   const start = joinsPrevious ? at - 1 : at
   const drop = 1 + (joinsPrevious ? 1 : 0) + (joinsNext ? 1 : 0)
-  if (before === null) splice(path, start, drop, bare, after, null, 0)
-  else splice(path, start, drop, before, bare, after, 0)
+  const gained = length * (Number(isLive) - Number(span.isLive))
+  if (before === null) splice(path, start, drop, part, after, null, gained)
+  else splice(path, start, drop, before, part, after, gained)
 }
 
 function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {

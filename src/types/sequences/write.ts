@@ -15,6 +15,8 @@ import { writeReplicaMap } from '../../core/codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { writeDeletions } from './deletion-columns'
+import { writeRevivals } from './revival-codec'
+import { withoutRevivedContent } from './revive'
 import { type Run, right, rootRun } from './run'
 import type { Content } from './span'
 import { isEmptyTree } from './span-tree'
@@ -22,7 +24,16 @@ import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 import { dotsOfPieces } from './tombstones'
 
 /** Which parts follow. */
-export const parts = { floor: 1, tree: 2, deletions: 4, pieces: 8, lost: 16, dropped: 32, patches: 64 } as const
+export const parts = {
+  floor: 1,
+  tree: 2,
+  deletions: 4,
+  pieces: 8,
+  lost: 16,
+  dropped: 32,
+  patches: 64,
+  revivals: 128,
+} as const
 /** How a piece hangs: behind the dot before it, on the root, left or right of a parent that is told; 4 more without content. */
 export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
@@ -33,7 +44,7 @@ export function writeSequence<C extends Content>(
   kind: ContentKind<C>,
   writePatch: (writer: Writer, delta: unknown) => void,
 ): void {
-  const { root, writerLogs, pending, floor } = state
+  const { root, writerLogs, pending, floor, revivals } = state
   const { pieces, lost, dropped, patches } = pending
   // All writers are gone through here anyway.
   const deleters =
@@ -49,10 +60,11 @@ export function writeSequence<C extends Content>(
       (pieces.length > 0 ? parts.pieces : 0) +
       (lost.ids.length > 0 ? parts.lost : 0) +
       (dropped.ids.length > 0 ? parts.dropped : 0) +
-      (patches.length > 0 ? parts.patches : 0),
+      (patches.length > 0 ? parts.patches : 0) +
+      (revivals.length > 0 ? parts.revivals : 0),
   )
   if (floor.ids.length > 0) writeReplicaMap(writer, floor, counter => writer.uint(counter))
-  const lengths = isEmptyTree(root) ? noLengths : writeTree(writer, state, kind)
+  const lengths = isEmptyTree(root) ? noLengths : writeTree(writer, withoutRevivedContent(state), kind)
   if (deletersCount > 0) {
     // Not as a list of ids, by which `removal-writer.ts` knows what adds elements.
     writer.beginList(deletersCount)
@@ -83,6 +95,7 @@ export function writeSequence<C extends Content>(
         writePatch(writer, delta)
       }),
     )
+  if (revivals.length > 0) writeRevivals(writer, revivals, kind)
   writer.end()
   // What is placed has been seen, and what is placed is not gone.
   const only =

@@ -7,6 +7,8 @@ import type { Dot } from '../../../core/clock/dot'
 import { emptyReplicaMap, getOf } from '../../../core/clock/replica-map'
 import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
 import { deleteAt, edit, finish, insertAt } from '../editor'
+import { holderOf, revivalAt } from '../revival'
+import { revivalDelta } from '../revive'
 import { findRun } from '../run-index'
 import { spanLengthMax } from '../span'
 import { emptyTree, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
@@ -81,23 +83,32 @@ export function isShown(state: ListState, dot: Dot): boolean {
   return pathTo(state, dot) !== undefined
 }
 
-/** The scope of the child under a dot. One that does not show holds nothing, and what is written to it is lost. */
+/** The scope of the child under a dot. A deleted one that no undo has revived holds nothing, and what is written to it is lost. */
 export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
-  return scopeAt(scope, { id, counter, bottom: bottom as unknown }, heldAt, patchAt)
+  return scopeAt(scope, { id, counter, bottom: bottom as unknown, scope }, heldAt, patchAt)
 }
 
 interface ElementPlace extends Dot {
   readonly bottom: unknown
+  readonly scope: Scope<ListState>
 }
 
-function heldAt(state: ListState, at: ElementPlace): unknown {
+/** What an element holds. */
+export function heldAt(state: ListState, at: Omit<ElementPlace, 'scope'>): unknown {
+  const revived = holderOf(revivalAt(state.revivals, at))?.child
+  if (revived) return revived[0]
   const path = pathTo(state, at)
   return path === undefined ? at.bottom : (spanAt(path).content as Items)[path.within]
 }
 
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
 
-function patchAt(delta: unknown, { id, counter }: ElementPlace): ListState {
+function patchAt(delta: unknown, { id, counter, scope }: ElementPlace): ListState {
+  const holder = holderOf(revivalAt(scope.peek().revivals, { id, counter }))
+  if (holder !== undefined) {
+    const revocations = [{ ...holder, child: [delta] }]
+    return revivalDelta([{ id, counter, length: 1, revocations, isLost: false, content: null }])
+  }
   const pending = makePending<Items>(null, [], nothing, nothing, nothing, [{ id, counter, delta }])
   return makeState(emptyTree<Items>(), nothing, pending, nothing)
 }

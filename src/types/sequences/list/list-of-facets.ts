@@ -3,10 +3,12 @@
  */
 import type { Dot } from '../../../core/clock/dot'
 import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../../contract'
-import { copyState, hasRemovable } from '../../record-fields'
-import { restoreSequence } from '../sequence-facets'
+import { showsSame } from '../../looks-same'
+import { attempt, copyState, hasRemovable } from '../../record-fields'
+import { holderOf, revivalAt, revocationIn } from '../revival'
 import { eachSpan, type Node } from '../span-tree'
-import { elementScope, isShown, type ListState } from './list-edit'
+import { restoreSequence } from '../undo'
+import { elementScope, heldAt, isShown, type ListState } from './list-edit'
 import { reconcileChildren } from './list-reconcile'
 import { heldAtIndex, type Items } from './list-view'
 
@@ -26,15 +28,26 @@ export function listOfFacets(
         find: dot => restored.find(dot),
         note: (from, to) => restored.note(from, to, true),
       }
+      const held = (state: ListState, dot: Dot): unknown => heldAt(state, { ...dot, bottom: child.bottom as unknown })
+      // An undo has written the child anew as the change left it. If it was another writer's, `restored` does not know the dots.
+      const isRewritten = (dot: Dot, now: Dot): boolean => {
+        const holder = holderOf(revivalAt(scope.peek().revivals, now))
+        if (!holder || revocationIn(revivalAt(after.revivals, dot), holder)) return false
+        return showsSame(child, at(now).read(), held(after, dot))
+      }
       restoreSequence(scope, before, after, restored, {
         blank: length => Array.from({ length }, () => child.bottom as unknown),
-        edited(dot, old, now) {
-          if (isShown(scope.peek(), dot)) facets.inverse(at(dot), old, now, inside)
+        edited(dot, now) {
+          if (now === undefined || !isShown(scope.peek(), now)) return
+          const old = held(before, dot)
+          facets.inverse(at(now), old, held(after, dot), inside)
+          if (isRewritten(dot, now)) attempt(() => facets.reconcile(at(now), child.view(old), () => undefined))
         },
         inserted(dot, now) {
+          if (!isShown(after, dot) || !isShown(scope.peek(), now) || isRewritten(dot, now)) return false
           // What others have written into it stays, and then so does the element.
-          facets.inverse(at(dot), child.bottom, now, inside)
-          return hasRemovable(child, at(dot).peek())
+          facets.inverse(at(now), child.bottom, held(after, dot), inside)
+          return hasRemovable(child, at(now).peek())
         },
         brought: (dot, old) => copyState(at(dot), child, old, facetsOf, inside),
       })

@@ -19,6 +19,7 @@ import {
   patchPlaced,
   replaceContent,
 } from './list-patches'
+import { joinRevivedChildren } from './list-revivals'
 import { type Items, viewOfChildren } from './list-view'
 
 /** The mutators of a list of replicated children. */
@@ -127,6 +128,7 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
   const { withoutHistory } = child
   return {
     joinEdits,
+    joinRevivedChildren,
     joinPendingPatches,
     joinedFresh,
     joinedAbsent,

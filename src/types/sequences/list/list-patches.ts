@@ -14,11 +14,13 @@ import { type ElementRules, mayLose, type PatchCollector } from '../content'
 import { type Editor, edit, finish, flush, isFound, runsOf } from '../editor'
 import { isPlaced } from '../integrate'
 import { indexPendingDeletes, withPending } from '../pending'
+import { revive } from '../revive'
 import { findRun } from '../run-index'
 import { type Content, makeSpan, type Span } from '../span'
 import { eachSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
 import { goneOf, type Patch, type Pending, type SequenceState } from '../state'
 import { dotsOfPieces } from '../tombstones'
+import { mapChildren } from './list-revivals'
 
 /** The patch of an element among patches that ascend. */
 function patchOf(patches: readonly Patch[], id: ReplicaId, counter: number): Patch | undefined {
@@ -180,7 +182,8 @@ export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<
     const length = Math.min(span.length - from, now.length - at)
     const old = now.content as readonly unknown[]
     const fresh = (span.content as readonly unknown[]).slice(from, from + length)
-    putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
+    // A raised floor makes tombstones of revived elements, until they are decided again.
+    if (now.isLive) putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
     from += length
   }
 }
@@ -194,10 +197,9 @@ export function mapElements<C extends Content>(state: SequenceState<C>, change: 
     const next = change(content)
     if (next !== content) changed.push(makeSpan(run, offset, length, isLive, next))
   })
-  if (changed.length === 0) return state
   const editor = edit(state, null)
   for (const span of changed) replaceContent(editor, span)
-  return finish(editor)
+  return revive(finish(editor), mapChildren(state.revivals, change))
 }
 
 /** Puts other content into the span at the path. */

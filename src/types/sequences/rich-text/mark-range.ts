@@ -7,10 +7,9 @@
  */
 import type { Dot } from '../../../core/clock/dot'
 import { getOf } from '../../../core/clock/replica-map'
-import type { DotEntry } from '../../dot-fun'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
-import { nextSpan, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
 
@@ -53,26 +52,11 @@ export function locate(state: TextState, { id, counter }: Dot): Located | undefi
   return { run, offset: counter - run.start }
 }
 
-/** Whether an operation covers an element. O(log n). */
-export function covers(state: TextState, { value }: DotEntry<MarkOp>, element: Located): boolean {
-  const { start, end } = value as MarkOp
-  const from = start && order(state, start, element)
-  const to = end && order(state, end, element)
-  return from !== undefined && to !== undefined && (from === null || from < 0) && (to === null || to > 0)
-}
-
 /** Whether the range of one operation lies within that of another; not where anchors are missing. O(log n). */
 export function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): boolean {
   const from = compareAnchors(state, outer.start, inner.start, -1)
   const to = compareAnchors(state, inner.end, outer.end, 1)
   return from !== undefined && to !== undefined && from <= 0 && to <= 0
-}
-
-/** Negative when an anchor stands before an element; undefined when its own is not placed. */
-function order(state: TextState, anchor: Anchor, element: Located): number | undefined {
-  const at = locate(state, anchor)
-  if (at === undefined) return undefined
-  return comparePositions(at.run, at.offset, element.run, element.offset) || (anchor.isAfter ? 1 : -1)
 }
 
 /** Null is the edge of the text that `edge` says: -1 its start, 1 its end. */
@@ -81,14 +65,4 @@ function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, ed
   if (x === undefined || y === undefined) return undefined
   if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
   return comparePositions(x.run, x.offset, y.run, y.offset) || Number(a?.isAfter) - Number(b?.isAfter)
-}
-
-/** The element behind the one at an index, tombstones included. O(log n). */
-export function elementBehind(state: TextState, index: number): Dot | undefined {
-  const path = pathIn(state.root, null)
-  seekIndex(path, index)
-  const { run, offset, length } = spanAt(path)
-  if (path.within < length - 1) return { id: run.id, counter: run.start + offset + path.within + 1 }
-  const next = nextSpan(path)
-  return next && { id: next.run.id, counter: next.run.start + next.offset }
 }

@@ -50,7 +50,7 @@ export function indexMarks(state: MarkState): MarkIndex {
 }
 
 /** The anchors at elements `from … to` of a writer, ascending. O(log m) and what is found. */
-export function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
+function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
   const refs = anchors.get(id)
   if (refs === undefined || (refs[refs.length - 1] as AnchorRef).counter < from) return none
   const first = countLeading(refs, ref => ref.counter < from)

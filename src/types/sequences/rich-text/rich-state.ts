@@ -53,8 +53,8 @@ export function textScope(scope: Scope<RichTextState>, { marks }: RichKind): Sco
 }
 
 /** Writes an operation, and gives its entry. O(log m). */
-export function writeOp(scope: Scope<RichTextState>, op: MarkOp): DotEntry<MarkOp> {
-  const entry = dotEntry(scope.writer, scope.take(), scope.stamp, op)
+export function writeOp(scope: Scope<RichTextState>, op: MarkOp, stamp: number = scope.stamp): DotEntry<MarkOp> {
+  const entry = dotEntry(scope.writer, scope.take(), stamp, op)
   scope.emit([emptyState(), champSingle(dotText(entry), [entry])])
   return entry
 }

@@ -127,8 +127,7 @@ export function richType<Rules extends MarkRules>(
     cutting: richCutting,
     facets: {
       reconcile: (scope, next) => reconcileRich(scope, next, withNamesOf(kind, scope.read()), view),
-      inverse: (scope, before, after, restored) =>
-        inverseRich(scope, before, after, restored, withNamesOf(kind, before, scope.read())),
+      inverse: (scope, before, after, restored) => inverseRich(scope, before, after, restored, kind),
       why: state => whyRich(state, kind),
       part: (state, step) => (step === 'text' ? [plain, state[0]] : undefined),
     },

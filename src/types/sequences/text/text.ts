@@ -11,10 +11,11 @@ import { textContent } from '../content'
 import { textCutting } from '../cut'
 import { deleteAt, type Editor, edit, finish, insertAtStart, insertBehind, reopen } from '../editor'
 import { type Replacement, replacements } from '../myers'
-import { restoreSequence, whySequence } from '../sequence-facets'
+import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
 import { eachSpan, type Node, nextSpan, type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, type SequenceState } from '../state'
+import { restoreSequence } from '../undo'
 import { isHigh, isLow, wellFormed } from './unicode'
 
 /** What a text remembers; opaque. */
@@ -58,8 +59,8 @@ export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
  * A text that several edit at once: a sequence of UTF-16 units, shown as a string.
  *
  * Under concurrency: what is inserted stays between the neighbours that its writer saw; what two replicas insert at one place
- * stands side by side, each whole, in the order of their ids. A deletion deletes exactly the units that its author saw, and wins over
- * everything at them; concurrent deletions of a unit count once. So of two concurrent replacements of one word both show.
+ * stands side by side, each whole, in the order of their ids. A deletion deletes exactly the units that its author saw, until it is
+ * undone; concurrent deletions of a unit count once. So of two concurrent replacements of one word both show.
  *
  * State: the units in their order, deleted ones included, as columns: `[2, ["alice"], [0], [17], [0], [], 0, "tea"]` for a text
  * typed in one go; docs/types/text.md reads it. In deltas, pieces: `[8, [["4@alice", 0, 1, "s"]]]`. The form is canonical. Two

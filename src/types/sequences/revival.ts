@@ -1,0 +1,227 @@
+/**
+ * Revivals: the facts by which an undo brings deleted elements back under their own identity.
+ *
+ * They form a map from ranges of elements to sets of revocations, joined element by element. `revive.ts` applies them to the
+ * tree; docs/internals/sequence.md explains the rules.
+ */
+import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
+import { compareDots, type Dot } from '../../core/clock/dot'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
+import type { VersionVector } from '../../core/clock/version-vector'
+import { type Content, concatenated } from './span'
+
+/** What one undo says about an element. Its dot is that of the undo. */
+export interface Revocation<C> extends Dot {
+  /** Whose deletions it revokes, with the dots `first … last`. Both are 0 for the removal of a key, which has no dot. */
+  readonly by: ReplicaId
+  readonly first: number
+  readonly last: number
+  /** Other deletions that its author knew to stand, ascending. They keep counting when the logs forget them. */
+  readonly awaited: readonly Dot[]
+  /** An ended revocation still revokes, but neither shows the element nor keeps its content. */
+  readonly isEnded: boolean
+  /** In a list of children: the state of the child that this undo wrote, as the content of one element. */
+  readonly child: C | null
+}
+
+/** The elements `counter … counter + length - 1` of a writer, which have the same revocations. */
+export interface Revival<C> extends Dot {
+  readonly length: number
+  /** Ascending by dot. */
+  readonly revocations: readonly Revocation<C>[]
+  /** True if a deletion that no log names stands against them. */
+  readonly isLost: boolean
+  /** Their text or values, as long as a revocation is not ended. */
+  readonly content: C | null
+}
+
+/** Ascending, disjoint, and each as long as it can be. */
+export type Revivals<C> = readonly Revival<C>[]
+
+/** Joins two states of one child. */
+export type JoinChild<C> = (a: C, b: C) => C
+
+/** Returns true if a deletion is revoked. A writer deletes an element again only after its earlier deletion was revoked. */
+export function isRevoked({ revocations }: Revival<unknown>, { id, counter }: Dot): boolean {
+  return revocations.findLast(({ by, last }) => by === id && counter <= last) !== undefined
+}
+
+/** Returns true if a revoked deletion is in no log. Such deletions cannot be told apart, so all of them count as revoked. */
+export function revokesForgotten(revocations: readonly Revocation<unknown>[], floor: VersionVector): boolean {
+  return revocations.some(({ by, first }) => first <= (getOf(floor, by) ?? 0))
+}
+
+/** The awaited deletions that are not revoked yet. */
+export function awaitedBy(revival: Revival<unknown>): Dot[] {
+  return revival.revocations.flatMap(({ awaited }) => awaited).filter(dot => !isRevoked(revival, dot))
+}
+
+/** The revocation whose child shows. */
+export function holderOf<C>(revival: Revival<C> | undefined): Revocation<C> | undefined {
+  return revival?.revocations.find(({ isEnded }) => !isEnded)
+}
+
+/** What the elements hold; null if all revocations are ended. */
+export function contentOf<C>(revival: Revival<C>): C | null {
+  return revival.content ?? holderOf(revival)?.child ?? null
+}
+
+/** The revocations that are not ended yet, ended. */
+export function endingsOf<C>({ revocations }: Revival<C>): Revocation<C>[] {
+  return revocations.filter(({ isEnded }) => !isEnded).map(each => ({ ...each, isEnded: true, child: null }))
+}
+
+/** The fact that deletes the elements `from … to` of a revival without a dot. */
+export function ending<C>(revival: Revival<C>, from: number, to: number): Revival<C> {
+  const revocations = endingsOf(revival)
+  return { id: revival.id, counter: from, length: to - from + 1, revocations, isLost: true, content: null }
+}
+
+/** The counter of the last element. */
+export function lastOf({ counter, length }: Revival<unknown>): number {
+  return counter + length - 1
+}
+
+/** The elements `from … to` of a revival. */
+export function partOfRevival<C extends Content>(revival: Revival<C>, from: number, to: number): Revival<C> {
+  const { counter, length, content } = revival
+  if (to - from + 1 === length) return revival
+  const part = content && (content.slice(from - counter, to - counter + 1) as C)
+  return { ...revival, counter: from, length: to - from + 1, content: part }
+}
+
+/** The index of the first revival that reaches an element, or lies behind it. */
+function reaching(revivals: Revivals<unknown>, id: ReplicaId, counter: number): number {
+  let low = 0
+  for (let high = revivals.length; low < high; ) {
+    const middle = (low + high) >> 1
+    const revival = revivals[middle] as Revival<unknown>
+    if (revival.id === id ? lastOf(revival) < counter : revival.id < id) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** The revival of an element. O(log n). */
+export function revivalAt<C>(revivals: Revivals<C>, { id, counter }: Dot): Revival<C> | undefined {
+  const found = revivals[reaching(revivals, id, counter)]
+  return found?.id === id && found.counter <= counter ? found : undefined
+}
+
+/** Divides the elements `from … to` of a writer where revivals begin or end, and visits each part. */
+export function eachStretchOf<C>(
+  revivals: Revivals<C>,
+  id: ReplicaId,
+  from: number,
+  to: number,
+  visit: (revival: Revival<C> | undefined, from: number, to: number) => void,
+): void {
+  for (let at = reaching(revivals, id, from), next = from; next <= to; ) {
+    const found = revivals[at]
+    const start = found?.id === id ? found.counter : Infinity
+    const revival = start <= next ? revivals[at++] : undefined
+    const end = Math.min(to, revival ? lastOf(revival) : start - 1)
+    visit(revival, next, end)
+    next = end + 1
+  }
+}
+
+/** Visits the parts of revivals that lie within some elements. */
+export function eachRevival<C>(
+  revivals: Revivals<C>,
+  elements: CausalContext,
+  visit: (revival: Revival<C>, from: number, to: number) => void,
+): void {
+  eachDotRange(elements, (id, low, high) =>
+    eachStretchOf(revivals, id, low, high, (revival, from, to) => revival && visit(revival, from, to)),
+  )
+}
+
+/** The join, canonical for a floor; `a` itself if `b` adds nothing. Looks only at the part of `a` between the ends of `b`. */
+export function joinRevivals<C extends Content>(
+  a: Revivals<C>,
+  b: Revivals<C>,
+  floor: VersionVector,
+  joinChild: JoinChild<C> = ours => ours,
+): Revivals<C> {
+  const [first, last] = [b[0], b.at(-1)]
+  if (first === undefined || last === undefined) return a
+  const start = reaching(a, first.id, first.counter - 1)
+  const old = a.slice(start, reaching(a, last.id, lastOf(last) + 1) + 1)
+  const parts: Revival<C>[] = []
+  for (const ours of old)
+    eachStretchOf(b, ours.id, ours.counter, lastOf(ours), (theirs, from, to) => {
+      if (theirs === undefined) parts.push(partOfRevival(ours, from, to))
+    })
+  for (const theirs of b)
+    eachStretchOf(old, theirs.id, theirs.counter, lastOf(theirs), (ours, from, to) => {
+      const revocations = joinRevocations([...(ours?.revocations ?? []), ...theirs.revocations], floor, joinChild)
+      const part = partOfRevival(ours?.content ? ours : theirs, from, to)
+      const isLost = (theirs.isLost || ours?.isLost === true) && !revokesForgotten(revocations, floor)
+      const content = revocations.every(({ isEnded }) => isEnded) ? null : part.content
+      parts.push({ ...part, revocations, isLost, content })
+    })
+  const next = merged(parts.sort(compareDots))
+  return sameRevivals(next, old) ? a : a.slice(0, start).concat(next, a.slice(start + old.length))
+}
+
+/** Leaves out those that a later one replaces in every version above the floor. */
+function joinRevocations<C>(all: Revocation<C>[], floor: VersionVector, joinChild: JoinChild<C>): Revocation<C>[] {
+  const joined: Revocation<C>[] = []
+  const settled = new Map<ReplicaId, number>()
+  for (const next of all.sort(compareDots)) {
+    const { by, last, child } = next
+    if (last <= (getOf(floor, by) ?? 0)) settled.set(by, Math.max(last, settled.get(by) ?? 0))
+    const same = joined.at(-1)
+    if (same === undefined || compareDots(same, next) !== 0) joined.push(next)
+    else if (next.isEnded) joined[joined.length - 1] = next
+    else if (same.child && child) joined[joined.length - 1] = { ...same, child: joinChild(same.child, child) }
+  }
+  return joined.filter(({ by, last }) => last === 0 || last >= (settled.get(by) ?? 0))
+}
+
+/** Makes one of neighbours that say the same. */
+function merged<C extends Content>(parts: Revivals<C>): Revival<C>[] {
+  const rows: [Revival<C>, ...Revival<C>[]][] = []
+  for (const part of parts) {
+    const before = rows.at(-1)?.at(-1)
+    const touches = before?.id === part.id && lastOf(before) + 1 === part.counter
+    if (touches && !holderOf(part)?.child && saysSame(before, part)) rows.at(-1)?.push(part)
+    else rows.push([part])
+  }
+  return rows.map(row => {
+    const [first] = row
+    if (row.length === 1) return first
+    const content = first.content && concatenated(row.map(part => part.content as C))
+    return { ...first, length: row.reduce((sum, { length }) => sum + length, 0), content }
+  })
+}
+
+/** Returns true if both have the same ranges with the same facts. */
+export function sameRevivals<C>(a: Revivals<C>, b: Revivals<C>): boolean {
+  return sameItems(a, b, (x, y) => compareDots(x, y) === 0 && x.length === y.length && saysSame(x, y))
+}
+
+function saysSame<C>(a: Revival<C>, b: Revival<C>): boolean {
+  return (
+    a.isLost === b.isLost &&
+    sameItems(a.revocations, b.revocations, (x, y) => x.child === y.child && sameRevocation(x, y))
+  )
+}
+
+/** Compares all but their children. */
+export function sameRevocation<C>(a: Revocation<C>, b: Revocation<C>): boolean {
+  const isSame = compareDots(a, b) === 0 && a.by === b.by && a.first === b.first && a.last === b.last
+  return isSame && a.isEnded === b.isEnded && sameItems(a.awaited, b.awaited, (x, y) => compareDots(x, y) === 0)
+}
+
+/** Compares two arrays item by item. */
+export function sameItems<Item>(a: readonly Item[], b: readonly Item[], same: (a: Item, b: Item) => boolean): boolean {
+  return a.length === b.length && a.every((item, i) => item === b[i] || same(item, b[i] as Item))
+}
+
+/** The revocation of a revival that has a dot. */
+export function revocationIn<C>(revival: Revival<C> | undefined, dot: Dot): Revocation<C> | undefined {
+  return revival?.revocations.findLast(each => compareDots(each, dot) === 0)
+}

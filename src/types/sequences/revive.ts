@@ -1,0 +1,202 @@
+/**
+ * Applies revivals to the tree.
+ *
+ * All other code treats a deletion as final. After it has run, the revived elements that it touched are decided again: one shows
+ * if a revocation is not ended and no deletion stands against it. A sequence without revivals never gets here.
+ */
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  eachDotRange,
+  hasSeen,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import { eachReplica, getOf } from '../../core/clock/replica-map'
+import type { VersionVector } from '../../core/clock/version-vector'
+import { deletionsNear, partOfDeletion } from './delete-log'
+import { type Editor, edit, finish } from './editor'
+import { eachRange } from './pending'
+import {
+  awaitedBy,
+  contentOf,
+  eachRevival,
+  eachStretchOf,
+  ending,
+  isRevoked,
+  joinRevivals,
+  type Revival,
+  type Revivals,
+  revokesForgotten,
+} from './revival'
+import { type Content, partOf, type Span, spanLengthMax } from './span'
+import { spanAt } from './span-tree'
+import { emptyState, type SequenceState, settledState } from './state'
+import { dotsOfPieces, eachPart, replacePart, within } from './tombstones'
+import { adopter, walkPair } from './walk'
+
+/** Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they delete. */
+export function eachStanding<C extends Content>(
+  { writerLogs, revivals }: SequenceState<C>,
+  elements: CausalContext,
+  visit: (deletion: Dot, id: Dot['id'], from: number, to: number, revival: Revival<C> | undefined) => void,
+  limit?: VersionVector,
+): void {
+  if (elements.ids.length === 0) return
+  eachReplica(writerLogs, ({ deletes }, by) => {
+    for (const whole of deletionsNear(deletes, elements)) {
+      const deletion = limit ? partOfDeletion(whole, 1, getOf(limit, by) ?? 0) : whole
+      if (deletion === null) return
+      const { id, from: first, length, counter } = deletion
+      const dot = { id: by, counter }
+      eachRange(within(elements, id, first, first + length - 1), (low, high) =>
+        eachStretchOf(revivals, id, low, high, (revival, from, to) => {
+          if (revival === undefined || !isRevoked(revival, dot)) visit(dot, id, from, to, revival)
+        }),
+      )
+    }
+  })
+}
+
+/** Gives a state these revivals, and decides the touched elements again. Tombstones without content count as lost. */
+export function revive<C extends Content>(
+  state: SequenceState<C>,
+  revivals: Revivals<C>,
+  touched: CausalContext = dotsOfPieces(revivals),
+): SequenceState<C> {
+  const editor = edit(state, null)
+  const lost: Revival<C>[] = []
+  eachRevival(revivals, touched, ({ id, isLost, revocations }, from, to) => {
+    if (isLost || revokesForgotten(revocations, state.floor)) return
+    eachPart(editor, id, from, to, (length, counter) => {
+      if (spanAt(editor.path).content === null)
+        lost.push({ id, counter, length, revocations: [], isLost: true, content: null })
+    })
+  })
+  return decide(state, joinRevivals(revivals, lost, state.floor), touched)
+}
+
+/** Gives a state these revivals, and shows or hides the touched elements as they say. */
+export function decide<C extends Content>(
+  start: SequenceState<C>,
+  revivals: Revivals<C>,
+  touched: CausalContext,
+): SequenceState<C> {
+  const { root, writerLogs, pending, floor } = start
+  const state = revivals === start.revivals ? start : settledState(root, writerLogs, pending, floor, revivals)
+  let open: CollectedDots
+  eachRevival(revivals, touched, (revival, from, to) => {
+    if (!revival.isLost && contentOf(revival) !== null && awaitedBy(revival).length === 0)
+      open = collectDot(open, revival.id, from, to)
+  })
+  const candidates = contextOfDots(open)
+  let deleted: CollectedDots
+  eachStanding(state, candidates, (_, id, from, to) => {
+    deleted = collectDot(deleted, id, from, to)
+  })
+  const shown = subtractContexts(candidates, contextOfDots(deleted))
+  const editor = edit(state, {})
+  eachRevival(revivals, shown, (revival, from, to) => put(editor, revival, from, to, true))
+  eachRevival(revivals, subtractContexts(touched, shown), (revival, from, to) => put(editor, revival, from, to, false))
+  return finish(editor)
+}
+
+function put<C extends Content>(
+  editor: Editor<C>,
+  revival: Revival<C>,
+  from: number,
+  to: number,
+  isLive: boolean,
+): void {
+  const { path } = editor
+  const content = contentOf(revival)
+  const isChild = content !== revival.content
+  const isBare = content === null && (revival.isLost || revokesForgotten(revival.revocations, editor.floor))
+  const most = Array.isArray(content) ? spanLengthMax : Infinity
+  for (let next = from; next <= to; next += most)
+    eachPart(editor, revival.id, next, Math.min(to, next + most - 1), (length, counter) => {
+      const span = spanAt(path)
+      const isSame = span.isLive === isLive && (span.content === null) === isBare
+      if (isSame && !(isChild && span.content?.[path.within] !== content?.[0])) return
+      const at = counter - revival.counter
+      const held = content?.slice(at, at + length) ?? partOf(span, path.within, path.within + length).content
+      replacePart(path, length, isLive, isBare ? null : (held as C))
+    })
+}
+
+/** The delta that holds nothing but these facts. */
+export function revivalDelta<C extends Content>(revivals: Revivals<C>): SequenceState<C> {
+  return withRevivals(emptyState<C>(), revivals)
+}
+
+/** Gives a state facts that ascend, but need not be canonical, in place of its own. */
+export function withRevivals<C extends Content>(state: SequenceState<C>, revivals: Revivals<C>): SequenceState<C> {
+  return revivals.length === 0 ? state : revive(state, joinRevivals([], revivals, state.floor))
+}
+
+/** The elements that differ between two trees. */
+export function differingElements<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): CausalContext {
+  let found: CollectedDots
+  const add = ({ run, offset }: Span<C>, from: number, to: number): void => {
+    found = collectDot(found, run.id, run.start + offset + from, run.start + offset + to - 1)
+  }
+  walkPair(a, b, adopter(a.writerLogs), {
+    onlyA: add,
+    onlyB: add,
+    both(x, from, y, yFrom, length) {
+      if (x.isLive !== y.isLive || (x.content === null) !== (y.content === null)) add(x, from, from + length)
+      else if (Array.isArray(x.content))
+        for (let i = 0; i < length; i++)
+          if (x.content[from + i] !== y.content?.[yFrom + i]) add(x, from + i, from + i + 1)
+    },
+  })
+  return contextOfDots(found)
+}
+
+/** The revived elements that only a deletion which a floor forgets keeps hidden, or one that is forgotten already. */
+function hiddenBelow<C extends Content>(state: SequenceState<C>, floor: VersionVector): CausalContext {
+  const hidden = state.revivals
+    .filter(({ isLost }) => isLost)
+    .map(({ id, counter, length }) => ({ id, counter, length }))
+  eachStanding(
+    state,
+    dotsOfPieces(state.revivals),
+    (deletion, id, from, to, revival) => {
+      if (!awaitedBy(revival as Revival<C>).some(dot => dot.id === deletion.id))
+        hidden.push({ id, counter: from, length: to - from + 1 })
+    },
+    floor,
+  )
+  return dotsOfPieces(hidden)
+}
+
+/** Finishes `next`, which is `state` with a raised floor: ends the revocations that would show deleted elements now. */
+export function reviveAboveFloor<C extends Content>(state: SequenceState<C>, next: SequenceState<C>): SequenceState<C> {
+  const endings: Revival<C>[] = []
+  eachRevival(state.revivals, hiddenBelow(state, next.floor), (revival, from, to) => {
+    endings.push(ending(revival, from, to))
+  })
+  return withRevivals(next, joinRevivals(state.revivals, endings, next.floor))
+}
+
+/** The revivals of whoever has seen just these dots. */
+export function revivalsAt<C extends Content>({ revivals, floor }: SequenceState<C>, seen: CausalContext): Revivals<C> {
+  return revivals.flatMap(revival => {
+    const revocations = revival.revocations.filter(({ id, counter }) => hasSeen(seen, id, counter))
+    const isLost = revival.isLost || revokesForgotten(revival.revocations, floor)
+    return isLost || revocations.length > 0 ? [{ ...revival, revocations, isLost }] : []
+  })
+}
+
+/** The state as it is written: elements whose content is in a revival are tombstones without content. */
+export function withoutRevivedContent<C extends Content>(state: SequenceState<C>): SequenceState<C> {
+  const editor = edit(state, {})
+  eachDotRange(dotsOfPieces(state.revivals.filter(revival => contentOf(revival) !== null)), (id, from, to) =>
+    eachPart(editor, id, from, to, length => {
+      if (spanAt(editor.path).content !== null) replacePart(editor.path, length, false, null)
+    }),
+  )
+  return finish(editor)
+}

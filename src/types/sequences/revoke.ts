@@ -1,0 +1,127 @@
+/**
+ * Makes the revocations of an undo.
+ */
+import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
+import { compareDots, type Dot, dotText } from '../../core/clock/dot'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import type { Scope } from '../contract'
+import { edit } from './editor'
+import {
+  awaitedBy,
+  contentOf,
+  eachRevival,
+  eachStretchOf,
+  endingsOf,
+  isRevoked,
+  partOfRevival,
+  type Revival,
+  type Revocation,
+  revokesForgotten,
+} from './revival'
+import { eachStanding, revivalDelta } from './revive'
+import { type Content, partOf, type Span } from './span'
+import { spanAt } from './span-tree'
+import type { SequenceState } from './state'
+import { eachPart } from './tombstones'
+import type { ChildUndo } from './undo-copies'
+
+/** A deletion that stands against the elements `counter … to` of a writer. */
+interface Obstacle extends Dot {
+  readonly to: number
+  readonly deletion: Dot
+}
+
+/** Revokes deletions of those elements that `before` had and that are tombstones now. Takes one dot. */
+export function revoke<C extends Content>(
+  scope: Scope<SequenceState<C>>,
+  before: SequenceState<C>,
+  elements: CausalContext,
+  deletions: Pick<Revocation<C>, 'by' | 'first' | 'last'>,
+  children: ChildUndo<C> | undefined,
+): void {
+  if (elements.ids.length === 0) return
+  const state = scope.peek()
+  const obstaclesAt = obstacleSweep(
+    [before, state],
+    elements,
+    ({ id, counter }) => id !== deletions.by || counter > deletions.last,
+  )
+  const revivals: Revival<C>[] = []
+  const copies: (readonly [Dot, unknown])[] = []
+  let counter = 0
+  eachTombstone(before, state, elements, (old, isBare, known) => {
+    const { id, start } = old.run
+    const first = start + old.offset
+    counter ||= scope.take()
+    for (let from = first; from < first + old.length; ) {
+      const [standing, end] = obstaclesAt(id, from)
+      const to = children ? from : Math.min(end, first + old.length - 1)
+      const element = { id, counter: from }
+      const awaited = standing.filter(dot => !known || !isRevoked(known, dot))
+      const made = { id: scope.writer, counter, ...deletions, awaited, isEnded: false, child: null }
+      const isLost = (known?.isLost ?? isBare) && !revokesForgotten([made], state.floor)
+      const kept = known ? contentOf(partOfRevival(known, from, to)) : null
+      // What a deleted child held is not stored.
+      const isStale = children && !old.isLive
+      const content = isLost ? null : ((isStale ? null : partOf(old, from - first, to - first + 1).content) ?? kept)
+      const child = children && content ? children.blank(1) : null
+      const revocations = [...(child && known ? endingsOf(known) : []), { ...made, isEnded: content === null, child }]
+      revivals.push({ ...element, length: to - from + 1, revocations, isLost: false, content: child ? null : content })
+      if (child) copies.push([element, content?.[0]])
+      from = to + 1
+    }
+  })
+  if (revivals.length > 0) scope.emit(revivalDelta(revivals))
+  for (const [element, held] of copies) children?.brought(element, held)
+}
+
+/** Visits, ascending by dot, the parts of `before` that are tombstones of one kind in `state`, with one revival or none. */
+function eachTombstone<C extends Content>(
+  before: SequenceState<C>,
+  state: SequenceState<C>,
+  elements: CausalContext,
+  visit: (old: Span<C>, isBare: boolean, known: Revival<C> | undefined) => void,
+): void {
+  const [then, now] = [edit(before, null), edit(state, null)]
+  eachDotRange(elements, (id, low, high) =>
+    eachStretchOf(state.revivals, id, low, high, (known, from, to) =>
+      eachPart(now, id, from, to, (count, counter) => {
+        const { isLive, content } = spanAt(now.path)
+        if (isLive) return
+        eachPart(then, id, counter, counter + count - 1, length => {
+          const { within } = then.path
+          visit(partOf(spanAt(then.path), within, within + length), content === null, known)
+        })
+      }),
+    ),
+  )
+}
+
+/** Returns a function that is asked for ascending elements: which deletions stand against one, and up to where that holds. */
+function obstacleSweep<C extends Content>(
+  states: readonly SequenceState<C>[],
+  elements: CausalContext,
+  counts: (deletion: Dot) => boolean,
+): (id: ReplicaId, counter: number) => readonly [deletions: Dot[], to: number] {
+  const all: Obstacle[] = []
+  const add = (deletion: Dot, id: ReplicaId, counter: number, to: number): void => {
+    if (counts(deletion)) all.push({ id, counter, to, deletion })
+  }
+  for (const state of states) {
+    eachStanding(state, elements, add)
+    eachRevival(state.revivals, elements, (revival, from, to) => {
+      for (const deletion of awaitedBy(revival)) add(deletion, revival.id, from, to)
+    })
+  }
+  all.sort(compareDots)
+  let at = 0
+  let active: Obstacle[] = []
+  return (id, counter) => {
+    while (at < all.length && compareDots(all[at] as Obstacle, { id, counter }) <= 0) active.push(all[at++] as Obstacle)
+    active = active.filter(each => each.id === id && each.to >= counter)
+    const next = all[at]
+    const deletions = new Map(active.map(({ deletion }) => [dotText(deletion), deletion]))
+    const to = active.reduce((least, each) => Math.min(least, each.to), next?.id === id ? next.counter - 1 : Infinity)
+    return [[...deletions.values()].sort(compareDots), to]
+  }
+}

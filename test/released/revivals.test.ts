@@ -1,0 +1,42 @@
+// The stored form of an undone deletion: of two elements one shows, and one awaits the undo of another writer.
+
+import {
+  type AnyCrdt,
+  decode,
+  encode,
+  list,
+  lwwRegister,
+  merge,
+  reconcile,
+  record,
+  replica,
+  text,
+  undo,
+  undoHistory,
+  view,
+} from 'meldkit'
+import { expect, test } from 'vitest'
+
+function undone(type: AnyCrdt, value: string | string[]): string {
+  const [full] = reconcile(type, replica(type, 'a'), value)
+  const [empty] = reconcile(type, full, value.slice(2))
+  const [other] = reconcile(type, merge(type, replica(type, 'b'), full), value.slice(1))
+  const bytes = encode(
+    type,
+    undo(type, merge(type, empty, other), record(type, undoHistory(type), full, empty)).replica,
+  )
+  expect(view(type, decode(type, bytes))).toEqual(value.slice(1))
+  return Buffer.from(bytes).toString('base64')
+}
+
+test('revivals keep their bytes', () => {
+  expect(undone(text(), 'hi')).toMatchInlineSnapshot(
+    `"TQEv6y3VWRnTRAACAAFhAgEDAQTi1aLjGAMAAWICAQABAd76h6CfAgKGAQEBAgACDQIAAAEAAgEABgADAwIBAQgAAAIBAgEBAQABAQQBAwAAAQIBAQEBAAEBBAEDAAAABGhp"`,
+  )
+  expect(undone(list(), ['h', 'i'])).toMatchInlineSnapshot(
+    `"TQGaD0FYXLutXQACAAFhAgEDAQTIsZ3upUUDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYAAwMCAQEIAAACAQIBAQEAAQEEAQMAAAECAQEBAQABAQQBAwAAAAKBaIFp"`,
+  )
+  expect(undone(list(lwwRegister('')), ['h', 'i'])).toMatchInlineSnapshot(
+    `"TQFO1VSnRTBsMgACAAFhAgEHAQie2ZWrlSsDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYCAwcCAQEIAAACAQIBAQEAAQEGAQUAAAECAQEBAQABAQYBBQAAAALSAwELgWhIgWk="`,
+  )
+})
