@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { entries } from './scripts/entries.mjs'
 import { claims } from './test/support/claims.ts'
-import { byDepth, isSearch } from './test/support/depth.ts'
+import { isDeep, isLong, isSearch, isSlow } from './test/support/depth.ts'
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -46,10 +46,10 @@ const slow = [
   'test/flights/page.test.ts',
   'test/types/hovers.test.ts',
 ]
-const left = byDepth(slow, [], []).filter(name => !process.argv.some(arg => name.includes(arg)))
+const left = (isDeep ? [] : slow).filter(name => !process.argv.some(arg => name.includes(arg)))
 
-/** By what files look like that search for faults by chance, longer in a deep run. */
-const searches = /\bbyDepth\b|\bisDeep\b|fast-check|\/register(s|-histories)'/
+/** Matches the files that do more in this run than in `npm test`. */
+const searches = isSlow ? /\bisDeep\b/ : /\bbyDepth\b|\bisDeep\b|fast-check|\/register(s|-histories)'/
 
 const searching = () =>
   readdirSync(here('./test'), { recursive: true, encoding: 'utf8' })
@@ -102,7 +102,7 @@ export default defineConfig({
     sequence: { sequencer: Grouped },
     setupFiles: ['test/setup.ts'],
     // Machines are slow at times; a test that hangs is found all the same.
-    testTimeout: byDepth(60_000, 600_000, 3_600_000),
+    testTimeout: isLong ? 3_600_000 : isDeep ? 600_000 : 60_000,
     // So are servers that a test begins with, and what it waits for.
     hookTimeout: 120_000,
     expect: { poll: { timeout: 30_000 } },

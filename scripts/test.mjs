@@ -1,7 +1,7 @@
 // `npm test`: installs when needed, runs vitest with a known seed, and ends with the line `N passed, N failed, N skipped`.
 // `--random` takes a random seed and prints it; MELDKIT_SEED repeats such a run.
-// `--all` searches as deep as CI, and `--long` many times as deep (test/support/depth.ts); `--searches` leaves out the files that do
-// the same at every depth.
+// `--all` searches deeper, and `--long` for hours (test/support/depth.ts); `--searches` leaves out the files that do
+// the same at every depth. `--slow` runs only the files with tests that `npm test` skips.
 // `--servers` runs test/servers instead, against real servers; it skips those that are not installed, unless REQUIRE_SERVERS=1;
 // with `--write` it keeps what engines have shown for the table of docs/engines.md.
 // `--processes` runs test/processes, which starts and kills processes; `--browser` runs test/browser in Chromium, and skips it where
@@ -24,11 +24,13 @@ const given = process.argv.slice(2)
 const own = ['servers', 'processes', 'browser', 'editors'].find(name => given.includes(`--${name}`))
 const writes = own === 'servers' && given.includes('--write')
 const args = given.filter(
-  arg => !['--random', '--all', '--long', '--searches', `--${own}`, ...(writes ? ['--write'] : [])].includes(arg),
+  arg =>
+    !['--random', '--all', '--long', '--searches', '--slow', `--${own}`, ...(writes ? ['--write'] : [])].includes(arg),
 )
 if (given.includes('--all')) env.MELDKIT_ALL = '1'
 if (given.includes('--long')) env.MELDKIT_LONG = '1'
 if (given.includes('--searches')) env.MELDKIT_SEARCHES = '1'
+if (given.includes('--slow')) env.MELDKIT_SLOW = '1'
 if (own !== undefined) env.MELDKIT_TESTS = own
 if (given.includes('--random')) env.MELDKIT_SEED ??= String(randomInt(2 ** 31))
 if (env.MELDKIT_SEED)
@@ -44,7 +46,7 @@ if ((own === 'browser' || own === 'editors') && chromium === undefined) {
 }
 
 // An old report must not speak for a run that wrote none.
-const kind = own ?? (given.includes('--searches') ? 'searches' : undefined)
+const kind = own ?? ['searches', 'slow'].find(name => given.includes(`--${name}`))
 const report = kind === undefined ? reportFile : ownReportFile(kind)
 rmSync(report, { force: true })
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { mutants } from './mutants'
 import { textOf } from './mutants/sequences'
 import { fugueRules, treeText } from './mutants/tree-text'
-import { byDepth, isDeep } from './support/depth'
+import { byDepth } from './support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const caught = new Map<string, readonly string[]>()
@@ -21,7 +21,7 @@ describe('every mutant is caught by the law that is there for it', () => {
     (name, { subject, caughtBy }) => {
       const own = laws.filter(law => law.name === caughtBy)
       // Other laws may catch it as well; the deep run tells which.
-      const others = isDeep ? brokenBy(subject, laws, 40) : []
+      const others = byDepth(false, true, true) ? brokenBy(subject, laws, 40) : []
       caught.set(name, [...new Set([...others, ...brokenBy(subject, own, 1000)])])
       expect(caught.get(name)).toContain(caughtBy)
     },

@@ -9,7 +9,7 @@ import { datasetFile, readFlights } from '../../examples/flights/records'
 import { reportOf, wrongIn } from '../../examples/flights/report'
 import { defaults, type Run, run } from '../../examples/flights/run'
 import { tasksOf } from '../../examples/flights/tasks'
-import { byDepth, isDeep } from '../support/depth'
+import { isDeep } from '../support/depth'
 import { inProcess, type Swapped } from './in-process'
 import { forgetful, lwwFlag, lwwNumber, lwwText, numberedText, removeWinsSet, unionSet } from './mutants'
 
@@ -22,7 +22,7 @@ const regionOf = readRegions()
 const few = new Set(['LAX', 'PHX', 'ORD', 'DFW', 'ATL', 'EWR', 'BOS'])
 const sample = flights
   .filter(({ origin, destination }) => few.has(origin) && few.has(destination))
-  .filter(({ delay }, i) => i % byDepth(15, 6, 6) === 0 || delay >= 90)
+  .filter(({ delay }, i) => i % (isDeep ? 6 : 15) === 0 || delay >= 90)
 
 const patience = { timeout: 300_000 }
 

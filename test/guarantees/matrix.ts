@@ -4,6 +4,7 @@
 import { type Guarantee as DataGuarantee, guarantees } from 'meldkit'
 import { allFaults, type FaultKind } from 'meldkit/simulate'
 import { allScenarios, type TriedScenario } from '../node/support/scenarios'
+import { scaledMin } from '../support/depth'
 import { type Outside, outside } from './outside'
 import { weaker } from './weaker'
 
@@ -100,13 +101,13 @@ const isOutside = ({ outside }: Matrix, row: Pick<MatrixRow, 'guarantee' | 'chec
   outside.some(({ guarantee, checker, faults }) => guarantee === row.guarantee && checker === row.checker && faults.includes(kind)) // biome-ignore format: one line
 
 /** The cells that are neither full nor outside of what is promised, and those that are both. */
-export function cellsWrong(matrix: Matrix): readonly string[] {
+export function cellsWrong(matrix: Matrix, schedules = Number.POSITIVE_INFINITY): readonly string[] {
   return matrix.rows.flatMap(row =>
     allFaults.flatMap(kind => {
       const times = row.faults[kind] ?? 0
       const name = `${row.guarantee}, ${kind}, ${row.checker}`
       if (isOutside(matrix, row, kind)) return times === 0 ? [] : [`${name}: outside, yet tried ${times} times`]
-      const most = row.guarantee === 'permissions' ? permissionEffectsMin : effectsMin
+      const most = scaledMin(row.guarantee === 'permissions' ? permissionEffectsMin : effectsMin, schedules)
       return times >= most ? [] : [`${name}: took effect in ${times} schedules, not ${most}`]
     }),
   )

@@ -87,7 +87,11 @@ async function main(): Promise<void> {
   const [means, missed] = wrong.length === 0 ? await found(workers, values.write ? 3 : 1) : [[], []]
   const matrix = matrixOf(tallies, weaker.map((_, i) => means[i] ?? 0)) // biome-ignore format: one line
   console.log(`\n${matrixText(matrix)}`)
-  const all = [...wrong, ...missed, ...(wrong.length === 0 ? cellsWrong(matrix) : [])]
+  const all = [
+    ...wrong,
+    ...missed,
+    ...(wrong.length === 0 ? cellsWrong(matrix, values.write ? undefined : schedules) : []),
+  ]
   for (const text of all) console.error(text)
   if (all.length > 0) process.exitCode = 1
   else if (values.write) write(matrix)

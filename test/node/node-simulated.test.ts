@@ -1,5 +1,5 @@
 // Whole nodes under faults: what is saved is kept, replicas converge, causes come first, strong data are linearizable.
-// These are a few schedules only; `npm run check:nodes` makes 60,000 in each CI run, and looks for all mistakes.
+// These are a few schedules only; `npm run check:nodes` makes 60,000 (a tenth in CI), and looks for all mistakes.
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'

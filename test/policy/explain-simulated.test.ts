@@ -19,7 +19,7 @@ import { type Asked, calmRun } from './support'
 
 describe('quorum data: reads see a write as often as predicted, within three standard errors', () => {
   const runs = byDepth(1000, 1000, 40_000)
-  const trials = byDepth(50_000, 100_000, 100_000)
+  const trials = isDeep ? 100_000 : 50_000
   const [fromMs, toMs] = networkMs
   const topology = {
     members: ['n1', 'n2', 'n3'],

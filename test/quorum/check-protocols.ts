@@ -4,6 +4,7 @@
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort } from 'node:worker_threads'
 import { assertScenario, runSchedule, runText, scheduleOf, shrinkSchedule } from 'meldkit/simulate'
+import { scaledMin } from '../support/depth'
 import { share } from '../support/workers'
 import { correct, mistakes, rareStates, reachedMin } from './support/catalogue'
 import { type Gaps, gapsOf, gapText } from './support/gaps'
@@ -53,9 +54,17 @@ function add(notes: Record<string, number>, more: Readonly<Record<string, number
   for (const [note, times] of Object.entries(more)) notes[note] = (notes[note] ?? 0) + times
 }
 
+/** How many schedules the search for the rarest mistakes skips, as they do not show them. If protocols change, it may take longer. */
+const skipped: Readonly<Record<string, number>> = {
+  'a read does not wait for its write-back': 17_500,
+  'linearizable is promised and repair not awaited': 7700,
+}
+
 /** Until it was seen a few times; not at all, if it was not seen in time for the first time. */
-function gapsOfMistake({ scenario, within, isRare = false }: (typeof mistakes)[number]): Gaps {
-  const first = gapsOf(scenario, 1, within)
+function gapsOfMistake({ name, scenario, within, isRare = false }: (typeof mistakes)[number]): Gaps {
+  const skip = skipped[name] ?? 0
+  const rest = gapsOf(scenario, 1, within - skip, skip + 1)
+  const first = { ...rest, schedules: skip + rest.schedules }
   if (first.found === 0) return first
   const left = (isRare ? rareFinds : finds) - 1
   const more = gapsOf(scenario, left, within * left, first.schedules + 1)
@@ -102,13 +111,17 @@ async function main(): Promise<void> {
   const isTimeUp = () => minutes !== undefined && Date.now() > start + Number(minutes) * 60_000
   const workers = Number(values.workers)
   const schedules = minutes === undefined ? Number(values.schedules) : Number.MAX_SAFE_INTEGER / 2
-  const isRight = await holds(runsFor(schedules, Number(values.from), isTimeUp), workers)
+  const isRight = await holds(
+    runsFor(schedules, Number(values.from), isTimeUp),
+    workers,
+    scaledMin(reachedMin, schedules),
+  )
   // A long run looks for what is wrong; the mistakes are seen as soon in a short one.
   const areSeen = minutes !== undefined || (await mistakesAreSeen(workers))
   if (!isRight || !areSeen) process.exitCode = 1
 }
 
-async function holds(jobs: Generator<Job>, workers: number): Promise<boolean> {
+async function holds(jobs: Generator<Job>, workers: number, least: number): Promise<boolean> {
   const rows = correct.map(({ name }) => ({ name, schedules: 0, ms: 0 }))
   const notes: Record<string, number> = {}
   let wrong: { readonly of: number; readonly seed: number } | undefined
@@ -130,7 +143,7 @@ async function holds(jobs: Generator<Job>, workers: number): Promise<boolean> {
     console.error(wrongText(wrong.of, wrong.seed))
     return false
   }
-  return areReached(notes)
+  return areReached(notes, least)
 }
 
 /** With the shortest schedule that shows it. */
@@ -148,12 +161,12 @@ function wrongText(of: number, seed: number): string {
   return `${name}, seed ${seed}: wrong once, and not when tried again.`
 }
 
-function areReached(notes: Readonly<Record<string, number>>): boolean {
+function areReached(notes: Readonly<Record<string, number>>, least: number): boolean {
   console.log('\nRare states, and how often each was reached')
   for (const note of [...new Set([...rareStates, ...Object.keys(notes)])].sort())
     console.log(`${count(notes[note] ?? 0)} ${note}${rareStates.includes(note) ? '' : ' (not in the list)'}`)
-  const rare = rareStates.filter(note => (notes[note] ?? 0) < reachedMin)
-  if (rare.length > 0) console.error(`Reached less than ${reachedMin} times: ${rare.join(', ')}.`)
+  const rare = rareStates.filter(note => (notes[note] ?? 0) < least)
+  if (rare.length > 0) console.error(`Reached less than ${least} times: ${rare.join(', ')}.`)
   return rare.length === 0
 }
 

@@ -16,7 +16,7 @@ import {
   sum,
   view,
 } from '../../src/index'
-import { byDepth } from '../support/depth'
+import { isDeep } from '../support/depth'
 
 const Rows = orMap(lwwRegister(0))
 type Rows = ReadonlyMap<string, number>
@@ -51,7 +51,7 @@ function counting() {
   return { calls, called }
 }
 
-describe.each(byDepth([1e4], [1e4, 1e5], [1e4, 1e5]))('of a map with %d entries', n => {
+describe.each(isDeep ? [1e4, 1e5] : [1e4])('of a map with %d entries', n => {
   const base = filled(n)
 
   test.each(Object.keys(views(x => x)))('%s calls once for each entry that differs', name => {
