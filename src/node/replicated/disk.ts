@@ -11,7 +11,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'
-import { isLong } from '../sync/item-size'
+import { bytesOf, isLong } from '../sync/item-size'
 import type { ClassDisk, DiskRecord, Gathered, Writing } from './class-state'
 
 /** Records up to this size are merged with their neighbours: some milliseconds of work at most. */
@@ -53,7 +53,8 @@ export function nextRecord<T extends AnyCrdt>(
     return { record: recordOf(next, 0, undefined, isReplaced), bytes: new Uint8Array(), replaced: records }
   let delta = joinOf(type, gathered)
   let bytes = (gathered.older === undefined ? gathered.bytes : undefined) ?? encodeRecord(type, delta)
-  let { length: size } = bytes
+  const own = weightOf(type, delta, bytes)
+  let size = own
   let from = records.length
   // A neighbour that is much larger stays: so each byte is written a number of times that grows with the logarithm.
   for (; from > 0; from--) {
@@ -63,8 +64,17 @@ export function nextRecord<T extends AnyCrdt>(
     delta = merge(type, neighbour.delta, delta)
     size += neighbour.size
   }
-  if (size > bytes.length) bytes = encode(type, delta)
-  return { record: recordOf(next, bytes.length, delta, isReplaced), bytes, replaced: records.slice(from) }
+  if (size > own) bytes = encode(type, delta)
+  return {
+    record: recordOf(next, weightOf(type, delta, bytes), delta, isReplaced),
+    bytes,
+    replaced: records.slice(from),
+  }
+}
+
+/** Returns the size that a record counts as. Repetitive text packs to almost nothing, and must not be packed again with each keystroke. */
+export function weightOf<T extends AnyCrdt>(type: T, { state }: Delta<T>, { length }: Uint8Array): number {
+  return length > mergedMax / 2 ? length : Math.max(length, bytesOf(type, state) >> 2)
 }
 
 /** A long text is stored as it is: to pack it would hold up everything else. */

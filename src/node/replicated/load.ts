@@ -1,6 +1,7 @@
 /**
  * What of a class of data is found on disk at the start: joined, or kept for a newer program, or left out as damaged.
  */
+
 import { invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { DecodeError } from '../../core/codec/decode-error'
@@ -12,7 +13,7 @@ import { type Delta, emptyDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './class-state'
-import { emptyDisk, recordKey, recordOf } from './disk'
+import { emptyDisk, recordKey, recordOf, weightOf } from './disk'
 
 /** A start that finds more records than this writes the whole state as one. */
 const recordsMax = 64
@@ -124,7 +125,7 @@ function readAll<T extends AnyCrdt>(
       else if (delta === 'kept') kept.push(number)
       else {
         loading.version = merge(type, loading.version, delta)
-        found.push(recordOf(number, bytes.length, delta, key !== recordKey(of, number)))
+        found.push(recordOf(number, weightOf(type, delta, bytes), delta, key !== recordKey(of, number)))
       }
     }
   }
