@@ -1,6 +1,6 @@
 // What a keystroke costs the store and the core of the bindings, without an editor: `npm run bench -- editing`.
 // Two stores in one process, each with storage and an undo history. Each keystroke is a message of its own, and is shown before the next.
-// "author" ends when the reader's store gets the bytes. "both" is all processor time, with acknowledgements and garbage collection.
+// All processor time counts, with garbage collection: for the author until the reader's store gets the bytes, then for the reader.
 
 import { causal, richDocument, text, weak } from 'meldkit'
 import { type Changes, carets, editable, richModel } from 'meldkit/edit'
@@ -16,6 +16,11 @@ interface Workload {
 }
 
 const keystrokes = 3000
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
 
 function contentOf({ units, marks }: Workload): Changes {
   const words = (length: number): string => ''.padEnd(length, 'tea with milk ')
@@ -36,7 +41,7 @@ async function measure(workload: Workload): Promise<Record<string, number>> {
   async function join(replica: string) {
     const transferred = (direction: string, count: number): void => {
       if (replica !== 'reader' || direction !== 'received') return
-      receivedMs ||= performance.now()
+      receivedMs ||= cpuMs()
       bytes += count
     }
     const store = await open(schema, {
@@ -66,21 +71,18 @@ async function measure(workload: Workload): Promise<Record<string, number>> {
   reader.editor.select({ anchor: 5, head: 5 }, true)
   bytes = 0
   let [at, authorMs, readerMs] = [0, 0, 0]
-  const before = process.cpuUsage()
   for (let i = 0; i < keystrokes; i++) {
     if (i % 30 === 0) at = (i * 7919) % units
     receivedMs = 0
-    const startMs = performance.now()
+    const startMs = cpuMs()
     await type(i % 10 === 9 ? [{ retain: --at }, { delete: 1 }] : [{ retain: at++ }, { insert: 'x' }], at)
     authorMs += receivedMs - startMs
-    readerMs += performance.now() - receivedMs
+    readerMs += cpuMs() - receivedMs
   }
-  const { user, system } = process.cpuUsage(before)
   const each = (sum: number): number => Number((sum / keystrokes).toPrecision(2))
   const row = {
     'author, ms': each(authorMs),
     'reader, ms': each(readerMs),
-    'both, ms': each((user + system) / 1000),
     bytes: each(bytes),
   }
   await Promise.all([author.store.close(), reader.store.close()])
