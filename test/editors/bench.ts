@@ -1,17 +1,21 @@
 // `npm run bench:editors [name…] [-- --keys 200 --kb 100,1000]`: milliseconds per keystroke in Chromium, for each driver.
 //
-// "Handling" lasts from a keystroke or message to the end of its microtasks: the editor, the binding and the store. "Thread" is all CPU time
-// of the page's main thread, so it adds drawing, IndexedDB and the socket. Keys go through the editor's API, one per frame.
+// Both figures are CPU time of the page's main thread, from a trace. "Script" is all code outside of animation frames: the editor, the binding
+// and the store, with its calls to IndexedDB and the socket. "All" adds frames and drawing. Keys go through the editor's API, one per frame.
 
 import { readdirSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import type { Page } from 'playwright'
 import { openStage, type Stage } from './support/stage'
 
-declare global {
-  var handlingMs: number
-  /** Adds the time of `target.onmessage` to `handlingMs`. */
-  var timeMessages: (target: WebSocket | MessagePort) => void
+/** Times are in microseconds. `tts` and `tdur` count CPU time of the thread. */
+interface TraceEvent {
+  readonly name: string
+  readonly pid: number
+  readonly tid: number
+  readonly tts: number
+  readonly tdur?: number
+  readonly args?: { readonly data?: { readonly message?: string } }
 }
 
 const { values, positionals } = parseArgs({
@@ -22,48 +26,29 @@ const keys = Number(values.keys)
 const drivers = readdirSync('test/editors/drivers').map(file => file.replace(/\.tsx?$/, ''))
 const isPlain = (driver: string) => /^(textarea|input|codemirror|monaco)/.test(driver)
 
-/** Runs in the page. Microtasks run between two listeners of one event. */
-function instrument(): void {
-  globalThis.handlingMs = 0
-  globalThis.timeMessages = target => {
-    target.addEventListener('message', () => (handlingMs -= performance.now()))
-    // A handler keeps its place among the listeners when it is replaced.
-    target.onmessage = () => {}
-    target.addEventListener('message', () => (handlingMs += performance.now()))
-  }
-  globalThis.WebSocket = class extends WebSocket {
-    constructor(url: string | URL, protocols?: string | string[]) {
-      super(url, protocols)
-      timeMessages(this)
-    }
-  }
-}
-
 /** Runs in the page. */
 async function typeKeys(count: number): Promise<void> {
-  const { port1, port2 } = new MessageChannel()
-  timeMessages(port2)
-  for (let i = 0; i < count; i++)
-    await new Promise(resolve => {
-      port2.onmessage = () => {
-        tab.editor.insert(i % 6 === 2 ? ' ' : 'x')
-        requestAnimationFrame(resolve)
-      }
-      port1.postMessage(0)
-    })
+  for (let i = 0; i < count; i++) {
+    tab.editor.insert(i % 6 === 2 ? ' ' : 'x')
+    await new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)))
+  }
 }
 
-/** Returns a function that reads the milliseconds per key since now. */
-async function meter(page: Page) {
-  const devtools = await page.context().newCDPSession(page)
-  await page.evaluate(() => (handlingMs = 0))
-  await devtools.send('Performance.enable', { timeDomain: 'threadTicks' })
-  return async () => {
-    const { metrics } = await devtools.send('Performance.getMetrics')
-    await devtools.detach()
-    const thread = 1000 * metrics.find(({ name }) => name === 'TaskDuration')!.value
-    return { handling: (await page.evaluate(() => handlingMs)) / keys, thread: thread / keys }
+/** Returns the milliseconds per key of the thread that left this stamp, between its two stamps. */
+function costIn(events: readonly TraceEvent[], stamp: string) {
+  const [first, last] = events.filter(({ args }) => args?.data?.message === stamp) as [TraceEvent, TraceEvent]
+  const calls = events
+    .filter(({ pid, tid, tts }) => pid === first.pid && tid === first.tid && tts < last.tts)
+    .filter(({ name }) => ['FunctionCall', 'RunMicrotasks', 'FireAnimationFrame'].includes(name))
+    .sort((a, b) => a.tts - b.tts)
+  let [script, end] = [0, first.tts]
+  for (const { name, tts, tdur = 0 } of calls) {
+    // Nested in the previous call.
+    if (tts < end) continue
+    end = tts + tdur
+    if (name !== 'FireAnimationFrame') script += tdur
   }
+  return { script: script / 1000 / keys, all: (last.tts - first.tts) / 1000 / keys }
 }
 
 const shows = (page: Page, length: number) =>
@@ -78,10 +63,15 @@ async function measure(pages: readonly [Page, ...Page[]], length: number) {
     await page.evaluate(at => tab.editor.select(at, at), (length >> 1) + (page === author ? 20 : -20))
   await author.evaluate(typeKeys, keys)
   await allShow(keys)
-  const meters = await Promise.all(pages.map(meter))
+  const browser = author.context().browser()!
+  const stamp = () => Promise.all(pages.map((page, i) => page.evaluate(i => console.timeStamp(`page ${i}`), i)))
+  await browser.startTracing(undefined, { categories: ['-*', 'devtools.timeline', 'v8.execute'] })
+  await stamp()
   await author.evaluate(typeKeys, keys)
   await allShow(2 * keys)
-  return Promise.all(meters.map(read => read()))
+  await stamp()
+  const { traceEvents } = JSON.parse(String(await browser.stopTracing()))
+  return pages.map((_, i) => costIn(traceEvents, `page ${i}`))
 }
 
 async function row(stage: Stage, driver: string, kb: number): Promise<string> {
@@ -93,18 +83,17 @@ async function row(stage: Stage, driver: string, kb: number): Promise<string> {
     tab.unmount(tab.editor)
     tab.editor = tab.mount({}, text)
   }, text)
-  const all = [...(await measure([alice.page], text.length)), ...bound]
+  const costs = [...(await measure([alice.page], text.length)), ...bound]
   await close()
-  const cells = [...all.map(({ handling }) => handling), ...all.map(({ thread }) => thread)]
+  const cells = [...costs.map(({ script }) => script), ...costs.map(({ all }) => all)]
   return `| ${driver} | ${kb} | ${cells.map(ms => ms.toFixed(2)).join(' | ')} |`
 }
 
-console.log('| editor | KB | handling: unbound | author | reader | thread: unbound | author | reader |')
+console.log('| editor | KB | script: unbound | author | reader | all: unbound | author | reader |')
 console.log(`|---|${'--:|'.repeat(7)}`)
 for (const driver of positionals.length > 0 ? positionals : drivers) {
   const stage = await openStage(driver)
   try {
-    for (const page of stage.pages) await page.evaluate(instrument)
     for (const kb of values.kb.split(',')) console.log(await row(stage, driver, Number(kb)))
     if (stage.errors.length > 0) throw new Error(stage.errors.join('\n'))
   } finally {

@@ -42,7 +42,6 @@ export async function openStage(driver: string) {
   let rooms = 0
   return {
     errors,
-    pages: [alice.page, bob.page],
     async room(field: Field) {
       const room = `room-${rooms++}`
       const server = await open(schema, {
