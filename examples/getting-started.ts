@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 
 const Todo = struct({ title: lwwRegister(''), done: enableWinsFlag() })
-const Board = struct({ todos: orMap(Todo), tags: addWinsSet<string>() })
+const Board = struct({ todos: orMap(Todo, { onConflict: 'keep' }), tags: addWinsSet<string>() })
 type Board = Value<typeof Board>
 // #endregion
 

@@ -7,7 +7,7 @@ import { open } from 'meldkit/store'
 const Item = struct({ title: lwwRegister(''), done: lwwRegister(false) })
 const schema = {
   note: causal(withInitial(text(), 'Agenda: ')),
-  items: eventual(withInitial(orMap(Item), { first: { title: 'Invite the team' } })),
+  items: eventual(withInitial(orMap(Item, { onConflict: 'keep' }), { first: { title: 'Invite the team' } })),
 }
 
 const [ann, bob] = [await open(schema), await open(schema)]

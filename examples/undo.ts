@@ -74,18 +74,18 @@ view(Board, met).todos.get('t1') // => { done: true, title: '' }
 const back = undo(Board, met, record(Board, history, two, removed))
 view(Board, back.replica).todos.get('t1') // => { done: true, title: 'green tea' }
 
-// She goes on undoing, down to the creation of the todo. What is Bob's stays.
+// She goes on undoing, down to the creation of the todo. Bob has built on that, so it stays.
 const back2 = undo(Board, back.replica, back.history)
 view(Board, back2.replica).todos.get('t1') // => { done: true, title: 'tea' }
 const back3 = undo(Board, back2.replica, back2.history)
-view(Board, back3.replica).todos.get('t1') // => { done: true, title: '' }
+view(Board, back3.replica).todos.get('t1') // => { done: true, title: 'tea' }
 
 // The deltas tell Bob.
 const told = [back.delta, back2.delta, back3.delta].reduce(
   (all, delta) => merge(Board, all, delta),
   merge(Board, ticked, removed),
 )
-view(Board, told).todos.get('t1') // => { done: true, title: '' }
+view(Board, told).todos.get('t1') // => { done: true, title: 'tea' }
 
 // #endregion
 
@@ -93,7 +93,7 @@ view(Board, told).todos.get('t1') // => { done: true, title: '' }
 const [better] = change(Board, bob, board => board.todos.at('t1').title.set('white tea'))
 const seen = merge(Board, two, better)
 const left = undo(Board, seen, history)
-left.changed // => true
+left.changed // => false
 view(Board, left.replica).todos.get('t1') // => { done: false, title: 'white tea' }
 
 // #endregion

@@ -4,7 +4,7 @@
 import { addWinsSet, change, enableWinsFlag, lwwRegister, orMap, replica, struct, type Value, view } from 'meldkit'
 
 const Todo = struct({ done: enableWinsFlag(), hours: lwwRegister(0), title: lwwRegister('') })
-const Board = struct({ tags: addWinsSet<string>(), todos: orMap(Todo) })
+const Board = struct({ tags: addWinsSet<string>(), todos: orMap(Todo, { onConflict: 'keep' }) })
 type Todo = Value<typeof Todo>
 
 const [one] = change(Board, replica(Board, 'alice'), board => {

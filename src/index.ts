@@ -109,6 +109,7 @@ export {
   type Spending,
 } from './types/bounded-counter'
 export { type CausalLengthSet, type CausalLengthSetEdit, causalLengthSet } from './types/causal-length-set'
+export type { RowOptions } from './types/conflict-rule'
 export type { AnyCrdt, Contribution, Edit, Explanation, State, Value } from './types/contract'
 export { type DisableWinsFlag, type DisableWinsFlagEdit, disableWinsFlag } from './types/disable-wins-flag'
 export { type EnableWinsFlag, type EnableWinsFlagEdit, enableWinsFlag } from './types/enable-wins-flag'

@@ -44,7 +44,8 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'text, lists, trees and rich text',
     mayImport: [
       ...toContract,
-      ...['dot-fun', 'dot-map', 'enable-wins-flag', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
+      ...['dot-fun', 'dot-map', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
+      ...['conflict-rule', 'facets-rows', 'facets-shared', 'row-marks'].map(file => `types/${file}`),
       ...['carried', 'looks-same', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
     ],
   },

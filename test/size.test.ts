@@ -58,24 +58,24 @@ interface Row {
 const rows: readonly Row[] = [
   { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 7600, goal: 3500 },
   { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 8150 },
-  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 15_400 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 20_450, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 21_000 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 27_700 },
+  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 15_450 },
+  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 21_600, goal: 8000 },
+  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 22_150 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 28_900 },
   { what: 'text, essential verbs', names: ['text', ...essential], budget: 36_050 },
   { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 43_750 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 57_150,
+    budget: 58_300,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 17_550 },
+  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 18_850 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 17_800,
+    budget: 19_150,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6150 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3140 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 159_550, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 163_500, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

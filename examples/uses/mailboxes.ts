@@ -6,7 +6,7 @@ import { becomes } from './crowd'
 
 // #region declaration
 const Letter = struct({ subject: lwwRegister(''), folder: lwwRegister('inbox'), isRead: enableWinsFlag() })
-export const schema = { letters: eventual(orMap(Letter)) }
+export const schema = { letters: eventual(orMap(Letter, { onConflict: 'delete' })) }
 // #endregion
 export type Mailbox = Store<typeof schema>
 

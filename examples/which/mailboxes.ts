@@ -10,7 +10,10 @@ const hub = inProcessHub({ delayMs: 20 })
 const members = ['east', 'west']
 const Letter = struct({ subject: lwwRegister(''), folder: lwwRegister('inbox') })
 const openAt = (replica: string) =>
-  open({ letters: session(orMap(Letter)) }, { replica, members, peers: [hub.transport(replica)] })
+  open(
+    { letters: session(orMap(Letter, { onConflict: 'delete' })) },
+    { replica, members, peers: [hub.transport(replica)] },
+  )
 const [east, west] = [await openAt('east'), await openAt('west')]
 
 // The phone talks to one server, the laptop to the other. The token goes along, as a cookie does.

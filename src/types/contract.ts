@@ -217,6 +217,8 @@ export interface KeyOf {
 
 /** Under which dots undone writes stand again: an undo writes what it brings back under fresh dots. */
 export interface Restored {
+  /** Set to take out a rejected change: counters undo only this writer's counts, and no row keeps what the change wrote. @internal */
+  readonly author?: ReplicaId
   /** The dot under which the write of a dot stands now; the dot itself when it was never brought back. */
   find(dot: Dot): Dot
   /** Notes that a write was brought back under another dot; `keeps` its names for changes of what it holds. */
@@ -282,7 +284,11 @@ export function namedSeen(seen: CausalContext): Seen {
 }
 
 /** The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences keep their tombstones. */
-export type Horizon = CausalContext & { readonly isOpen?: boolean }
+export type Horizon = CausalContext & {
+  readonly isOpen?: boolean
+  /** Deleted rows that a late edit could restore are kept if their deletion has a larger stamp. @internal */
+  readonly keepsAfter?: number
+}
 
 /** Whether a side of a join leaves alone what it does not name. */
 export function touchesOnlyNamed(seen: Seen): boolean {

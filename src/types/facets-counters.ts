@@ -3,18 +3,20 @@
  */
 
 import { invariant, show } from '../core/base/error'
-import { everyDifferentReplica, getOf } from '../core/clock/replica-map'
+import type { Dot } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { everyDifferentReplica, getOf, mapReplicas } from '../core/clock/replica-map'
 import { type BoundedCounter, type BoundedCounterState, type BoundedCounterValue, rightsHeld } from './bounded-counter'
 import type { Restored, Scope } from './contract'
 import {
   addCount,
   type CounterRow,
   type CounterState,
+  clearRows,
   countOf,
   countOfRow,
   emitCount,
   isOpen,
-  makeRow,
   noRow,
 } from './counter-rows'
 import type { EditFacets } from './facets-shared'
@@ -39,8 +41,8 @@ export function gCounterFacets(): EditFacets<CounterState> {
       })
       addCount(scope, (next as number) - now)
     },
-    // What was counted stays counted.
-    inverse: () => undefined,
+    // What was counted stays counted, but what was removed with a row returns.
+    inverse: (scope, before, after) => addCount(scope, clearedBetween(before, after)),
   }
 }
 
@@ -73,35 +75,59 @@ function reconcileCount(scope: Scope<CounterState>, next: unknown): void {
   addCount(scope, (next as number) - countOf(scope.peek()))
 }
 
-/**
- * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes as
- * far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
- */
-function undoCount(scope: Scope<CounterState>, before: CounterState, after: CounterState, restored: Restored): void {
-  const id = scope.writer
-  const was = getOf(before, id) ?? noRow
-  const did = getOf(after, id) ?? noRow
-  const now = getOf(scope.peek(), id) ?? noRow
-  const isCleared = did.baseAt > was.baseAt
+/** Returns the amount that a change has cleared. */
+function clearedBetween(before: CounterState, after: CounterState): number {
   let cleared = 0
   everyDifferentReplica(after, before, (row, old = noRow) => {
     if (row.baseAt > old.baseAt) cleared += countOfRow(old)
     return true
   })
-  const from = isCleared ? did.baseAt : was.at
-  const standsAs = restored.find({ id, counter: did.at }).counter
-  const stands = did.at > from && isOpen(now) && standsAs > now.baseAt
-  // Of changes that are undone together, somebody may have cleared the first ones only.
-  const isCut = now.baseAt > from && now.baseAt < did.at
-  const counted = stands ? did.sum - (isCut ? now.baseSum : isCleared ? did.baseSum : was.sum) : 0
-  // Whether what the row held before the change stands, or does so again.
-  const isBack = isOpen(was) && (isCleared || was.at > now.baseAt || standsAs > did.at)
-  if (!stands && cleared === 0 && !(isCleared && isBack)) return
-  if (cleared === 0 && !isBack && countOfRow(now) === counted) {
-    // Nothing of this writer is left, so its row does not keep a key present.
-    scope.emit({ ids: [id], values: [makeRow(0, 0, now.at, now.sum)] })
-    return
+  return cleared
+}
+
+/**
+ * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes as
+ * far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
+ *
+ * After a reload, the row that the change counted in is not the writer's own.
+ */
+function undoCount(scope: Scope<CounterState>, before: CounterState, after: CounterState, restored: Restored): void {
+  const { writer } = scope
+  const state = scope.peek()
+  const cleared = clearedBetween(before, after)
+  const authors: ReplicaId[] = []
+  const back: Dot[] = []
+  let counted = 0
+  everyDifferentReplica(after, before, (did, was = noRow, id) => {
+    if (id !== (restored.author ?? id)) return true
+    const now = getOf(state, id) ?? noRow
+    const isCleared = did.baseAt > was.baseAt
+    const from = isCleared ? did.baseAt : was.at
+    const standsAs = restored.find({ id, counter: did.at })
+    const holder = getOf(state, standsAs.id) ?? noRow
+    const stands = did.at > from && isOpen(holder) && standsAs.counter > holder.baseAt
+    // Of changes that are undone together, somebody may have cleared the first ones only.
+    const isCut = now.baseAt > from && now.baseAt < did.at
+    if (stands) {
+      authors.push(id)
+      counted += did.sum - (isCut ? now.baseSum : isCleared ? did.baseSum : was.sum)
+    }
+    // Whether what the row held before the change stands, or does so again.
+    const isMoved = standsAs.id !== id || standsAs.counter > did.at
+    if (isOpen(was) && (isCleared || (stands && (was.at > now.baseAt || isMoved)))) back.push({ id, counter: was.at })
+    return true
+  })
+  if (authors.length === 0 && cleared === 0 && back.length === 0) return
+  if (cleared === 0 && back.length === 0) {
+    // If nothing is left in the rows concerned, they must not keep a key present.
+    const own = mapReplicas(state, (row, id) => (id === writer || authors.includes(id) ? row : undefined))
+    const rows = countOf(own) === counted || authors.includes(writer) ? own : state
+    if (countOf(rows) === counted) {
+      scope.emit(clearRows(rows))
+      return
+    }
   }
   emitCount(scope, cleared - counted)
-  if (isBack) restored.note({ id, counter: was.at }, { id, counter: (getOf(scope.peek(), id) as CounterRow).at })
+  const fresh = { id: writer, counter: (getOf(scope.peek(), writer) as CounterRow).at }
+  for (const dot of back) restored.note(dot, fresh, back.length > 1)
 }

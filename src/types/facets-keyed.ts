@@ -14,12 +14,13 @@ import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf } from './contract'
 import { shownType } from './contract'
 import { checkKey, keyScope } from './dot-map'
-import { enableWinsFlag } from './enable-wins-flag'
-import { dotMapInverse, type EditFacets, productFacets, restore } from './facets-shared'
+import { undoKey } from './facets-or-map'
+import { keepingNames } from './facets-rows'
+import { dotMapInverse, type EditFacets, restore } from './facets-shared'
 import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
-import { childAt, type OrMap, type OrMapState } from './or-map'
+import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
 import { changedElements, changedKeys, readMap, readSet, reconcilePart } from './plain'
 import { isStruct } from './shape'
 
@@ -114,18 +115,20 @@ export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<M
 /** The facets of `orMap`: a plain next value is a `Map`, a plain object, or an array of records with a key. */
 export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): EditFacets<OrMapState> {
   const [, child] = type.children[0] as (typeof type.children)[number]
-  const slot = cellOf(type)
-  const ofSlot = productFacets([enableWinsFlag(), child], facetsOf)
-  const undoSlots = dotMapInverse<string, AnyCausalCrdt>(slot, ofSlot)
+  const slot = cellOf(type) as SlotType
   return {
-    inverse(scope, before, after, restored) {
-      undoSlots(scope, before, after, restored)
-      // A key that the change removed is there again, even if all that it held was a counter at 0.
-      eachDifference(before, after, (key, old = slot.bottom, now = slot.bottom) => {
-        const at = keyScope(scope, slot, key)
-        if (slot.alive(old) && !slot.alive(now) && !slot.alive(at.peek())) type.edit(scope).create(key)
-      })
-    },
+    inverse: (scope, before, after, restored) =>
+      eachDifference(before, after, (key, old = slot.bottom, next = slot.bottom) =>
+        undoKey({
+          child,
+          facetsOf,
+          restored: slot.rule ? keepingNames(restored) : restored,
+          slot,
+          scope: keyScope(scope, slot, key),
+          old,
+          next,
+        }),
+      ),
     reconcile(scope, next, keyOf) {
       const now = type.view(scope.read())
       if (next === now) return
@@ -138,7 +141,7 @@ export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Edi
           if (!now.has(checkKey(key))) create(key)
           const value = wanted.get(key)
           const part = isRecords ? withoutKey(shownType(child), value, keyOf.field) : value
-          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key)), part, keyOf)
+          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key), slot), part, keyOf)
         })
     },
   }

@@ -76,7 +76,8 @@ export function restore<Value>(
   scope.emit(joinDotFuns(removeLive(stands), fresh, emptyContext(), emptyContext()))
 }
 
-function holds(store: readonly Dot[], dot: Dot): boolean {
+/** Returns true if a dot is among some others. */
+export function holds(store: readonly Dot[], dot: Dot): boolean {
   return store.some(entry => entry.counter === dot.counter && entry.id === dot.id)
 }
 

@@ -84,7 +84,7 @@ export function registerFacets(type: Register<Json>): EditFacets<RegisterState<J
       const [wrote] = after
       const [now] = scope.peek()
       // Only while the write of the change stands, or one that an undo put in its place.
-      if (wrote === undefined || now === undefined || wrote === before[0]) return
+      if (wrote === undefined || now === undefined || (before[0] && compareDots(wrote, before[0]) === 0)) return
       if (compareDots(restored.find(wrote), now) !== 0) return
       // As it was, whatever a schema says of it: what does not validate does not show.
       emitWrite(scope, before[0] === undefined ? type.view(before) : (before[0].value as Json))

@@ -2,7 +2,9 @@
  * A map from text keys to replicated children, in which a remove takes away what it has seen and nothing more.
  */
 
+import { emptyContext } from '../core/clock/causal-context'
 import { mapView } from './champ-view'
+import { type ConflictRule, conflictRule, type RowOptions } from './conflict-rule'
 import {
   type AnyCausalCrdt,
   type Crdt,
@@ -13,10 +15,10 @@ import {
   type Scope,
   type Value,
 } from './contract'
-import { type DotSet, dotEntry, emptyDotFun, hasLive, overwrite } from './dot-fun'
+import { type DotSet, dotEntry, emptyDotFun, overwrite } from './dot-fun'
 import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
-import { enableWinsFlag } from './enable-wins-flag'
 import { type ProductState, partScope, productParts } from './product'
+import { deletionMarks, editing, isCreated, isExpired, isMarked, isPresent, marksType } from './row-marks'
 
 /** What an observed-remove map remembers, by key: the key's own presence and the child's state, as a pair. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
@@ -56,6 +58,7 @@ export interface OrMap<Child extends AnyCausalCrdt>
  * Cost: O(log n) an edit plus the child's; about 3 bytes a key besides the key and the child.
  *
  * @param child a descriptor of kind `causal`: a lattice that only grows cannot be removed, and does not compile here.
+ * @param options `onConflict` keeps or deletes a whole row instead; use it when the child is a `struct`.
  * @throws InvariantError `value` when a key is not well-formed text.
  * @throws InvariantError `argument` when the child is not of kind `causal`.
  *
@@ -75,9 +78,9 @@ export interface OrMap<Child extends AnyCausalCrdt>
  * @see Almeida, Shoker & Baquero (JPDC 2018), section 7.4 (ORMap); riak_dt_map for the observed-remove of children. We
  *   differ: keys have presence dots of their own, and a counter child takes part through baselines.
  */
-export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
+export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): OrMap<Child> {
   checkType('orMap', child, true)
-  const slot = slotType(child)
+  const slot = slotType(child, conflictRule('orMap', child, options))
   const parts = dotMapParts<string, typeof slot>(slot, isText)
   const view = mapView<string, Slot, Value<Child>>({
     shows: slot.alive,
@@ -86,13 +89,16 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
 
   const edit = (scope: Scope<OrMapState<Slot>>): OrMapEdit<Edit<Child>> => {
     const at = (key: string): Scope<Slot> => keyScope(scope, slot, checkKey(key))
-    const remove = (key: string): void => removeShown(at(key), slot)
+    const remove = (key: string): void => removeRow(at(key), slot)
     return withSize(() => view(scope.read()).size, {
-      at: key => child.edit(childAt(at(key))) as Edit<Child>,
-      create: key => overwrite(partScope(at(key), slot.bottom, 0) as Scope<DotSet>, undefined, 0),
+      at: key => child.edit(childAt(at(key), slot)) as Edit<Child>,
+      create: key => createRow(at(key), slot),
       delete: remove,
       remove,
-      clear: () => removeShown(scope, parts),
+      clear() {
+        if (slot.rule !== undefined) for (const key of view(scope.read()).keys()) remove(key)
+        else if (parts.alive(scope.peek())) emitClear(scope, parts)
+      },
       has: key => slot.alive(at(key).peek()),
     })
   }
@@ -103,7 +109,7 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
     version: 1,
     kind: 'causal',
     children: [['', child]],
-    withChild: orMap,
+    withChild: (other: AnyCausalCrdt) => orMap(other, options),
     isKeyed: true,
     view,
     edit,
@@ -111,26 +117,66 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child): OrMap<Child> {
 }
 
 type Slot = ProductState
-type SlotType = Crdt<Slot, unknown, unknown, 'causal'>
 
-/** What stands under a key: its presence and the child, a product like a struct. */
-function slotType(child: AnyCausalCrdt): SlotType {
-  return productParts([enableWinsFlag(), child]) as unknown as SlotType
+/** The type of what stands under a key: its marks and the child, a product like a struct. */
+export interface SlotType extends Crdt<Slot, unknown, unknown, 'causal'> {
+  readonly rule: ConflictRule
+}
+
+function slotType(child: AnyCausalCrdt, rule: ConflictRule): SlotType {
+  const parts = productParts([marksType(), child])
+  const slot: Partial<SlotType> = {
+    ...parts,
+    rule,
+    alive: row => (isMarked(row) ? isPresent(row) : parts.alive(row)),
+    compact: (row, horizon) => parts.compact(isExpired(row, horizon) ? cleared(parts, row, horizon) : row, horizon),
+  }
+  return slot as SlotType
+}
+
+function cleared(slot: Pick<SlotType, 'join' | 'clear'>, row: Slot, seen = emptyContext()): Slot {
+  return slot.join(row, slot.clear(row), seen, emptyContext(), null)
+}
+
+function isHidden(row: Slot): boolean {
+  return isMarked(row) && !isPresent(row)
 }
 
 /** What hides under an absent key, marks of removals, stays: it must go on to win, and taking it away would be an edit. */
-function removeShown<S>(scope: Scope<S>, type: Pick<Crdt<S, unknown, unknown>, 'alive' | 'bottom' | 'clear'>): void {
-  if (type.alive(scope.peek())) emitClear(scope, type)
+function removeRow(scope: Scope<Slot>, slot: SlotType): void {
+  if (!slot.alive(scope.peek())) return
+  if (slot.rule === undefined) emitClear(scope, slot)
+  else scope.emit([deletionMarks(scope, scope.peek(), slot.rule), slot.bottom[1]])
+}
+
+function createRow(scope: Scope<Slot>, slot: SlotType): void {
+  if (isHidden(scope.peek())) emitClear(scope, slot)
+  if (slot.rule !== undefined && isCreated(scope.peek())) editing(scope, slot.rule).emit(slot.bottom)
+  else overwrite(partScope(scope, slot.bottom, 0) as Scope<DotSet>, undefined, 0)
+}
+
+/** Returns a scope in which a hidden row looks blank. The first edit clears it. */
+function replacingHidden(scope: Scope<Slot>, slot: SlotType): Scope<Slot> {
+  const shown = (row: Slot): Slot => (isHidden(row) ? cleared(slot, row) : row)
+  const ready = (): Scope<Slot> => {
+    if (isHidden(scope.peek())) emitClear(scope, slot)
+    return scope
+  }
+  return {
+    ...scope,
+    read: () => shown(scope.read()),
+    peek: () => shown(scope.peek()),
+    take: count => ready().take(count),
+    emit: delta => ready().emit(delta),
+  }
 }
 
 /** The child's scope; its first edit makes the key present. */
-export function childAt(scope: Scope<Slot>): Scope<unknown> {
+export function childAt(at: Scope<Slot>, slot: SlotType): Scope<unknown> {
+  const scope = slot.rule !== undefined || isMarked(at.peek()) ? editing(replacingHidden(at, slot), slot.rule) : at
   return childScope(
     scope,
     state => state[1],
-    delta => [
-      hasLive(scope.peek()[0] as DotSet) ? emptyDotFun() : [dotEntry(scope.writer, scope.take(), 0, undefined)],
-      delta,
-    ],
+    delta => [isCreated(scope.peek()) ? emptyDotFun() : [dotEntry(scope.writer, scope.take(), 0, undefined)], delta],
   )
 }

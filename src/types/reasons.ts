@@ -8,9 +8,9 @@ import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { type Champ, champEntries, champGet } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import type { AnyCrdt, Contribution, Facets, FacetsOf } from './contract'
+import type { AnyCrdt, Contribution, Explanation, Facets, FacetsOf } from './contract'
 import type { CounterRow, CounterState } from './counter-rows'
-import { contribution, type DotEntry, type DotFun, hasLive, latestEntry, liveEntries } from './dot-fun'
+import { contribution, type DotEntry, type DotFun, latestEntry, liveEntries } from './dot-fun'
 import type { ProductState } from './product'
 import type { StandardSchema } from './schema'
 
@@ -60,7 +60,7 @@ function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; read
     case 'mvMap':
       return keyedReasons(type.cell as AnyCrdt)
     case 'orMap':
-      return orMapReasons(type)
+      return orMapReasons(type, reasonsOf)
     case 'struct':
     case 'openStruct':
       return structReasons(type)
@@ -136,11 +136,22 @@ function keyedReasons(cell: AnyCrdt): Reasons {
   return dotMapReasons(reasonsOf(cell), state => (cell.alive(state) ? [cell, state] : undefined))
 }
 
-function orMapReasons({ children }: AnyCrdt): Reasons {
+/** The reasons of an `orMap`. In a row that is hidden, the deletions win and all else loses. */
+export function orMapReasons(
+  { children, cell }: AnyCrdt & { readonly cell?: AnyCrdt },
+  find: (child: AnyCrdt) => Reasons,
+): Reasons {
   const child = children[0]?.[1] as AnyCrdt
-  return dotMapReasons(productReasons([dotFunReasons(), reasonsOf(child)]), ([present, state]) =>
-    hasLive(present as DotFun<unknown>) || child.alive(state) ? [child, state] : undefined,
-  )
+  const content = find(child)
+  function why(row: ProductState): Explanation {
+    const live = liveEntries(row[0] as DotFun<unknown>)
+    const marks = (kind?: string) => live.filter(mark => mark.value === kind).map(contribution)
+    const { winners, losers } = content.why(row[1])
+    const [writes, deletions] = [[...marks(), ...winners], marks('deleted')]
+    const isHidden = live.length > 0 && !cell?.alive(row)
+    return { winners: isHidden ? deletions : writes, losers: [...(isHidden ? writes : deletions), ...losers] }
+  }
+  return dotMapReasons({ why }, row => (cell?.alive(row) ? [child, row[1]] : undefined))
 }
 
 function structReasons({ children }: AnyCrdt): Reasons<ProductState> {

@@ -9,7 +9,7 @@ import { hashWriter } from '../core/codec/hash-writer'
 import { type CarriedField, carriedField, carriedIn, compareFields, type FieldKey, withCarried } from './carried'
 import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
 import { type ProductState, partScope } from './product'
-import { dotFunReasons, dotMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
+import { orMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
 import { isStruct } from './shape'
 
 /** A field with its slot; a carried one has none. */
@@ -79,7 +79,8 @@ export function copyState(
   }
 }
 
-function newRestored(): Restored {
+/** Returns a `Restored` for one undo that no history follows. */
+export function newRestored(): Restored {
   const dots = new Map<string, Dot>()
   return { find: dot => dots.get(dotText(dot)) ?? dot, note: (from, to) => void dots.set(dotText(from), to) }
 }
@@ -102,9 +103,9 @@ export function hasRemovable(type: AnyCrdt, state: unknown): boolean {
 export function allReasonsOf(type: AnyCrdt): Reasons {
   if (type.facets !== undefined) return type.facets
   if (type.facetsFrom !== undefined) return type.facetsFrom(allReasonsOf as FacetsOf)
-  if (type.tag !== 'orMap' && !isStruct(type)) return reasonsOf(type)
+  if (type.tag === 'orMap') return orMapReasons(type, allReasonsOf)
+  if (!isStruct(type)) return reasonsOf(type)
   const own = type.children.map(([, child]) => allReasonsOf(child))
-  if (!isStruct(type)) return dotMapReasons(productReasons([dotFunReasons(), ...own]), () => undefined)
   return {
     why(state: ProductState) {
       const [reasons, parts] = [[...own], state.slice(0, own.length)]

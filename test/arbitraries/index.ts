@@ -1,6 +1,6 @@
 // Every fixture, by name: the table of the law tests.
 
-import { type AnyCausalCrdt, type AnyCrdt, openStruct } from 'meldkit'
+import { type AnyCausalCrdt, type AnyCrdt, movableList, openStruct, orMap, tree } from 'meldkit'
 import { setFixture } from './add-wins-set'
 import { causalLengthFixture } from './causal-length-set'
 import { boundedFixture, growingFixture, resettableFixture } from './counters'
@@ -28,6 +28,16 @@ const todo = structFixture<AnyCausalCrdt>('struct of causal types', {
   done: flagFixture,
   tags: setFixture,
 })
+
+const row = structFixture<AnyCausalCrdt>('a row', { title: lwwFixture, likes: counterFixture, note: textFixture })
+
+/** The same edits on a container with `onConflict`. Its model is in `test/replica/row-histories.ts`. */
+function declared<F extends { name: string; type: AnyCrdt }>(plain: F, onConflict: 'keep' | 'delete'): F {
+  const { tag, children } = plain.type
+  const container = { orMap, movableList, tree }[tag] as typeof orMap
+  const type = container(children[0]![1] as AnyCausalCrdt, { onConflict })
+  return { ...plain, name: `${plain.name}, onConflict ${onConflict}`, type, oracle: undefined }
+}
 
 export const fixtures: readonly Fixture<AnyCrdt, unknown>[] = [
   counterFixture,
@@ -89,6 +99,10 @@ export const fixtures: readonly Fixture<AnyCrdt, unknown>[] = [
   treeFixture(lwwFixture),
   mapFixture(treeFixture(setFixture)),
   structFixture('struct with a tree', { outline: treeFixture(textFixture), title: lwwFixture }),
+  declared(mapFixture(row), 'keep'),
+  declared(mapFixture(row), 'delete'),
+  declared(movableOfFixture(row), 'keep'),
+  declared(treeFixture(row), 'keep'),
   richFixture,
   richDocumentFixture,
   mapFixture(richFixture),

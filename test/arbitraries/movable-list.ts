@@ -162,8 +162,11 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
     const { sequence } = slotsOf(past)
     const nothing = { places: [], deleted: [], isInsertion: false }
     const author = { by, counter: number * slotsPerEdit }
-    const slotsAt = (index: number, values: readonly unknown[]) =>
-      insertionBehind(inOrder(sequence.elements), visible(sequence)[index - 1], values, author).inserted
+    const slotsAt = (index: number, values: readonly unknown[]) => {
+      const all = inOrder(sequence.elements)
+      const right = shown[index]?.slot
+      return insertionBehind(all, all[(right ? all.indexOf(right) : all.length) - 1], values, author).inserted
+    }
     if (op.kind === 'clear') return { ...nothing, deleted: shown.map(({ item }) => item) }
     if (op.kind === 'edit') return { ...nothing, edited: shown[itemAt(shown.length, op.at)]?.item }
     if (op.kind === 'delete') {

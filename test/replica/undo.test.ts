@@ -169,7 +169,7 @@ describe('undo after others have edited', () => {
     const bob = does(Board, sees(Board, user(Board, 'bob'), alice), board => board.todos.at('t').done.enable())
     alice = sees(Board, alice, bob)
     const undone = undo(Board, alice.replica, alice.history)
-    expect(view(Board, undone.replica).todos.get('t')).toEqual({ done: true, title: '' })
+    expect(view(Board, undone.replica).todos.get('t')).toEqual({ done: true, title: 'tea' })
     expect(view(Board, redo(Board, undone.replica, undone.history).replica).todos.get('t')).toEqual({
       done: true,
       title: 'tea',

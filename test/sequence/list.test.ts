@@ -297,7 +297,7 @@ describe('undo', () => {
     expect(titles(undo(Todos, after, history).replica)).toEqual([])
     const [bob] = change(Todos, of(Todos, after, 'bob'), edit => edit.at(0).tags.add('theirs'))
     const { replica: undone } = undo(Todos, merge(Todos, after, bob), history)
-    expect(view(Todos, undone)).toMatchObject([{ title: '' }])
+    expect(view(Todos, undone)).toMatchObject([{ title: 'mine' }])
     expect(view(Todos, undone)[0]?.tags.has('theirs')).toBe(true)
   })
 })

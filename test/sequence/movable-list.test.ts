@@ -237,7 +237,7 @@ describe('plain next values', () => {
 })
 
 describe('undo', () => {
-  test('of a move puts the element behind its old left neighbour, wherever that is', () => {
+  test('of a move puts the element at its old position, also when its neighbour has moved', () => {
     const moved = edited(abcd, plan => plan.move(2, 0))
     const history = record(Plan, undoHistory(Plan), abcd, moved)
     const others = merge(
@@ -245,7 +245,7 @@ describe('undo', () => {
       moved,
       edited(copy(abcd, 'bob'), plan => plan.move(1, 3)),
     )
-    expect(shown(undo(Plan, others, history).replica)).toBe('adbc')
+    expect(shown(undo(Plan, others, history).replica)).toBe('acdb')
   })
 
   test('of a move does nothing once somebody has moved the element on', () => {

@@ -309,10 +309,10 @@ describe('undo', () => {
     expect(shown(redo(Outline, back.replica, back.history).replica)).toBe('')
   })
 
-  test('of a creation leaves nothing of it behind', () => {
+  test('of a creation leaves nothing of it behind after a compaction', () => {
     const after = edit(start, outline => outline.at(outline.create(null)).set('new'))
     const { replica: back } = undone(start, after)
-    expect(back.state.size).toBe(3)
+    expect(compact(Outline, back, versionOf(back.seen))[0].state.size).toBe(3)
   })
 
   test('leaves a node that somebody has moved since', () => {
@@ -325,7 +325,7 @@ describe('undo', () => {
   test('of a creation keeps the node when somebody has put something below it', () => {
     const after = edit(start, outline => outline.at(outline.create(null)).set('new'))
     const filled = edit(merge(Outline, bob, after), (outline, id) => outline.move(id('a'), id('new')))
-    expect(shown(undone(start, after, version => merge(Outline, version, filled)).replica)).toBe('b c (a)')
+    expect(shown(undone(start, after, version => merge(Outline, version, filled)).replica)).toBe('b c new(a)')
   })
 })
 

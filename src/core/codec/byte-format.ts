@@ -5,6 +5,8 @@ import { sharedPrefixMax } from './format'
 
 /** The head that stands for a store without entries: a stamp told in a way that does not exist. */
 export const noDots = 0x18
+/** Another head that no dot has: a store with row marks follows. */
+export const extended = 0x19
 /** The tag of a value that is not there. */
 export const noValue = 11
 /** From how many bytes on a part is packed. */

@@ -20,7 +20,7 @@ import { compareDots, counterMax, dotText } from '../clock/dot'
 import { stampMax } from '../clock/hlc'
 import { isReplicaId, type ReplicaId, replicaIdForm } from '../clock/replica-id'
 import { countReplicas, eachReplica, getOf } from '../clock/replica-map'
-import { noDots, noValue, packMin, unzigzag } from './byte-format'
+import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type MemoryLimits, type Packer, type Reader, sizeMaxDefault } from './format'
@@ -343,6 +343,12 @@ function emptyReader(failAs?: Fail): ReusableReader {
     },
     key: previous => valuesOf().key(previous),
     offset: () => at,
+    extension() {
+      if (at >= end || bytes[at] !== extended) return false
+      if (bytesAt < 0) bytesAt = at
+      at++
+      return true
+    },
     takeBytes(from) {
       if (bytesAt < from) return false
       bytesAt = -1

@@ -19,7 +19,7 @@
 import { withPrototype } from '../base/prototype'
 import { type CollectedDots, collectDot, contextOfDots } from '../clock/causal-context'
 import { isWellFormed, type ReplicaId } from '../clock/replica-id'
-import { noDots, noValue, packMin, zigzag } from './byte-format'
+import { extended, noDots, noValue, packMin, zigzag } from './byte-format'
 import { type Ahead, goneStamp, type Packer, type Writer } from './format'
 import {
   type ByteOutput,
@@ -240,6 +240,10 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     this.bytes.set(mark, from)
     this.length += mark.length
     this.bytesAt = -1
+  },
+  extension() {
+    if (this.bytesAt < 0) this.bytesAt = this.length
+    byte(this, extended)
   },
   hasBytes() {
     return this.bytesAt >= 0

@@ -44,6 +44,8 @@ export interface Writer {
   offset?(): number
   /** Puts a mark at an offset if a value behind it holds bytes and has no mark yet. */
   markBytes?(from: number, mark: readonly number[]): void
+  /** Announces row marks. Release 4cafbd4 cannot read them, so they count as bytes do for `markBytes`. @internal */
+  extension?(): void
   /** The same two without a function each: what begins here ends with `end`. */
   beginList(length: number): void
   beginTuple(): void
@@ -104,6 +106,8 @@ export interface Reader {
   offset?(): number
   /** Whether a value behind an offset holds bytes and has no mark yet. It has one from now on. */
   takeBytes?(from: number): boolean
+  /** Reads what `Writer.extension` wrote; returns false if a dot store comes instead. @internal */
+  extension?(): boolean
   /** The entries of a dot store, strictly ascending; `read` makes each out of its dot and stamp, and of what it reads if live. */
   dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[]
   /** The largest stamp that is accepted. */

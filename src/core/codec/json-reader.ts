@@ -131,6 +131,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
     dot,
     value,
     optional: () => (at < items.length ? value() : undefined),
+    extension: () => items[at] === true && next() === true,
     key(previous) {
       const key = next() as Scalar
       const isKey =

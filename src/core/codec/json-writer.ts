@@ -51,6 +51,7 @@ export function jsonWriter(): JsonWriter {
     numbers: numbers => void out.push([...numbers]),
     // JSON keeps halves of surrogate pairs as escapes.
     text: text => void out.push(text),
+    extension: () => void out.push(true),
     gone: () => undefined,
     list: (items, write) => nested(() => items.forEach(write)),
     tuple: nested,

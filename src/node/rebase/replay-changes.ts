@@ -23,14 +23,14 @@ import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import { changeInScope } from '../../replica/change'
-import { makeGroup, undoHistory } from '../../replica/history'
 import { merge } from '../../replica/merge'
 import { reconcileIn } from '../../replica/reconcile'
 import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
-import { undo } from '../../replica/undo'
 import { carriedIn } from '../../types/carried'
-import type { AnyCrdt, Scope } from '../../types/contract'
+import { type AnyCrdt, type Scope, shownState } from '../../types/contract'
+import { facetsOf } from '../../types/facets'
+import { newRestored } from '../../types/record-fields'
 import { isStruct } from '../../types/shape'
 import type { StructState } from '../../types/struct'
 import { withSource } from '../../types/view-source'
@@ -258,10 +258,18 @@ interface Gone {
 function without(type: AnyCrdt, version: Delta<AnyCrdt>, gone: readonly Gone[]): Delta<AnyCrdt> {
   let left = version
   for (const { before, after, delta } of gone.toReversed()) {
-    const undos = [makeGroup<AnyCrdt>([{ before: before.state, after: after.state }], undefined, undefined)]
     // A counter's row is its writer's own, so each change is taken back in the name of who made it.
-    for (const writer of authoredDots(delta.seen).ids)
-      left = undo(type, replicaOf(writer, left, emptyDeltaLog()), { ...undoHistory(type), undos }).replica
+    for (const author of authoredDots(delta.seen).ids)
+      [left] = changeInScope(
+        type,
+        replicaOf(author, left, emptyDeltaLog()),
+        scope =>
+          facetsOf(type).inverse(scope, shownState(type, before.state), shownState(type, after.state), {
+            ...newRestored(),
+            author,
+          }),
+        {},
+      )
   }
   return left
 }

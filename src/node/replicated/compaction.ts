@@ -6,6 +6,7 @@
  */
 
 import { contextOf, countDots } from '../../core/clock/causal-context'
+import { hlcTick, type Stamp } from '../../core/clock/hlc'
 import { stableVector } from '../../core/clock/matrix-clock'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { copyReplicaMap } from '../../core/clock/replica-map'
@@ -20,6 +21,9 @@ import type { ReplicatedSettings } from './settings'
 
 /** A member that was not heard for so long does not count as the one that compacts. */
 const heardWithinMs = 10_000
+
+/** How long a deleted row waits for the edits of offline clients: 30 days. */
+const rowsKeptMs = 2_592_000_000
 
 /** Compacts, if this node is to do it and enough has become stable since the last time. */
 export function compactClass(
@@ -36,15 +40,16 @@ export function compactClass(
   const stableDots = countDots(contextOf(stable))
   if (stableDots < compactedDots + dotsMin) return
   context[of] = { ...context[of], compactedDots: stableDots }
-  const [next, delta] = compact(keepingTombstones(type), sync.replica, stable)
+  const [next, delta] = compact(keepingTombstones(type, context.moment.wallMs), sync.replica, stable)
   if (next === sync.replica) return
   note(context, 'compacted')
   keepOwn(context, settings, next, delta)
 }
 
 /** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
-function keepingTombstones(type: AnyCrdt): AnyCrdt {
-  const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true })
+function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
+  const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - rowsKeptMs))
+  const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true, keepsAfter })
   return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
 }
 

@@ -1,8 +1,10 @@
 /**
  * What a list of replicated children can do besides: plain values in, undo, reasons.
  */
+
 import type { Dot } from '../../../core/clock/dot'
 import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../../contract'
+import { isBuiltOn } from '../../facets-rows'
 import { showsSame } from '../../looks-same'
 import { attempt, copyState, hasRemovable } from '../../record-fields'
 import { holderOf, revivalAt, revocationIn } from '../revival'
@@ -25,7 +27,7 @@ export function listOfFacets(
       const at = (dot: Dot): Scope<unknown> => elementScope(scope, child, dot)
       // A child that comes back has another place, in which its parts are found by any name that they ever had.
       const inside: Restored = {
-        find: dot => restored.find(dot),
+        ...restored,
         note: (from, to) => restored.note(from, to, true),
       }
       const held = (state: ListState, dot: Dot): unknown => heldAt(state, { ...dot, bottom: child.bottom as unknown })
@@ -45,7 +47,8 @@ export function listOfFacets(
         },
         inserted(dot, now) {
           if (!isShown(after, dot) || !isShown(scope.peek(), now) || isRewritten(dot, now)) return false
-          // What others have written into it stays, and then so does the element.
+          // An element that others have written into stays whole, unless its insertion was rejected.
+          if (!restored.author) return isBuiltOn({ child, facetsOf, restored }, at(now), held(after, dot))
           facets.inverse(at(now), child.bottom, held(after, dot), inside)
           return hasRemovable(child, at(now).peek())
         },

@@ -1,10 +1,13 @@
 /**
  * Lists: elements in one order that all replicas agree on, each a plain value or replicated data.
  */
+
 import type { Json } from '../../../core/codec/value'
-import { type AnyCrdt, checkType } from '../../contract'
+import { conflictRule, type RowOptions } from '../../conflict-rule'
+import { type AnyCausalCrdt, type AnyCrdt, checkType } from '../../contract'
 import { type ListOf, listOfChildren } from './list-of'
 import { type List, listOfValues } from './list-values'
+import { type MovableListOf, movableList } from './movable-list'
 
 /**
  * A list: elements with an order of their own, each a plain value, or a replicated child of one type.
@@ -22,6 +25,7 @@ import { type List, listOfValues } from './list-values'
  *
  * `child` is the type of the elements; plain values if left out. Every type will do, since elements are only ever
  *   deleted, never cleared.
+ * With `{ onConflict: 'keep' }`, a concurrent edit keeps the whole element. The result is then a `movableList`, also in storage.
  * @throws InvariantError `argument` when an index or a count is out of range; nothing is changed then.
  * @throws InvariantError `value` when a value is not JSON.
  *
@@ -46,9 +50,18 @@ import { type List, listOfValues } from './list-values'
  *   2025), section 4. We differ: elements are kept in runs, deletions take dots, and an element may hold replicated data.
  */
 export function list<V = Json>(): List<V>
-export function list<Child extends AnyCrdt>(child: Child): ListOf<Child>
-export function list(child?: AnyCrdt): List<Json> | ListOf<AnyCrdt> {
+export function list<Child extends AnyCrdt>(child: Child, options?: { readonly onConflict?: 'delete' }): ListOf<Child>
+export function list<Child extends AnyCausalCrdt>(
+  child: Child,
+  options: { readonly onConflict: 'keep' },
+): MovableListOf<Child>
+export function list<Child extends AnyCausalCrdt>(
+  child: Child,
+  options: RowOptions,
+): ListOf<Child> | MovableListOf<Child>
+export function list(child?: AnyCrdt, options?: RowOptions): AnyCrdt {
+  const isKept = conflictRule('list', child, options) === 'keep'
   if (child === undefined) return listOfValues<Json>()
   checkType('list', child, false, true)
-  return listOfChildren(child)
+  return isKept ? movableList(child as AnyCausalCrdt, options) : listOfChildren(child)
 }

@@ -6,16 +6,16 @@
 import { compareDots, type Dot, dotText } from '../../../core/clock/dot'
 import { champGet, champOf, champSingle } from '../../../core/collections/champ'
 import { type Scope, scopeAt } from '../../contract'
-import { type DotFun, type DotSet, dotEntry, emptyDotFun, isLive, replacing } from '../../dot-fun'
+import { type DotFun, type DotSet, dotEntry, isLive, liveEntries, replacing } from '../../dot-fun'
 import type { ProductState } from '../../product'
-import { indexAtPath } from '../cursor'
+import { contentOf, deletionMarks, editing } from '../../row-marks'
 import { type Deletion, deletionOf } from '../delete-log'
-import { edit, insertAtStart, insertBehind } from '../editor'
+import { edit, insertAt, insertBehind } from '../editor'
 import { pathIn, seekIndex, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, makePiece } from '../state'
+import { elementIndex, slotIndexAt } from './movable-index'
 import {
   elementsOf,
-  hiddenSlots,
   keyOfSlot,
   keysInOrder,
   type MovableListState,
@@ -33,27 +33,10 @@ export interface MovableScope {
   readonly parts: MovableParts
 }
 
-/** How many elements show. O(1 + hidden slots · log n). */
-export function lengthOf(state: MovableListState): number {
-  return slotsOf(state).root.visible - hiddenIndices(state).length
-}
-
-/** The indices of hidden slots among all that stand, ascending. */
-function hiddenIndices(state: MovableListState): number[] {
-  const indices: number[] = []
-  const editor = edit(slotsOf(state), null)
-  for (const slot of hiddenSlots(elementsOf(state))) {
-    if (seekSlot(editor, slot) && spanAt(editor.path).isLive) indices.push(indexAtPath(editor.path))
-  }
-  return indices.sort((a, b) => a - b)
-}
-
-/** The key of the element at an index, which is in range. O(log n), and that for each hidden slot. */
+/** The key of the element at an index, which is in range. */
 export function keyAt(state: MovableListState, index: number): string {
-  let at = index
-  for (const hidden of hiddenIndices(state)) if (hidden <= at) at++
   const path = pathIn(slotsOf(state).root, null)
-  seekIndex(path, at)
+  seekIndex(path, slotIndexAt(state, index))
   const { run, offset, content } = spanAt(path)
   const slot = { id: run.id, counter: run.start + offset + path.within }
   return keyOfSlot((content as readonly unknown[])[path.within], slot)
@@ -96,34 +79,41 @@ export function insertBehindKey(
   return keys
 }
 
-/**
- * Moves an element behind another one, or to the start: gives it a fresh slot, whose dot comes back. `isBack` brings one back
- * that was deleted.
- */
-export function moveBehindKey(
-  { scope, parts }: MovableScope,
-  key: string,
-  left: string | undefined,
-  isBack: boolean,
-): Dot {
-  const { writer, stamp } = scope
+/** Moves an element behind another one, or to the start. */
+export function moveBehindKey(of: MovableScope, key: string, left: string | undefined): void {
+  reposition(of, key, left, of.scope.stamp, liveEntries(positionOf(rowScope(of, key).peek())))
+}
+
+/** Gives an element a fresh slot in place of the `old` ones, and returns its dot. */
+export function reposition(of: MovableScope, key: string, left: Left, stamp: number, old: DotFun<undefined>): Dot {
+  const { scope, parts } = of
+  const { writer } = scope
   const counter = scope.take()
-  const element = champGet(elementsOf(scope.peek()), key) ?? parts.element.bottom
-  const position = positionOf(element)
-  const slots = slotsDelta(scope, left, counter, [key])
-  const moved: ProductState = [
-    isBack ? [dotEntry(writer, counter, 0, undefined)] : emptyDotFun(),
-    replacing(position, dotEntry(writer, counter, stamp, undefined)),
-    parts.child.bottom,
-  ]
-  scope.emit([slots, champSingle(key, moved)])
-  const old = position.filter(isLive)
-  if (old.length > 0) scope.emit([deleteDelta(writer, deletionsOf(scope, old)), parts.elements.bottom])
+  const moved = parts.element.bottom.with(1, replacing(old, dotEntry(writer, counter, stamp, undefined)))
+  scope.emit([slotsDelta(scope, left, counter, [key]), champSingle(key, moved)])
+  if (old.length > 0) {
+    scope.emit([deleteDelta(writer, deletionsOf(scope, old)), parts.elements.bottom])
+    if (parts.rule === 'keep') editing(rowScope(of, key), parts.rule).emit(parts.element.bottom)
+  }
   return { id: writer, counter }
 }
 
-/** Deletes elements with all their slots. O(k log n), k = elements. */
-export function deleteKeys({ scope, parts }: MovableScope, keys: readonly string[]): void {
+/** Deletes elements by the rule of the list. */
+export function deleteKeys(of: MovableScope, keys: readonly string[]): void {
+  const { scope, parts } = of
+  if (parts.rule === undefined || keys.length === 0) {
+    clearKeys(of, keys)
+    return
+  }
+  const hidden = keys.map(key => {
+    const marks = deletionMarks(scope, rowScope(of, key).peek(), parts.rule)
+    return [key, parts.element.bottom.with(0, marks)] as const
+  })
+  scope.emit([parts.slots.bottom, champOf(hidden)])
+}
+
+/** Clears elements with all their slots. O(k log n), k = elements. */
+export function clearKeys({ scope, parts }: MovableScope, keys: readonly string[]): void {
   if (keys.length === 0) return
   const all = elementsOf(scope.peek())
   const slots: Dot[] = []
@@ -136,9 +126,14 @@ export function deleteKeys({ scope, parts }: MovableScope, keys: readonly string
   scope.emit([deleteDelta(scope.writer, deletions), champOf(cleared)])
 }
 
+/** The scope of what stands under the key of an element. */
+export function rowScope({ scope, parts }: MovableScope, key: string): Scope<ProductState> {
+  return scopeAt(scope, { key, parts }, rowAt, rowDelta)
+}
+
 /** The scope of what an element holds. */
-export function heldScope({ scope, parts }: MovableScope, key: string): Scope<unknown> {
-  return scopeAt(scope, { key, parts }, heldAt, heldDelta)
+export function heldScope(of: MovableScope, key: string): Scope<unknown> {
+  return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
 }
 
 interface HeldPlace {
@@ -146,31 +141,29 @@ interface HeldPlace {
   readonly parts: MovableParts
 }
 
-function heldAt(state: MovableListState, { key, parts }: HeldPlace): unknown {
-  return champGet(elementsOf(state), key)?.[2] ?? parts.child.bottom
+function rowAt(state: MovableListState, { key, parts }: HeldPlace): ProductState {
+  return champGet(elementsOf(state), key) ?? parts.element.bottom
 }
 
-function heldDelta(delta: unknown, { key, parts }: HeldPlace): MovableListState {
-  return [parts.slots.bottom, champSingle<string, ProductState>(key, [emptyDotFun(), emptyDotFun(), delta])]
+function rowDelta(delta: ProductState, { key, parts }: HeldPlace): MovableListState {
+  return [parts.slots.bottom, champSingle(key, delta)]
 }
 
-/** The delta of fresh slots behind that of an element, or at the start. */
-function slotsDelta(
-  scope: Scope<MovableListState>,
-  left: string | undefined,
-  counter: number,
-  held: readonly string[],
-): Slots {
+/** Where fresh slots go: directly behind a slot, or behind the deleted slots that follow an element's key or the start. */
+export type Left = Dot | string | undefined
+
+/** The delta of fresh slots. */
+function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number, held: readonly string[]): Slots {
   const { writer } = scope
   const state = scope.peek()
   const editor = edit(slotsOf(state), null)
   const first = held.slice(0, 1)
-  const behind = left === undefined ? undefined : placeOf(champGet(elementsOf(state), left))
+  const behind = typeof left === 'string' ? placeOf(champGet(elementsOf(state), left)) : undefined
   // Only where the first one hangs is asked: the editor is thrown away.
   const { parentId, parentCounter, side } =
-    behind !== undefined && seekSlot(editor, behind)
+    typeof left === 'object' && seekSlot(editor, left)
       ? insertBehind(editor, writer, counter, first)
-      : insertAtStart(editor, writer, counter, first)
+      : insertAt(editor, writer, counter, slotIndexAt(state, behind ? elementIndex(state, behind) + 1 : 0), first)
   return insertDelta<readonly unknown[]>(makePiece(writer, counter, held.length, parentId, parentCounter, side, held))
 }
 

@@ -1,10 +1,12 @@
 /**
  * A list whose elements can be moved: a move keeps the element, so that edits made meanwhile come along.
  */
+
 import { memoByIdentity } from '../../../core/base/memo'
 import { checkValue } from '../../../core/codec/check-value'
 import type { Json } from '../../../core/codec/value'
 import { champGet } from '../../../core/collections/champ'
+import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,
   type Crdt,
@@ -24,11 +26,11 @@ import {
   keyAt,
   keyBefore,
   keysAt,
-  lengthOf,
   type MovableScope,
   moveBehindKey,
 } from './movable-edit'
 import { movableFacets } from './movable-facets'
+import { indexedJoin, lengthOf } from './movable-index'
 import { elementsOf, keysInOrder, type MovableListState, movableParts } from './movable-state'
 
 /** The mutators that movable lists of values and of children share. */
@@ -80,7 +82,7 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * State: `[slots, [[key, [presence, position, child]], …]]`, elements ascending by key, which is the dot of the insertion:
  * `["1@alice", [[["1@alice"]], [["7@bob", 4]], [["1@alice", 3, "tea"]]]]` was moved by `7@bob`. Slots are as in a text; each is
  * `""` for an insertion and the key of the element for a move. The view is a frozen array; items that did not change stay `===`.
- * Cost: an edit is O(log n), and that for each move that has lost to a concurrent one and was not compacted; a view is
+ * Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are not compacted; a view is
  * O(n), and so is deleting several at once. About 14 bytes an element besides what it holds; each slot that a
  * move or a deletion leaves takes about 3 until compaction.
  *
@@ -88,6 +90,7 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * object that the view holds, and move as few as can be, in O(n log n); plain values are matched by content.
  *
  * `child` is a descriptor of kind `causal`; without it elements hold plain values, and `set` is last-writer-wins.
+ * With `{ onConflict: 'keep' }`, a concurrent edit or move wins over a deletion and keeps the whole element.
  * @throws InvariantError `argument` when an index or count is not a whole number in range, or the child is not causal.
  * @throws InvariantError `value` when a value is not finite JSON with well-formed text.
  *
@@ -113,25 +116,35 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  *   and a move does not bring back what was deleted.
  */
 export function movableList<V = Json>(): MovableList<V>
-export function movableList<Child extends AnyCausalCrdt>(child: Child): MovableListOf<Child>
-export function movableList(child?: AnyCausalCrdt): MovableList<unknown> | MovableListOf<AnyCausalCrdt> {
+export function movableList<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): MovableListOf<Child>
+export function movableList(
+  child?: AnyCausalCrdt,
+  options?: RowOptions,
+): MovableList<unknown> | MovableListOf<AnyCausalCrdt> {
+  const rule = conflictRule('movableList', child, options)
   if (child === undefined) return descriptorOf(lwwRegister<Json>(null), [], valueMethods) as MovableList<unknown>
   checkType('movableList', child, true)
-  return descriptorOf(child, [['', child]], childMethods) as MovableListOf<AnyCausalCrdt>
+  return descriptorOf(child, [['', child]], childMethods, rule) as MovableListOf<AnyCausalCrdt>
 }
 
-function descriptorOf(child: AnyCausalCrdt, children: Crdt<unknown, unknown, unknown>['children'], methods: object) {
-  const parts = movableParts(child)
+function descriptorOf(
+  child: AnyCausalCrdt,
+  children: Crdt<unknown, unknown, unknown>['children'],
+  methods: object,
+  rule?: ConflictRule,
+) {
+  const parts = movableParts(child, rule)
   const view = memoByIdentity((state: MovableListState): readonly unknown[] =>
     Object.freeze(keysInOrder(state).map(key => child.view(champGet(elementsOf(state), key)?.[2]) as unknown)),
   )
   return {
     ...parts.whole,
+    join: indexedJoin(parts.whole.join),
     tag: 'movableList',
     version: 1,
     kind: 'causal',
     children,
-    withChild: (other: AnyCausalCrdt): AnyCausalCrdt => movableList(other),
+    withChild: (other: AnyCausalCrdt): AnyCausalCrdt => movableList(other, { onConflict: rule }),
     view,
     edit(scope: Scope<MovableListState>): unknown {
       const open: object = { __proto__: methods, scope, parts }
@@ -154,7 +167,7 @@ const methods: MovableEdit & ThisType<Open> = {
     checkIndex('move', to, last)
     if (from === to) return
     const state = this.scope.peek()
-    moveBehindKey(this, keyAt(state, from), keyBefore(state, to > from ? to + 1 : to), false)
+    moveBehindKey(this, keyAt(state, from), keyBefore(state, to > from ? to + 1 : to))
   },
   delete(index, count = 1) {
     checkRange('delete', index, count, this.length)

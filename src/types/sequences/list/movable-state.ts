@@ -4,26 +4,18 @@
  * Each insertion and each move makes a fresh slot, so a slot is of one element for ever. The position of an element is a
  * store of stamped dots, which are those of slots: of moves that have not seen each other the one with the largest stamp
  * wins, and the slots of the others are *hidden*. What takes an entry from a position deletes its slot as well, so a slot
- * stands if and only if a position names it. Hence the elements alone tell which slots are hidden: mostly none.
+ * stands if and only if a position names it. Hence the elements alone tell which slots are hidden.
+ * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
 import { addRange, type CausalContext, emptyContext, hasSeen } from '../../../core/clock/causal-context'
 import { type Dot, dotText } from '../../../core/clock/dot'
-import { countReplicas } from '../../../core/clock/replica-map'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
-import { type AnyCausalCrdt, type Crdt, touchesOnlyNamed } from '../../contract'
-import {
-  type DotEntry,
-  type DotFun,
-  type DotSet,
-  dotFunType,
-  emptyDotFun,
-  hasLive,
-  isLive,
-  latestEntry,
-} from '../../dot-fun'
+import type { ConflictRule } from '../../conflict-rule'
+import type { AnyCausalCrdt, Crdt } from '../../contract'
+import { type DotEntry, type DotFun, dotFunType, emptyDotFun, isLive, latestEntry } from '../../dot-fun'
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-map'
-import { enableWinsFlag } from '../../enable-wins-flag'
 import { type ProductParts, type ProductState, productParts } from '../../product'
+import { isCreated, isExpired, isPresent, marksType } from '../../row-marks'
 import { valueContent } from '../content'
 import { type Editor, edit, finish, runsOf } from '../editor'
 import { findRun } from '../run-index'
@@ -42,6 +34,7 @@ export type MovableListState = ProductState
 /** The parts of one movable list's descriptor. */
 export interface MovableParts {
   readonly child: AnyCausalCrdt
+  readonly rule: ConflictRule
   /** What stands under the key of an element. */
   readonly element: Crdt<ProductState, unknown, unknown>
   readonly elements: DotMapParts<string, ProductState>
@@ -50,18 +43,14 @@ export interface MovableParts {
 }
 
 /** The parts over one type of child. */
-export function movableParts(child: AnyCausalCrdt): MovableParts {
-  const held = productParts([enableWinsFlag(), positionType, child])
-  const element = { ...held, alive: isAlive } as unknown as MovableParts['element'] & AnyCausalCrdt
+export function movableParts(child: AnyCausalCrdt, rule: ConflictRule): MovableParts {
+  const held = productParts([marksType(), positionType, child])
+  const element = { ...held, alive: isPresent } as unknown as MovableParts['element'] & AnyCausalCrdt
   const map = dotMapParts<string, typeof element>(element, isText)
   const elements: typeof map = {
     ...map,
-    join(a, b, seenByA, seenByB) {
-      // Never in place, so that what is known of `a` can be told of what comes out.
-      const joined = map.join(a, b, seenByA, seenByB, null)
-      if (joined !== a && touchesOnlyNamed(seenByB) && seenByA.names !== true) carryHidden(a, b, joined)
-      return joined
-    },
+    // Never in place, so that a state with other elements is another object.
+    join: (a, b, seenByA, seenByB) => map.join(a, b, seenByA, seenByB, null),
   }
   const slots = { ...sequenceParts(valueContent), alive: () => false }
   const pair = productParts([slots, elements] as unknown as readonly AnyCausalCrdt[])
@@ -69,7 +58,7 @@ export function movableParts(child: AnyCausalCrdt): MovableParts {
     ...pair,
     compact: (state, horizon) => pair.compact(withoutLosers(state, horizon, element), horizon),
   }
-  return { child, element, elements, slots, whole }
+  return { child, rule, element, elements, slots, whole }
 }
 
 /** Which slots an element has, by their dots; the latest counts. */
@@ -97,14 +86,9 @@ export function positionOf(element: ProductState): DotFun<undefined> {
   return element[1] as DotFun<undefined>
 }
 
-/** Whether an element is there: its insertion stands, or an undo of its deletion. Moves and edits do not bring it back. */
-export function isAlive(element: ProductState): boolean {
-  return hasLive(element[0] as DotSet)
-}
-
 /** The dot of the slot at which an element shows; undefined where it was deleted. */
 export function placeOf(element: ProductState | undefined): DotEntry<undefined> | undefined {
-  return element !== undefined && isAlive(element) ? latestEntry(positionOf(element)) : undefined
+  return element !== undefined && isPresent(element) ? latestEntry(positionOf(element)) : undefined
 }
 
 /** The key of the element of a slot, given what the slot holds. */
@@ -134,74 +118,32 @@ export function keysInOrder(state: MovableListState): string[] {
   return keys
 }
 
-/** Slots that stand and do not show, of versions where that is known. */
-const known = /* @__PURE__ */ new WeakMap<Elements, readonly Dot[]>()
-const nothing: readonly Dot[] = []
-
-/** The slots that stand and do not show. O(1) for versions that came from one another by deltas, else O(n) once. */
-export function hiddenSlots(elements: Elements): readonly Dot[] {
-  const found = elements.size === 0 ? nothing : known.get(elements)
-  if (found !== undefined) return found
-  const hidden: Dot[] = []
-  champEach(elements, element => hidden.push(...hiddenOf(element)))
-  known.set(elements, hidden)
-  return hidden
-}
-
-function hiddenOf(element: ProductState | undefined): readonly Dot[] {
-  if (element === undefined) return nothing
-  const place = placeOf(element)
-  const position = positionOf(element)
-  if (position.length === 1 && position[0] === place) return nothing
-  return position.filter(entry => isLive(entry) && entry !== place)
-}
-
-/** Notes which slots are hidden after a delta, which tells by its keys where that may have changed. */
-function carryHidden(before: Elements, delta: Elements, after: Elements): void {
-  let hidden = before.size === 0 ? nothing : known.get(before)
-  if (hidden === undefined || known.has(after) || delta.size > carriedMax) return
-  champEach(delta, (_, key) => {
-    const gone = hiddenOf(champGet(before, key))
-    const fresh = hiddenOf(champGet(after, key))
-    if (gone.length === 0 && fresh.length === 0) return
-    const left = (hidden as readonly Dot[]).filter(slot => !gone.some(other => isSameDot(other, slot)))
-    hidden = [...left, ...fresh]
-  })
-  known.set(after, hidden)
-}
-
-/** Larger deltas are looked into when somebody asks. */
-const carriedMax = 64
-
-/** Whether two dots are one. */
-export function isSameDot(a: Dot, b: Dot): boolean {
-  return a.counter === b.counter && a.id === b.id
-}
-
 /**
  * Drops stable writes of positions that lost to another stable one, and those of deleted elements, with their slots: whoever
- * moves the element later, or brings it back, replaces all of them.
+ * moves the element later, or brings it back, replaces all of them. Clears expired elements.
  */
 function withoutLosers(
   state: MovableListState,
   horizon: CausalContext,
-  element: Pick<MovableParts['element'], 'bottom'>,
+  element: MovableParts['element'],
 ): MovableListState {
   let dots = emptyContext()
   let elements = elementsOf(state)
   champEach(elements, (part, key) => {
     const position = positionOf(part)
-    const stable = position.filter(entry => isLive(entry) && hasSeen(horizon, entry.id, entry.counter))
-    const winner = isAlive(part) ? latestEntry(stable) : undefined
+    const isOver = isExpired(part, horizon)
+    const stable = position.filter(entry => isLive(entry) && (isOver || hasSeen(horizon, entry.id, entry.counter)))
+    const winner = isCreated(part) && !isOver ? latestEntry(stable) : undefined
     const losers = stable.filter(entry => entry !== winner)
-    if (losers.length === 0) return
+    if (losers.length === 0 && !isOver) return
     for (const { id, counter } of losers) dots = addRange(dots, id, counter, counter)
     const kept = position.filter(entry => !losers.includes(entry))
-    const next: ProductState = [part[0], kept.length === 0 ? emptyDotFun() : kept, part[2]]
+    const rest = isOver ? element.join(part, element.clear(part), horizon, emptyContext(), null) : part
+    const next = rest.with(1, kept.length === 0 ? emptyDotFun() : kept)
     const isNothing = next.every((held, i) => held === element.bottom[i])
     elements = champUpdate(elements, key, () => (isNothing ? undefined : next))
   })
-  if (countReplicas(dots) === 0) return state
+  if (elements === elementsOf(state)) return state
   const editor = edit(slotsOf(state), null)
   markAllDeleted(editor, dots, false)
   return [finish(editor), elements]

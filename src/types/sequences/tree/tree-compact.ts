@@ -9,6 +9,7 @@
 import { type CausalContext, emptyContext, hasSeen } from '../../../core/clock/causal-context'
 import { dotText } from '../../../core/clock/dot'
 import { type Champ, champEach, champGet, champUpdate } from '../../../core/collections/champ'
+import type { Horizon } from '../../contract'
 import { isLive } from '../../dot-fun'
 import type { TreeKind } from './tree-edit'
 import { opsOf, type Placed, placedBy, placeOf, replay } from './tree-log'
@@ -16,9 +17,16 @@ import { type Moves, movesType, type NodeId, type Op, type Place } from './tree-
 import { movesIn, type TreeSlot, type TreeState } from './tree-shape'
 
 /** The state without settled moves that do not count, and without settled trash. O(n log n). */
-export function compactTree(kind: TreeKind, state: TreeState, horizon: CausalContext): TreeState {
+export function compactTree(kind: TreeKind, state: TreeState, horizon: Horizon): TreeState {
   const ops = opsOf(kind.shapes.of(state).log)
-  const unsettled = ops.findIndex(({ id, counter }) => !hasSeen(horizon, id, counter))
+  const { keepsAfter = Number.POSITIVE_INFINITY } = horizon
+  const isOpen = ({ id, counter, parent, stamp }: Op): boolean =>
+    !hasSeen(horizon, id, counter) || (kind.rule !== undefined && parent === false && stamp > keepsAfter)
+  // An edit that overrules one deletion of a node overrules them all.
+  const doubtful = new Set(
+    ops.flatMap(op => (kind.rule === 'keep' && op.parent === false && isOpen(op) ? op.node : [])),
+  )
+  const unsettled = ops.findIndex(op => isOpen(op) || (op.parent === false && doubtful.has(op.node)))
   const settled = unsettled < 0 ? ops : ops.slice(0, unsettled)
   if (settled.length === 0) return state
   const placed = placedBy(replay(null, [], settled))
@@ -78,13 +86,13 @@ function withoutMoves({ slot }: TreeKind, of: TreeSlot, dead: ReadonlySet<string
 }
 
 /** What is left of a node in the trash: nothing, unless what it holds cannot go as a whole, or not yet. */
-function emptied({ slot, child }: TreeKind, of: TreeSlot, horizon: CausalContext): TreeSlot {
+function emptied({ slot, child, rule }: TreeKind, of: TreeSlot, horizon: CausalContext): TreeSlot {
   const moves = movesIn(of)
   const left = moves.some(isLive) ? moves.filter(move => !isLive(move)) : moves
   const held = of[1]
   if (child === null) return left === moves ? of : slotOf(slot.bottom, left, held)
   const rest: unknown = child.join(held, child.clear(held), horizon, emptyContext(), null)
-  const kept = rest === child.bottom ? rest : held
+  const kept = rest === child.bottom || rule !== undefined ? rest : held
   return left === moves && kept === held ? of : slotOf(slot.bottom, left, kept)
 }
 

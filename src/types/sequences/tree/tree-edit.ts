@@ -1,18 +1,30 @@
 /**
  * The mutators of a tree. Each looks at the shape of the tree as edited so far, and adds one move.
  */
+
 import { InvariantError, show } from '../../../core/base/error'
 import { dotText } from '../../../core/clock/dot'
 import { bTreeGet, bTreeSize } from '../../../core/collections/b-tree'
-import { champGet, champSingle } from '../../../core/collections/champ'
+import { champGet, champSingle, champUpdate, emptyChamp } from '../../../core/collections/champ'
+import { type ConflictRule, marking } from '../../conflict-rule'
 import { type AnyCausalCrdt, type Crdt, emitClear, type Scope } from '../../contract'
-import { dotEntry } from '../../dot-fun'
+import { dotEntry, removeLive, replacing } from '../../dot-fun'
 import { keyScope } from '../../dot-map'
 import { partScope } from '../../product'
-import { isWithin } from './tree-log'
-import { makeMove, type NodeId, type Op, type Place } from './tree-moves'
+import { isWithin, placeOf } from './tree-log'
+import { isKeepMark, keepMark, type Moves, makeMove, type NodeId, type Op, type Place } from './tree-moves'
 import type { Position, positionBetween } from './tree-position'
-import { childrenOf, indexIn, rowOf, type Shape, type Shapes, shows, type TreeSlot, type TreeState } from './tree-shape'
+import {
+  childrenOf,
+  indexIn,
+  movesIn,
+  rowOf,
+  type Shape,
+  type Shapes,
+  shows,
+  type TreeSlot,
+  type TreeState,
+} from './tree-shape'
 
 /** The mutators of a tree. A node is named by its id, which `create` gives and the view shows. */
 export interface TreeEdit<ChildEdit> {
@@ -35,6 +47,7 @@ export interface TreeKind {
   readonly shapes: Shapes
   readonly slot: Crdt<TreeSlot, unknown, unknown, 'causal'>
   readonly child: AnyCausalCrdt | null
+  readonly rule: ConflictRule
   view(state: TreeState): unknown
   /** A fresh position between two. */
   readonly between: typeof positionBetween
@@ -48,7 +61,7 @@ export function treeEdit(
   whole: Pick<Crdt<TreeState, unknown, unknown>, 'bottom' | 'clear' | 'alive'>,
   scope: TreeScope,
 ): TreeEdit<unknown> {
-  const { shapes, slot, child } = kind
+  const { shapes, child } = kind
   const now = (): Shape => shapes.of(scope.read())
   return {
     create(parent, index) {
@@ -66,7 +79,7 @@ export function treeEdit(
     at(id) {
       checkShown(now(), 'at', checkId('at', id))
       if (child === null) throw wrong('at', 'a tree whose nodes hold something, as tree(child) makes', id)
-      return child.edit(contentScope(scope, slot, id))
+      return child.edit(contentScope(kind, scope, id))
     },
     move(id, parent, index) {
       const shape = now()
@@ -86,7 +99,8 @@ export function treeEdit(
       if (shows(now(), checkId('delete', id))) putIntoTrash(kind, scope, id)
     },
     clear() {
-      if (whole.alive(scope.read())) emitClear(scope, whole)
+      if (kind.rule !== undefined) for (const { node } of childrenOf(now(), null)) putIntoTrash(kind, scope, node)
+      else if (whole.alive(scope.read())) emitClear(scope, whole)
     },
   }
 }
@@ -97,23 +111,54 @@ export function placeBetween(
   scope: TreeScope,
   node: NodeId | undefined,
   parent: NodeId | null,
-  before: Op | undefined,
+  before: Pick<Op, 'position'> | undefined,
   after: Op | undefined,
 ): NodeId {
   const { writer } = scope
-  return emitMove(kind, scope, node, parent, counter =>
+  const id = emitMove(kind, scope, node, parent, counter =>
     kind.between(before?.position ?? [], after?.position, writer, counter),
   )
+  const edited = node ?? parent
+  if (kind.rule === 'keep' && edited !== null) keeping(kind, scope, edited).emit(emptyChamp())
+  return id
 }
 
-/** Puts a node into the trash, wherever it is. */
+/** Puts a node into the trash, wherever it is. Removes the marks that kept it, and the deletions that they have overruled. */
 export function putIntoTrash(kind: TreeKind, scope: TreeScope, node: NodeId): void {
+  const moves = movesIn(champGet(scope.peek(), node))
+  if (moves.some(isKeepMark))
+    removeMoves(
+      kind,
+      scope,
+      node,
+      moves.filter(move => move.value?.parent === false),
+    )
   emitMove(kind, scope, node, false, () => [])
 }
 
+/** Removes some live moves of a node. */
+export function removeMoves({ slot }: TreeKind, scope: TreeScope, node: NodeId, moves: Moves): void {
+  scope.emit(champSingle(node, slot.bottom.with(0, removeLive(moves))))
+}
+
 /** The scope of what a node holds. */
-export function contentScope(scope: TreeScope, slot: TreeKind['slot'], node: NodeId): Scope<unknown> {
-  return partScope(keyScope(scope, slot, node), slot.bottom, 1)
+export function contentScope(kind: TreeKind, scope: TreeScope, node: NodeId): Scope<unknown> {
+  const { slot, rule } = kind
+  return partScope(keyScope(rule === 'keep' ? keeping(kind, scope, node) : scope, slot, node), slot.bottom, 1)
+}
+
+/** Returns a scope whose deltas keep a node that shows, and all above it, from concurrent deletions. */
+function keeping({ shapes, slot }: TreeKind, scope: TreeScope, node: NodeId): TreeScope {
+  return marking(scope, (delta, counter) => {
+    const shape = shapes.of(scope.read())
+    const mark = dotEntry(scope.writer, counter, scope.stamp, keepMark)
+    let marked = delta
+    for (let at: Place = shows(shape, node) && node; typeof at === 'string'; at = placeOf(shape.placed, at)) {
+      const marks = replacing(movesIn(champGet(shape.state, at)).filter(isKeepMark), mark)
+      marked = champUpdate(marked, at, (part = slot.bottom) => part.with(0, marks))
+    }
+    return marked
+  })
 }
 
 function emitMove(

@@ -31,6 +31,8 @@ export type Place = NodeId | null | false
 export interface Move {
   readonly parent: Place
   readonly position: Position
+  /** Set for the mark of an edit under `onConflict: 'keep'`. It is no move; while it stands, moves into the trash do not count. */
+  readonly keeps?: true
 }
 
 /** The moves of one node. */
@@ -45,6 +47,19 @@ export interface Op extends Dot, Move {
 /** Makes a move; all are made here. */
 export function makeMove(parent: Place, position: Position): Move {
   return { parent, position }
+}
+
+/** The value of every mark of an edit. */
+export const keepMark: Move = { parent: false, position: [], keeps: true }
+
+/** Returns true for the mark of an edit. */
+export function isKeepMark({ value }: DotEntry<Move>): boolean {
+  return value?.keeps === true
+}
+
+/** Returns the moves that take part in the order. */
+export function countingMoves(moves: Moves): Moves {
+  return moves.some(isKeepMark) ? moves.filter(move => move.value?.parent !== false) : moves
 }
 
 /** The total order in which moves take effect: the later stamp says more, whoever made it. */
@@ -115,11 +130,13 @@ export function dotOf(node: NodeId): Dot | undefined {
 const above = 0
 const inTrash = 1
 const below = 2
+const kept = 3
 
 /** The position without its last step's id and counter, which are those of the dot. */
 function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
-  const { parent, position } = value as Move
-  writer.uint(parent === null ? above : parent === false ? inTrash : below)
+  const { parent, position, keeps } = value as Move
+  writer.uint(keeps ? kept : parent === null ? above : parent === false ? inTrash : below)
+  if (keeps) writer.extension?.()
   if (parent === false) return
   if (parent !== null) {
     const { id, counter } = dotOf(parent) as Dot
@@ -142,6 +159,7 @@ function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
 
 function readMove(reader: Reader, id: ReplicaId, counter: number): Move {
   const kind = reader.uint()
+  if (kind === kept && reader.extension?.()) return keepMark
   if (kind > below) reader.refuse('0, 1 or 2 for a place above all, in the trash or below a node', kind)
   if (kind === inTrash) return makeMove(false, [])
   const parent = kind === above ? null : dotText({ id: reader.id(), counter: readCounter(reader, reader.uint()) })

@@ -73,6 +73,21 @@ export function positionBetween(
   return [...of, makeStep(id, counter, isLeft, counter)]
 }
 
+/** Undo and redo add a step each, up to this length. */
+const closeStepsMax = 12
+
+/** The same, but close behind `before`, so that it stays in front of positions that are vacant now. */
+export function positionBehind(
+  before: Position,
+  after: Position | undefined,
+  id: ReplicaId,
+  counter: number,
+): Position {
+  const close = [...before, makeStep(id, counter, false, counter)]
+  const fits = close.length <= closeStepsMax && (after === undefined || comparePositions(close, after) < 0)
+  return fits ? close : positionBetween(before, after, id, counter)
+}
+
 /** Whether the later of two neighbours hangs right of the earlier one, or stands further on in a chain that grows right. */
 function hangsRight(before: Position, after: Position): boolean {
   const common = sharedSteps(before, after)

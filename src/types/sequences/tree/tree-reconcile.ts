@@ -32,10 +32,10 @@ export function reconcileTree(
   const roots = readForest(next)
   const before = kind.shapes.of(scope.read())
   arrange(kind, scope, null, roots, (node, wanted, step) => {
-    const { child, slot } = kind
+    const { child } = kind
     if (wanted.value === undefined || child === null) return
     const [value] = wanted.value
-    const part = contentScope(scope, slot, node)
+    const part = contentScope(kind, scope, node)
     if (value === child.view(part.read())) return
     reconcilePart(keyOf, step, () => facetsOf(child).reconcile(part, value, keyOf))
   })

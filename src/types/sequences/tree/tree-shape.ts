@@ -11,7 +11,7 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import type { DotMap } from '../../dot-map'
 import type { ProductState } from '../../product'
 import { type Chunk, isShown, type Placed, placedBy } from './tree-log'
-import { compareMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
+import { compareMoves, countingMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
 import { comparePositions } from './tree-position'
 
 /** What stands under a node's id: its moves, and what it holds if nodes hold something. */
@@ -105,7 +105,9 @@ export function makeShapes(replay: Replay, seenOf: (shape: Shape) => object | nu
 function derive(state: TreeState, base: Shape, replay: Replay, seenOf: (shape: Shape) => object | null): Shape {
   const gone: Op[] = []
   const come: Op[] = []
-  eachDifference(base.state, state, (node, old, now) => compareMoves(node, movesIn(old), movesIn(now), gone, come))
+  eachDifference(base.state, state, (node, old, now) =>
+    compareMoves(node, countingMoves(movesIn(old)), countingMoves(movesIn(now)), gone, come),
+  )
   const log = replay(base.log, gone, come)
   const placed = placedBy(log)
   const children = log === base.log ? base.children : rearranged(base.children, base.placed, placed)

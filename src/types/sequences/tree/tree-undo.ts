@@ -1,25 +1,33 @@
 /**
- * Undoing a change of a tree: what it put somewhere goes back to where it stood, unless somebody has put it elsewhere since.
+ * Undoes a change of a tree. O(k d log n) for k changed nodes at depth d, plus replaying the later moves.
+ *
+ * A deletion is taken out of the log. A move is undone by another move, since a compaction may have dropped the one before it.
  */
 
-import type { Dot } from '../../../core/clock/dot'
-import { champGet, champSingle } from '../../../core/collections/champ'
+import { compareDots, type Dot } from '../../../core/clock/dot'
+import { bTreeGet } from '../../../core/collections/b-tree'
+import { bTreeBisect } from '../../../core/collections/b-tree-search'
+import { champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import type { AnyCrdt, FacetsOf, Restored, Scope } from '../../contract'
-import { removeLive } from '../../dot-fun'
-import { allReasonsOf } from '../../record-fields'
-import { contentScope, placeBetween, putIntoTrash, type TreeKind } from './tree-edit'
-import { isShown, isWithin } from './tree-log'
-import type { NodeId, Op } from './tree-moves'
-import { childrenOf, movesIn, type Shape, shows, type TreeSlot, type TreeState } from './tree-shape'
+import type { FacetsOf, Restored, Scope } from '../../contract'
+import { isBuiltOn, keepingNames } from '../../facets-rows'
+import { holds } from '../../facets-shared'
+import { copyState } from '../../record-fields'
+import { contentScope, placeBetween, putIntoTrash, removeMoves, type TreeKind } from './tree-edit'
+import { isShown, isWithin, placeOf } from './tree-log'
+import { compareMoves, compareOps, isKeepMark, type NodeId, type Op } from './tree-moves'
+import { comparePositions, positionBehind } from './tree-position'
+import { childrenOf, indexIn, movesIn, rowOf, type Shape, type TreeState } from './tree-shape'
 
-/** One undo in progress. */
+/** One undo in progress, with the shapes before and after the change. */
 interface Undoing {
   readonly kind: TreeKind
+  readonly facetsOf: FacetsOf
   readonly scope: Scope<TreeState>
   readonly was: Shape
   readonly is: Shape
   readonly restored: Restored
+  readonly rebuilt: Set<NodeId>
 }
 
 /** Undoes what a change did and what still stands of it. */
@@ -31,101 +39,194 @@ export function undoTree(
   after: TreeState,
   restored: Restored,
 ): void {
-  const { shapes, slot, child } = kind
-  const facets = child === null ? null : facetsOf(child)
-  const undoing: Undoing = { kind, scope, was: shapes.of(before), is: shapes.of(after), restored }
-  const moved = new Set<NodeId>()
-  eachDifference<NodeId, TreeSlot>(before, after, (node, old = slot.bottom, now = slot.bottom) => {
-    if (old[1] !== now[1]) facets?.inverse(contentScope(scope, slot, node), old[1], now[1], restored)
-    if (movesIn(old) !== movesIn(now)) moved.add(node)
+  const [was, is] = [kind.shapes.of(before), kind.shapes.of(after)]
+  const undo: Undoing = { kind, facetsOf, scope, was, is, restored: keepingNames(restored), rebuilt: new Set() }
+  const returning: Op[] = []
+  const leaving: Op[] = []
+  eachDifference(before, after, node => {
+    const [old, made] = [champGet(was.placed, node), champGet(is.placed, node)]
+    if (made && made.parent !== false && (old === undefined || old.parent === false)) leaving.push(made)
+    else if (old && (made || isShown(was.placed, node))) returning.push(old)
   })
-  for (const node of inOrder(undoing.was, moved)) undoMove(undoing, node)
+  const untouched = leaving.filter(({ node }) => !holdsNews(undo, node))
+  // All at once: looking at the shape in between would replay the log for each.
+  const revoked = new Set(returning.filter(({ node }) => revokeDeletion(undo, node)))
+  for (const old of topDown(was, returning)) if (!undo.rebuilt.has(old.node)) undoNode(undo, old, revoked.has(old))
+  undoCreations(undo, topDown(is, untouched).reverse())
+  if (restored.author) for (const { node } of leaving) if (isShown(current(undo).placed, node)) undoContent(undo, node)
 }
 
-/** Some nodes as they stood in a tree: parents before children, left before right; nodes that did not show come last. */
-function inOrder(shape: Shape, nodes: ReadonlySet<NodeId>): readonly NodeId[] {
-  const order: NodeId[] = []
-  if (nodes.size === 0) return order
-  const rows = [childrenOf(shape, null)]
-  for (const row of rows)
-    for (const { node } of row) {
-      if (nodes.has(node)) order.push(node)
-      rows.push(childrenOf(shape, node))
-    }
-  return [...new Set([...order, ...nodes])]
+function current({ kind, scope }: Undoing): Shape {
+  return kind.shapes.of(scope.read())
 }
 
-function undoMove({ kind, scope, was, is, restored }: Undoing, node: NodeId): void {
-  const old = champGet(was.placed, node)
+/** Sorts parents before children, and left before right. */
+function topDown({ placed }: Shape, ops: readonly Op[]): Op[] {
+  const ranked = ops.map(op => {
+    let depth = 0
+    for (let at = op.parent; typeof at === 'string'; at = placeOf(placed, at)) depth++
+    return { op, depth }
+  })
+  return ranked.sort((a, b) => a.depth - b.depth || comparePositions(a.op.position, b.op.position)).map(({ op }) => op)
+}
+
+/** Returns the moves of a node that `to` has and `from` lacks. */
+function addedMoves(from: Shape, to: Shape, node: NodeId): Op[] {
+  const of = ({ state }: Shape) => movesIn(champGet(state, node)).filter(move => !isKeepMark(move))
+  const added: Op[] = []
+  compareMoves(node, of(from), of(to), [], added)
+  return added
+}
+
+/** Returns the node's move of now if it is `op`, or one that an undo has put in its place. */
+function standing(undo: Undoing, op: Op | undefined): Op | undefined {
+  const now = op && champGet(current(undo).placed, op.node)
+  return now && (compareDots(now, op) === 0 || compareDots(now, undo.restored.find(dotOnly(op))) === 0)
+    ? now
+    : undefined
+}
+
+function contentIn({ kind }: Undoing, { state }: Shape, node: NodeId): unknown {
+  return (champGet(state, node) ?? kind.slot.bottom)[1]
+}
+
+function undoContent(undo: Undoing, node: NodeId): void {
+  const { kind, facetsOf, scope, was, is, restored } = undo
+  const [old, next] = [contentIn(undo, was, node), contentIn(undo, is, node)]
+  if (kind.child && old !== next) facetsOf(kind.child).inverse(contentScope(kind, scope, node), old, next, restored)
+}
+
+/** Undoes the edits, the moves and the deletion of a node that was there before the change. */
+function undoNode(undo: Undoing, old: Op, isRevoked: boolean): void {
+  const { kind, scope, was, is } = undo
+  const { node } = old
   const made = champGet(is.placed, node)
-  if (sameDot(old, made)) return
-  const now = kind.shapes.of(scope.read())
-  // Somebody has put it elsewhere since.
-  if (!sameDot(champGet(now.placed, node), made && restored.find(made))) return
-  const wasShown = old !== undefined && isShown(was.placed, old.parent)
-  // Nothing that others have done is taken out of sight.
-  if (!wasShown && shows(now, node) && holdsNews(now, is, scope.writer, kind.child, node)) return
-  if (old === undefined) takeBack(kind, scope, now, node)
-  else if (old.parent === false) putIntoTrash(kind, scope, node)
-  else if (isWithin(now.placed, old.parent, node) || (wasShown && !isShown(now.placed, old.parent))) return
-  else putBack(kind, scope, now, was, old.parent, node)
-  const fresh = champGet(kind.shapes.of(scope.read()).placed, node)
-  if (old !== undefined && fresh !== undefined) restored.note(dotOnly(old), dotOnly(fresh))
-}
-
-/** Takes away all moves of a node that this replica has made; one that others have moved goes where they have put it. */
-function takeBack({ slot }: TreeKind, scope: Scope<TreeState>, now: Shape, node: NodeId): void {
-  const gone = removeLive(movesIn(champGet(now.state, node)).filter(({ id }) => id === scope.writer))
-  if (gone.length > 0) scope.emit(champSingle(node, [gone, ...slot.bottom.slice(1)]))
-}
-
-/** Puts a node behind the nearest of the siblings that stood left of it and still stand there, or in front of all. */
-function putBack(
-  kind: TreeKind,
-  scope: Scope<TreeState>,
-  now: Shape,
-  was: Shape,
-  place: NodeId | null,
-  node: NodeId,
-): void {
-  const siblings = childrenOf(now, place).filter(op => op.node !== node)
-  const indices = new Map(siblings.map((op, i) => [op.node, i]))
-  let index = 0
-  for (const op of childrenOf(was, place)) {
-    if (op.node === node) break
-    const at = indices.get(op.node)
-    if (at !== undefined) index = at + 1
+  const isPlaced = champGet(current(undo).placed, node) !== undefined
+  if (made !== undefined && !isPlaced) {
+    if (!isShown(is.placed, node) && isShown(was.placed, node) && isShown(current(undo).placed, old.parent))
+      rebuild(undo, old)
+    return
   }
-  placeBetween(kind, scope, node, place, siblings[index - 1], siblings[index])
+  undoContent(undo, node)
+  if (!isPlaced) {
+    putBack(undo, old)
+    return
+  }
+  const own = addedMoves(was, is, node)
+  if (isRevoked) {
+    // A neighbour that has come back meanwhile may have passed its position.
+    const now = standing(undo, old)
+    if (now && anchorOf(undo, old, now) !== now) putBack(undo, old)
+  }
+  if (old.parent === false) {
+    // The change took back one of several deletions.
+    if (made && addedMoves(is, was, node).length > 0 && standing(undo, made)) putIntoTrash(kind, scope, node)
+  } else if (own.some(op => standing(undo, op))) undoMove(undo, old, own)
 }
 
-/** Whether others have put something below a node since the change, or written into what stands there. */
-function holdsNews(now: Shape, is: Shape, writer: string, child: AnyCrdt | null, node: NodeId): boolean {
-  const nodes = [node]
-  const isForeign = ({ id }: Dot): boolean => id !== writer
+function revokeDeletion(undo: Undoing, node: NodeId): boolean {
+  if (champGet(undo.is.placed, node)?.parent !== false) return false
+  const moves = movesIn(champGet(undo.scope.peek(), node))
+  const dots = addedMoves(undo.was, undo.is, node).flatMap(op => [op, undo.restored.find(dotOnly(op))])
+  const deletions = moves.filter(move => move.value?.parent === false && holds(dots, move))
+  if (deletions.length === 0 || !moves.some(({ value }) => value && value.parent !== false)) return false
+  removeMoves(undo.kind, undo.scope, node, deletions)
+  return true
+}
+
+/** Moves a node back, or to where a concurrent move that had lost wanted it. */
+function undoMove(undo: Undoing, old: Op, own: readonly Op[]): void {
+  const now = current(undo)
+  const rivals = addedMoves(undo.is, now, old.node).filter(
+    op => op.parent !== false && compareOps(op, old) > 0 && own.some(made => compareOps(op, made) < 0),
+  )
+  const fits = ({ parent }: Op): boolean =>
+    !isWithin(now.placed, parent, old.node) && (isShown(now.placed, parent) || !isShown(undo.was.placed, old.parent))
+  const target = [old, ...rivals.sort(compareOps)].findLast(fits)
+  if (target) putBack(undo, target)
+}
+
+/** Writes a deleted subtree again after a compaction has dropped it. */
+function rebuild(undo: Undoing, root: Op): void {
+  const { kind, facetsOf, scope, was, restored } = undo
+  const ops = [root]
+  // The loop also visits what it adds.
+  for (const op of ops) {
+    if (champGet(current(undo).placed, op.node) !== undefined) continue
+    putBack(undo, op)
+    undo.rebuilt.add(op.node)
+    const content = contentScope(kind, scope, op.node)
+    if (kind.child?.alive(content.peek())) undoContent(undo, op.node)
+    else if (kind.child) copyState(content, kind.child, contentIn(undo, was, op.node), facetsOf, restored)
+    for (const child of childrenOf(was, op.node)) ops.push(child)
+  }
+}
+
+/** Returns the move to put a node behind: `at`, unless its left neighbour has come back behind that. */
+function anchorOf(undo: Undoing, old: Op, at: Op): Op {
+  if (old.parent === false || champGet(undo.was.placed, old.node) !== old) return at
+  const row = rowOf(undo.was, old.parent)
+  const left = standing(undo, bTreeGet(row, indexIn(row, old) - 1))
+  return left && comparePositions(left.position, at.position) > 0 ? left : at
+}
+
+function putBack(undo: Undoing, old: Op): void {
+  const { kind, scope } = undo
+  const { node, parent } = old
+  if (parent === false) putIntoTrash(kind, scope, node)
+  else {
+    const anchor = anchorOf(undo, old, old)
+    const row = rowOf(current(undo), parent)
+    const next = bTreeGet(
+      row,
+      bTreeBisect(row, op => comparePositions(op.position, anchor.position) > 0),
+    )
+    placeBetween({ ...kind, between: positionBehind }, scope, node, parent, anchor, next)
+  }
+  note(undo, old)
+}
+
+function note(undo: Undoing, old: Op): void {
+  const fresh = champGet(current(undo).placed, old.node)
+  if (fresh) undo.restored.note(dotOnly(old), dotOnly(fresh))
+}
+
+/** Deletes nodes that the change created or restored, children first, unless they were moved or have got children. They keep their content. */
+function undoCreations(undo: Undoing, made: readonly Op[]): void {
+  const { kind, scope, was } = undo
+  const going = new Map<NodeId, Op>()
+  for (const op of made) {
+    const now = standing(undo, op)
+    const isEmpty = (): boolean => childrenOf(current(undo), op.node).every(({ node }) => going.has(node))
+    if (now && (champGet(was.placed, op.node) || isEmpty())) going.set(op.node, now)
+  }
+  for (const [node, last] of going) {
+    // The deletion comes directly after the node's last move, so any move that is still on its way wins.
+    const stamp = last.stamp + (scope.writer < last.id ? 1 : 0)
+    putIntoTrash(kind, kind.rule || champGet(was.placed, node) ? scope : { ...scope, stamp }, node)
+  }
+  for (const old of [...going.keys()].flatMap(node => champGet(was.placed, node) ?? [])) {
+    undoContent(undo, old.node)
+    note(undo, old)
+  }
+}
+
+/** Returns true if a node was edited after the change. For a restored node, edits and moves below it count too. */
+function holdsNews(undo: Undoing, root: NodeId): boolean {
+  const { kind, scope, is } = undo
+  const { child } = kind
+  const nodes = [root]
   for (const at of nodes) {
-    const op = champGet(now.placed, at)
-    if (op !== undefined && isForeign(op) && !sameDot(op, champGet(is.placed, at))) return true
-    const held = champGet(now.state, at)?.[1]
-    const known = champGet(is.state, at)?.[1]
-    if (child !== null && held !== undefined && held !== known) {
-      const old = new Set(known === undefined ? [] : dotsIn(child, known))
-      if (dotsIn(child, held).some(dot => !dot.endsWith(`@${writer}`) && !old.has(dot))) return true
+    if (child && isBuiltOn({ ...undo, child }, contentScope(kind, scope, at), contentIn(undo, is, at))) return true
+    if (champGet(undo.was.placed, root) === undefined) break
+    for (const { node } of childrenOf(current(undo), at)) {
+      if (!standing(undo, champGet(is.placed, node))) return true
+      nodes.push(node)
     }
-    for (const { node } of childrenOf(now, at)) nodes.push(node)
   }
   return false
 }
 
-function dotsIn(child: AnyCrdt, state: unknown): readonly string[] {
-  const { winners, losers } = allReasonsOf(child).why(state)
-  return [...winners, ...losers].map(({ dot }) => dot)
-}
-
-function sameDot(a: Dot | undefined, b: Dot | undefined): boolean {
-  return a === undefined || b === undefined ? a === b : a.counter === b.counter && a.id === b.id
-}
-
-function dotOnly({ id, counter }: Op): Dot {
+function dotOnly({ id, counter }: Dot): Dot {
   return { id, counter }
 }

@@ -1,9 +1,11 @@
 /**
  * A movable tree with ordered children: whatever is moved at the same time, no node is lost, doubled or below itself.
  */
+
 import { dotText } from '../../../core/clock/dot'
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { champEntries, champGet } from '../../../core/collections/champ'
+import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,
   type Contribution,
@@ -53,6 +55,7 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
  * behind l later ones does them again, O(l d log n); a view after an edit O(s) for the s siblings at each level above it.
  *
  * `child` is what nodes hold, a descriptor of kind `causal`; without one they hold nothing, and their value is null.
+ * With `{ onConflict: 'keep' }`, a concurrent edit of a node, or of anything below it, wins over its deletion.
  * @throws InvariantError `argument` when the child is not of kind `causal`.
  * @throws InvariantError `argument` when an edit names a node that does not show (but for `delete`), an index that is not
  *   among the siblings, or a place below the node itself.
@@ -81,10 +84,10 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
  *   that can be joined and cleared like any other; siblings are ordered by positions in Fugue trees (Weidner & Kleppmann 2023).
  */
 export function tree(): Tree
-export function tree<Child extends AnyCausalCrdt>(child: Child): Tree<Child>
-export function tree(child?: AnyCausalCrdt): Tree<never> {
+export function tree<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): Tree<Child>
+export function tree(child?: AnyCausalCrdt, options?: RowOptions): Tree<never> {
   if (child !== undefined) checkType('tree', child, true)
-  return treeWith(child ?? null) as Tree<never>
+  return treeWith(child ?? null, treeRules, conflictRule('tree', child, options)) as Tree<never>
 }
 
 /** How moves come to places, and siblings to positions; a parameter, so that tests can show what other rules come to. */
@@ -96,7 +99,11 @@ export interface TreeRules {
 const treeRules: TreeRules = { replay, between: positionBetween }
 
 /** The descriptor, by these rules. */
-export function treeWith(child: AnyCausalCrdt | null, rules: TreeRules = treeRules): Tree<AnyCausalCrdt> {
+export function treeWith(
+  child: AnyCausalCrdt | null,
+  rules: TreeRules = treeRules,
+  rule?: ConflictRule,
+): Tree<AnyCausalCrdt> {
   const slot = {
     ...productParts(child === null ? [movesType] : [movesType, child]),
     tag: 'tree.slot',
@@ -108,7 +115,7 @@ export function treeWith(child: AnyCausalCrdt | null, rules: TreeRules = treeRul
   } as TreeKind['slot']
   const parts = dotMapParts<NodeId, typeof slot>(slot, isNodeId)
   const { shapes, view } = makeView(child, rules.replay)
-  const kind: TreeKind = { shapes, slot, child, view, between: rules.between }
+  const kind: TreeKind = { shapes, slot, child, rule, view, between: rules.between }
   const whole = {
     ...parts,
     join(...args: Parameters<typeof parts.join>): TreeState {
@@ -129,7 +136,7 @@ export function treeWith(child: AnyCausalCrdt | null, rules: TreeRules = treeRul
     version: 1,
     kind: 'causal',
     children: child === null ? [] : [['', child]],
-    withChild: tree,
+    withChild: (other: AnyCausalCrdt) => tree(other, { onConflict: rule }),
     view,
     edit: scope => treeEdit(kind, whole, scope),
     facetsFrom: facetsOf => treeFacets(kind, facetsOf),
@@ -159,7 +166,8 @@ function whyTree({ shapes, child }: TreeKind, facetsOf: FacetsOf, state: TreeSta
   for (const [key, slot] of champEntries(state)) {
     const won = champGet(placed, key)
     for (const move of liveEntries(movesIn(slot))) {
-      const { parent } = move.value as Move
+      const { parent, keeps } = move.value as Move
+      if (keeps) continue
       const isWinner = won?.id === move.id && won.counter === move.counter
       // Null for a root, false for the trash.
       const told = { dot: dotText(move), value: parent, stamp: move.stamp, key }

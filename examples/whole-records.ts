@@ -1,0 +1,20 @@
+// The code of docs/whole-records.md.
+
+// #region keep
+import { change, lwwRegister, merge, orMap, replica, struct, view } from 'meldkit'
+
+const Item = struct({ title: lwwRegister(''), done: lwwRegister(false) })
+
+function deleteWhileTicking(onConflict?: 'keep' | 'delete') {
+  const Items = orMap(Item, { onConflict })
+  const [alice] = change(Items, replica(Items, 'alice'), items => items.at('1').title.set('milk'))
+  const bob = merge(Items, replica(Items, 'bob'), alice)
+  const [deleted] = change(Items, alice, items => items.delete('1'))
+  const [ticked] = change(Items, bob, items => items.at('1').done.set(true))
+  return [...view(Items, merge(Items, deleted, ticked)).values()]
+}
+
+deleteWhileTicking('keep') // => [{ done: true, title: 'milk' }]
+deleteWhileTicking('delete') // => []
+deleteWhileTicking() // => [{ done: true, title: '' }]
+// #endregion

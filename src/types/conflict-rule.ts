@@ -1,0 +1,46 @@
+/**
+ * The option `onConflict` of containers. It only chooses what the mutators write, so it is no part of a type's wire identity.
+ */
+
+import { invariant, show } from '../core/base/error'
+import type { Scope } from './contract'
+
+/** Options of `orMap`, `list`, `movableList` and `tree`. */
+export interface RowOptions {
+  /** Keeps or deletes the whole row when one user deletes it while another edits it. See docs/whole-records.md. */
+  readonly onConflict?: 'keep' | 'delete' | undefined
+}
+
+/** Undefined for a container without the option. */
+export type ConflictRule = RowOptions['onConflict']
+
+/** Returns the checked option. */
+export function conflictRule(place: string, child: unknown, options: RowOptions | undefined): ConflictRule {
+  if (options === undefined) return undefined
+  const isRule = ([name, rule]: [string, unknown]): boolean =>
+    name === 'onConflict' && (rule === undefined || rule === 'keep' || rule === 'delete')
+  invariant(
+    child !== undefined && Object(options) === options && Object.entries(options).every(isRule),
+    'argument',
+    () => `${place}: expected a row type and { onConflict: 'keep' | 'delete' }, got ${show(options)}.`,
+  )
+  return options.onConflict
+}
+
+/** Returns a scope that adds a mark to each delta. The mark shares a dot with the delta, so typed text stays one run. */
+export function marking<State>(scope: Scope<State>, mark: (delta: State, counter: number) => State): Scope<State> {
+  let taken = 0
+  return {
+    ...scope,
+    owner: () => null,
+    needsDelta: () => true,
+    take(count) {
+      taken = scope.take(count)
+      return taken
+    },
+    emit(delta) {
+      scope.emit(mark(delta, taken || scope.take()))
+      taken = 0
+    },
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * What the undo of maps, lists and trees shares: rows are restored and removed whole. See docs/internals/rows.md.
+ */
+
+import { emptyContext } from '../core/clock/causal-context'
+import { compareDots, counterMax, type Dot, dotText } from '../core/clock/dot'
+import type { ReplicaId } from '../core/clock/replica-id'
+import type { AnyCrdt, FacetsOf, Restored, Scope } from './contract'
+import { removeLive } from './dot-fun'
+import { holds } from './facets-shared'
+import { allReasonsOf, hasRemovable } from './record-fields'
+import { isCreated, type Mark, marksOf, type Row } from './row-marks'
+
+/** One undo of a container's rows. */
+export interface RowUndo {
+  readonly child: AnyCrdt
+  readonly facetsOf: FacetsOf
+  readonly restored: Restored
+}
+
+/** Returns a `Restored` that keeps every name of a write. A hidden row keeps its dots, so many steps may know the same write. */
+export function keepingNames(restored: Restored): Restored {
+  return {
+    ...restored,
+    note(from, to) {
+      const last = restored.find(from)
+      if (compareDots(last, to) !== 0) restored.note(last, to, true)
+    },
+  }
+}
+
+/** Returns true if the content in `scope` has writes besides those of `made`. It tries the undo on a copy and looks at what is left. */
+export function isBuiltOn({ child, facetsOf, restored }: RowUndo, scope: Scope<unknown>, made: unknown): boolean {
+  if (scope.peek() === made) return false
+  const now = scope.read()
+  let left = now
+  // Above the dots that a writer reaches.
+  let counter = (counterMax + 1) / 2
+  const copy: Scope<unknown> = {
+    writer: scope.writer,
+    stamp: scope.stamp,
+    read: () => left,
+    peek: () => left,
+    take(count = 1) {
+      counter += count
+      return counter - count
+    },
+    emit(delta, next) {
+      left = next ?? child.join(left, delta, emptyContext(), emptyContext(), null)
+    },
+    owner: () => null,
+    needsDelta: () => true,
+  }
+  facetsOf(child).inverse(copy, child.bottom, made, { ...restored, note: () => undefined })
+  if (!hasRemovable(child, left)) return false
+  // A grow-only counter is left in any case.
+  const dotsIn = (state: unknown): readonly string[] => {
+    const { winners, losers } = allReasonsOf(child).why(state)
+    return [...winners, ...losers].map(write => write.dot)
+  }
+  const known = new Set(dotsIn(made).flatMap(dot => [dot, dotText(restored.find(parsed(dot)))]))
+  return dotsIn(now).some(dot => !known.has(dot))
+}
+
+function parsed(dot: string): Dot {
+  const [counter, id] = dot.split('@')
+  return { id: id as ReplicaId, counter: Number(counter) }
+}
+
+/** Returns the deletions that `next` has and `old` lacks. */
+export function addedDeletions(old: Row, next: Row): readonly Mark[] {
+  return marksOf(next, 'deleted').filter(mark => !holds(old[0] as readonly Mark[], mark))
+}
+
+/** Takes back the deletion marks of a change. Returns false if it has none, or the content that they hid has been cleared. */
+export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: Row): boolean {
+  const now = scope.peek()
+  const standing = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))
+  if (standing.length === 0) return false
+  if (isCreated(next) && !marksOf(now).some(mark => holds(marksOf(next), mark))) return false
+  scope.emit(bottom.with(0, removeLive(standing)))
+  return true
+}
+
+/** Returns true if a change has taken a deletion back, also while another one still hides the row. */
+export function isRevocation(old: Row, next: Row): boolean {
+  return addedDeletions(next, old).length > 0 && marksOf(next).some(mark => holds(marksOf(old), mark))
+}

@@ -1,0 +1,111 @@
+/**
+ * Undoes a change of a movable list. O(d log n) for d changed elements.
+ */
+
+import type { Dot } from '../../../core/clock/dot'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import { type DotEntry, type DotFun, dotEntry, latestEntry, liveEntries } from '../../dot-fun'
+import { isBuiltOn, isRevocation, type RowUndo, revokeDeletion } from '../../facets-rows'
+import { holds } from '../../facets-shared'
+import { copyState } from '../../record-fields'
+import { isCreated, isPresent, type Row } from '../../row-marks'
+import { edit } from '../editor'
+import {
+  clearKeys,
+  deleteKeys,
+  heldScope,
+  keyAt,
+  type Left,
+  type MovableScope,
+  reposition,
+  rowScope,
+} from './movable-edit'
+import { elementIndex, slotIndex } from './movable-index'
+import { elementsOf, type MovableListState, placeOf, positionOf, seekSlot, slotsOf } from './movable-state'
+
+interface ListUndo extends MovableScope, RowUndo {
+  readonly before: MovableListState
+}
+
+/** Deletes what the change inserted, unless others have edited or moved it. Puts what it moved or deleted back at its old slot. */
+export function undoMovable(undo: ListUndo, after: MovableListState): void {
+  const { parts, before } = undo
+  const { bottom } = parts.element
+  const inserted: string[] = []
+  const changed: { key: string; old: Row; next: Row; index: number }[] = []
+  eachDifference(elementsOf(before), elementsOf(after), (key, old = bottom, next = bottom) => {
+    const slot = latestEntry(positionOf(old))
+    if (!isPresent(old) && (isPresent(next) || isRevocation(old, next))) {
+      if (isUntouched(undo, key, next)) inserted.push(key)
+      else if (undo.restored.author) undoContent(undo, key, old, next)
+    } else if (isCreated(old)) changed.push({ key, old, next, index: slot ? slotIndex(before, slot) : -1 })
+  })
+  deleteKeys(undo, inserted)
+  // From the start, so that the left neighbour of an element is back before it.
+  for (const { key, old, next } of changed.sort((a, b) => a.index - b.index)) {
+    const row = rowScope(undo, key)
+    if (!revokeDeletion(row, bottom, old, next) && isPresent(old) && !isPresent(next))
+      restoreElement(undo, key, old, next)
+    else if (isCreated(next) && isCreated(row.peek())) {
+      undoMove(undo, key, old, next)
+      undoContent(undo, key, old, next)
+    }
+  }
+}
+
+function isUntouched(undo: ListUndo, key: string, made: Row): boolean {
+  const now = rowScope(undo, key).peek()
+  const isMoved = standing(undo, now, positionOf(made)).length < liveEntries(positionOf(now)).length
+  return isCreated(now) && !isMoved && !isBuiltOn(undo, heldScope(undo, key), made[2])
+}
+
+function undoContent(undo: ListUndo, key: string, old: Row, next: Row): void {
+  if (old[2] !== next[2]) undo.facetsOf(undo.child).inverse(heldScope(undo, key), old[2], next[2], undo.restored)
+}
+
+function undoMove(undo: ListUndo, key: string, old: Row, next: Row): void {
+  const only = (row: Row, other: Row) => liveEntries(positionOf(row)).filter(slot => !holds(positionOf(other), slot))
+  const replaced = latestEntry(only(old, next))
+  const made = standing(undo, rowScope(undo, key).peek(), only(next, old))
+  if (replaced !== undefined && made.length > 0) putBack(undo, key, replaced, made)
+}
+
+/** Writes a cleared element again, unless another undo has done so. */
+function restoreElement(undo: ListUndo, key: string, old: Row, next: Row): void {
+  const { scope, parts, child, facetsOf, restored } = undo
+  const row = rowScope(undo, key)
+  const slot = placeOf(old)
+  if (slot === undefined || isPresent(row.peek())) return
+  if (isCreated(row.peek())) clearKeys(undo, [key])
+  row.emit(parts.element.bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
+  putBack(undo, key, slot, [])
+  if (isCreated(next)) copyState(heldScope(undo, key), child, old[2], facetsOf, restored)
+  else undoContent(undo, key, old, next)
+}
+
+/** The position keeps its old stamp, so a concurrent move wins over it, whenever that arrives. */
+function putBack(undo: ListUndo, key: string, slot: DotEntry<undefined>, replaced: DotFun<undefined>): void {
+  undo.restored.note(nameOf(slot), nameOf(reposition(undo, key, leftOf(undo, slot), slot.stamp, replaced)))
+}
+
+/** Returns the old slot itself. After a compaction, or in a copy of the list, the nearest left neighbour stands in. */
+function leftOf(undo: ListUndo, slot: Dot): Left {
+  const { scope, before } = undo
+  if (seekSlot(edit(slotsOf(scope.peek()), null), slot)) return slot
+  for (let index = elementIndex(before, slot) - 1; index >= 0; index--) {
+    const key = keyAt(before, index)
+    if (isPresent(rowScope(undo, key).peek())) return key
+  }
+  return undefined
+}
+
+/** Returns the positions of an element that are among `made`, or that an undo has put in their place. */
+function standing({ restored }: ListUndo, now: Row, made: readonly Dot[]): DotFun<undefined> {
+  const names = made.map(slot => restored.find(nameOf(slot)))
+  return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)))
+}
+
+/** Names a position among restored dots: an insertion writes a position and a value by one dot, which must not be mixed up. */
+function nameOf({ id, counter }: Dot): Dot {
+  return { id, counter: -counter }
+}
