@@ -94,6 +94,13 @@ describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
     expect(bob.hear(ann.undo()).view.get('key')).toEqual(of('abcd'))
   })
 
+  test('the removal of a key leaves an earlier deletion of revived elements undoable', () => {
+    const [ann] = pair(orMap(type as never) as AnyCrdt, { key: of('ab') })
+    ann.set({ key: of('a') }).undo()
+    ann.set({ key: of('a') }).set({})
+    expect(ann.undo().undo().view.get('key')).toEqual(of('ab'))
+  })
+
   test('a replica without history gets the content, and waits for the second undo', () => {
     const [ann, bob] = pair(type, of('abcd'))
     ann.set(of('ad')).hear(bob.set(of('abd')))
@@ -192,6 +199,26 @@ describe('marks', () => {
     ann.edit(linked('a')).edit(linked('b')).compact()
     expect(marksOf(ann.undo())).toEqual([{ link: 'a' }])
     expect(marksOf(ann.compact().undo())).toEqual([{}])
+  })
+
+  test('a letter that is copied with its row stays outside the comment on the letter that it replaced', () => {
+    const [ann] = pair(list(richText({ comment: { overlaps: true } })), [])
+    ann.edit(rows => rows.push().insert(0, 'ab', { comment: 'x' })).edit(rows => rows.at(0).replace(1, 1, 'c'))
+    const { spans } = ann.view[0]!
+    expect(ann.undo().undo().undo(redo).undo(redo).view[0]!.spans).toEqual(spans)
+  })
+
+  test('a comment that was copied with its row survives the redo of a deletion in it', () => {
+    const [ann] = pair(list(richText({ comment: { overlaps: true } })), [])
+    ann.edit(rows => rows.push().insert(0, 'ab', { comment: 'x' })).edit(rows => rows.at(0).delete(0))
+    const { spans } = ann.view[0]!
+    expect(ann.set([]).undo().undo().undo().undo(redo).undo(redo).view[0]!.spans).toEqual(spans)
+  })
+
+  test('a writer with a lower id undoes a mark that returned with its key', () => {
+    const [ann, bob] = pair(orMap(Note), { key: 'tea' })
+    ann.history = bob.edit(notes => linked('a')(notes.at('key'))).set({}).history
+    expect(ann.hear(bob).undo().undo().view.get('key')?.spans).toEqual([{ text: 'tea', marks: {} }])
   })
 
   test('a replaced bold word returns in front of what was appended', () => {

@@ -25,8 +25,10 @@ import {
   eachRevival,
   eachStretchOf,
   ending,
+  holderOf,
   isRevoked,
   joinRevivals,
+  lastOf,
   type Revival,
   type Revivals,
   revokesForgotten,
@@ -179,6 +181,20 @@ export function reviveAboveFloor<C extends Content>(state: SequenceState<C>, nex
     endings.push(ending(revival, from, to))
   })
   return withRevivals(next, joinRevivals(state.revivals, endings, next.floor))
+}
+
+/** The facts that delete, without dots, the revived elements that show or are not placed. Those that are hidden stay as they are. */
+export function clearedRevivals<C extends Content>(state: SequenceState<C>): Revivals<C> {
+  const endings: Revival<C>[] = []
+  const editor = edit(state, null)
+  for (const revival of state.revivals.filter(holderOf)) {
+    const end = (from: number, to: number): void => void endings.push(ending(revival, from, to))
+    const placed = (length: number, counter: number): void => {
+      if (spanAt(editor.path).isLive) end(counter, counter + length - 1)
+    }
+    eachPart(editor, revival.id, revival.counter, lastOf(revival), placed, end)
+  }
+  return endings
 }
 
 /** The revivals of whoever has seen just these dots. */

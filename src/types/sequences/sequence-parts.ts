@@ -17,8 +17,7 @@ import type { ContentKind, ElementRules } from './content'
 import { remembersAll, sequenceAt, sequenceWithoutHistory } from './history'
 import { joinSequences } from './join'
 import { readSequence } from './read'
-import { ending, holderOf, lastOf } from './revival'
-import { revivalDelta, withRevivals } from './revive'
+import { clearedRevivals, revivalDelta, withRevivals } from './revive'
 import { sequenceSince } from './since'
 import type { Content } from './span'
 import { eachSpan, emptyTree } from './span-tree'
@@ -87,7 +86,7 @@ function clearSequence<C extends Content>(state: SequenceState<C>, rules: Elemen
     const removal = rules === null || hasSeen(shown, id, counter) ? rules?.nothing : rules.clear(delta)
     if (removal !== rules?.nothing) patches.push({ id, counter, delta: removal })
   }
-  const endings = state.revivals.filter(holderOf).map(revival => ending(revival, revival.counter, lastOf(revival)))
+  const endings = clearedRevivals(state)
   if (countReplicas(shown) === 0 && patches.length === 0) return revivalDelta(endings)
   const nothing = emptyReplicaMap<never>()
   const gone = patches.length === 0 ? null : shown

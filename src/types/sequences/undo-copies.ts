@@ -69,7 +69,6 @@ export function copyAbsent<C extends Content>(
   let passed: Span<C>[] = []
   let left: Dot | undefined
   eachSpan(before.root, span => {
-    if (!span.isLive) return
     const first = span.run.start + span.offset
     let next = 0
     eachRange(within(absent, span.run.id, first, first + span.length - 1), (from, to) => {

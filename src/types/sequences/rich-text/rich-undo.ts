@@ -53,20 +53,23 @@ export function inverseRich(
   const [text, marks] = scope.read()
   const moved = (entry: MarkEntry, from: TextState): MarkEntry[] => movedOp(entry, from, text, restored)
   if (written.length > 0) {
+    const dots = new Set(written.map(entry => dotText(entry)))
+    // A mark that the change only extended stays.
     const labels = new Set(written.map(labelOf))
+    for (const entry of indexMarks(before[1]).ops) labels.delete(labelOf(entry))
     for (const entry of indexMarks(marks).ops)
-      if (labels.has(labelOf(entry)) && opAt(before[1], dotText(entry)) === undefined) endMark(scope, entry)
+      if (labels.has(labelOf(entry)) || dots.has(dotText(entry))) endMark(scope, entry)
     // A compaction drops what is covered, and unmarks with nothing beneath them.
     const dropped = opsOf(after[1]).filter(entry => opAt(marks, dotText(entry)) === undefined)
     const ops = [...opsOf(marks), ...dropped.flatMap(entry => moved(entry, after[0]))]
     for (const name of new Set(written.map(entry => opOf(entry).name))) {
       const rivals = ops.filter(entry => opOf(entry).name === name && !opOf(entry).overlaps)
-      uncover(scope, rivals, new Set(written.map(entry => dotText(entry))), after)
+      uncover(scope, rivals, dots, after)
     }
   }
   for (const entry of removed.size === 0 ? [] : indexMarks(before[1]).ops)
     for (const { value } of removed.has(dotText(entry)) ? moved(entry, before[0]) : [])
-      writeOp(scope, repeated(entry, value as MarkOp), entry.stamp)
+      writeOp(scope, repeated(entry, value as MarkOp), entry.stamp + 1)
   if (before[1].size + marks.size > 0) for (const copy of copies) restyle(scope, before, copy)
 }
 
