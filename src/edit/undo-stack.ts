@@ -4,8 +4,6 @@
 
 import { memoByIdentity } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
-import { champSingle } from '../core/collections/champ'
-import { eachDifference } from '../core/collections/champ-diff'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
@@ -13,8 +11,8 @@ import { deltaOf, type Replica } from '../replica/replica'
 import { type Direction, noneRestored, noteRestored, restoredAs } from '../replica/restored'
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
-import { type AnyCrdt, fieldView, shownState } from '../types/contract'
-import { looksSame } from '../types/looks-same'
+import { type AnyCrdt, shownState } from '../types/contract'
+import { showsSame } from '../types/looks-same'
 import { partScope } from '../types/product'
 import { classScope } from './field'
 import {
@@ -193,15 +191,9 @@ function revert(
   }
 }
 
-/** Returns true if a field looks different than before. Of a map or set it compares only the keys that have changed. */
+/** Returns true if a field looks different than before. */
 function isVisible(context: StoreContext, { of, at, type }: LocalField, before: NodeState): boolean {
   const record = context.plan[of]
   const [old, now] = [before, context.state()].map(state => shownState(record, state[of].sync.replica.state))
-  const pairs: unknown[][] = []
-  if (type.isKeyed)
-    eachDifference(old[at], now[at], (key, ...parts) =>
-      pairs.push(parts.map(part => type.view(part === undefined ? type.bottom : champSingle(key, part)))),
-    )
-  else pairs.push([fieldView(record, old, at), fieldView(record, now, at)])
-  return pairs.some(([a, b]) => !looksSame(a, b))
+  return !showsSame(type, old[at], now[at])
 }

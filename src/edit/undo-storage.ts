@@ -147,7 +147,8 @@ function collect(saving: Saving, changes: Changes, token: number): void {
   for (const [track, stored] of saving.stored)
     try {
       const update = updateFor(stored.journal, track)
-      if (isDue(saving.recorder.context, track, update, token)) append(saving, track, stored, update, added)
+      if (isNews(stored.journal, update) && isSaved(saving.recorder.context, track, update, token))
+        append(saving, track, stored, update, added)
     } catch (error) {
       // The data in this write must still be saved.
       track.stack.persist = false
@@ -158,15 +159,20 @@ function collect(saving: Saving, changes: Changes, token: number): void {
   for (const [key, bytes] of added) changes.set(key, bytes)
 }
 
-/** Returns true if an update is not empty, and its changes are saved once the write of this token is. */
-function isDue(context: StoreContext, { place }: Track, { removed, changed }: Update, token: number): boolean {
+/** A step that came and went between two writes leaves only restored dots, which older steps need. */
+function isNews(journal: Journal, { removed, changed, restored }: Update): boolean {
+  return removed.length + changed.length > 0 || (journal.steps.size > 0 && restored !== journal.restored)
+}
+
+/** Returns true if the changes behind an update are saved once the write of this token is. */
+function isSaved(context: StoreContext, { place }: Track, { changed }: Update, token: number): boolean {
   const last = changed.at(-1)?.[1].edits.at(-1)
   const { disk, sync } = context.state()[place.of]
   const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : disk.saved
   const { id, seen } = sync.replica
   if (last !== undefined) return hasEdit(saved, last) || !hasEdit(seen, last)
   // A step may be gone because of an undo that is not saved yet.
-  return removed.length > 0 && highestOf(saved, id) >= highestOf(seen, id)
+  return highestOf(saved, id) >= highestOf(seen, id)
 }
 
 function append(saving: Saving, track: Track, known: Stored, update: Update, changes: Changes): void {

@@ -207,3 +207,20 @@ test(
     expect(again.notes.value).toBe(start + 'x'.repeat(590))
   }),
 )
+
+test(
+  'a step that is undone and dropped before a write leaves older steps working',
+  inWorld(async ({ open, pass, wait }) => {
+    const storage = memoryStorage()
+    const shop = await open({ storage })
+    const history = undoOf(shop, ['title', 'notes'], single)
+    shop.title.change(title => title.set('tea'))
+    await pass(100)
+    shop.title.change(title => title.set('jam'))
+    history.undo()
+    append(shop, 'a')
+    await wait(shop.close())
+    const again = await open({ storage })
+    expect([undoOf(again, ['title']).undo().kind, again.title.value]).toEqual(['undone', ''])
+  }),
+)
