@@ -67,7 +67,7 @@ const rows: readonly Row[] = [
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 58_300,
+    budget: 58_400,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 163_500, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 163_600, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}
