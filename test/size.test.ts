@@ -75,7 +75,7 @@ const rows: readonly Row[] = [
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 19_150,
+    budget: 19_200,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6150 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3140 },

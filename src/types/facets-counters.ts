@@ -5,7 +5,7 @@
 import { invariant, show } from '../core/base/error'
 import type { Dot } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
-import { everyDifferentReplica, getOf, mapReplicas } from '../core/clock/replica-map'
+import { everyDifferentReplica, everyReplica, getOf, mapReplicas } from '../core/clock/replica-map'
 import { type BoundedCounter, type BoundedCounterState, type BoundedCounterValue, rightsHeld } from './bounded-counter'
 import type { Restored, Scope } from './contract'
 import {
@@ -19,6 +19,7 @@ import {
   isOpen,
   noRow,
 } from './counter-rows'
+import { keepingNames } from './facets-rows'
 import type { EditFacets } from './facets-shared'
 import { refuse } from './plain'
 
@@ -120,8 +121,10 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   if (authors.length === 0 && cleared === 0 && back.length === 0) return
   if (cleared === 0 && back.length === 0) {
     // If nothing is left in the rows concerned, they must not keep a key present.
-    const own = mapReplicas(state, (row, id) => (id === writer || authors.includes(id) ? row : undefined))
-    const rows = countOf(own) === counted || authors.includes(writer) ? own : state
+    const own = mapReplicas(state, (row, id) => (authors.includes(id) ? row : undefined))
+    // Undos after reloads have left rows that cancel each other out.
+    const isAll = !authors.includes(writer) && countOf(state) === counted && everyReplica(before, row => !isOpen(row))
+    const rows = isAll ? state : own
     if (countOf(rows) === counted) {
       scope.emit(clearRows(rows))
       return
@@ -129,5 +132,5 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   }
   emitCount(scope, cleared - counted)
   const fresh = { id: writer, counter: (getOf(scope.peek(), writer) as CounterRow).at }
-  for (const dot of back) restored.note(dot, fresh, back.length > 1)
+  for (const dot of back) keepingNames(restored).note(dot, fresh)
 }

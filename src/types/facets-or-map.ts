@@ -42,9 +42,10 @@ function undoEdits(undo: KeyUndo): void {
   const restored = keepingNames(undo.restored)
   const creations = childScope(scope, marksOf, delta => slot.bottom.with(0, delta))
   const [before, after] = [marksOf(old), marksOf(next)]
-  if (slot.rule === undefined && !isMarked(scope.peek())) restore(creations, before, after, restored)
-  // A marked row needs its creation, and a fresh one would override deletions.
-  else if (after[0]) for (const mark of before) if (!holds(after, mark)) restored.note(mark, restored.find(after[0]))
+  // A creation that has replaced others stands in for them: a fresh one would override deletions.
+  if (before[0] && after[0]) {
+    for (const mark of before) if (!holds(after, mark)) restored.note(mark, restored.find(after[0]))
+  } else if (!isMarked(scope.peek())) restore(creations, before, after, restored)
   undoContent(undo, old[1])
 }
 
@@ -61,8 +62,8 @@ function restoreRow(undo: KeyUndo): void {
     scope.emit(slot.bottom.with(0, [first, dotEntry(scope.writer, scope.take(), 0, undefined)]))
     for (const mark of marksOf(old)) keepingNames(restored).note(mark, first)
   }
-  if (wasHidden) copyState(contentOf(scope, slot.bottom, undefined), child, old[1], facetsOf, restored)
-  else undoContent(undo, old[1])
+  if (wasHidden) copyState(contentOf(scope, slot.bottom, undefined), child, next[1], facetsOf, restored)
+  undoContent(undo, old[1])
 }
 
 function undoCreation(undo: KeyUndo): void {

@@ -18,7 +18,7 @@ export interface RowUndo {
   readonly restored: Restored
 }
 
-/** Returns a `Restored` that keeps every name of a write. A hidden row keeps its dots, so many steps may know the same write. */
+/** Returns a `Restored` that keeps every name of a write. Many steps may know a write in a hidden row, or a count that stands for several. */
 export function keepingNames(restored: Restored): Restored {
   return {
     ...restored,

@@ -1,10 +1,12 @@
 // After an undo, rows are as if the change had never been made; a row is always whole or gone.
 
 import fc from 'fast-check'
-import { type AnyCrdt, type Facets, facetsOf } from 'meldkit'
+import { type AnyCrdt, branch, type Facets, facetsOf, record, redo, undo } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { fixtures } from '../arbitraries'
 import { byDepth } from '../support/depth'
 import { containers, type Rows, rowLaw } from './row-histories'
+import { walks } from './undo-properties'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const numRuns = byDepth(15, 60, 5000)
@@ -40,4 +42,19 @@ describe.each(Object.entries(containers))('%s', (name, make) => {
     const { errorInstance } = fc.check(rowLaw(mutant, 'keep', { stamps }), { numRuns: 1000, seed, endOnFailure: true })
     expect(String(errorInstance)).toMatch(/^Error: got /)
   })
+})
+
+const reloading = fixtures.filter(({ name }) =>
+  /^(resettable|orMap of (pn|movable|a row.*keep)|tree of a row)/.test(name),
+)
+
+test.each(reloading)('$name: undo and redo walk through the old views, each under a new writer id', fixture => {
+  let reloads = 0
+  const reloaded =
+    (verb: typeof undo): typeof undo =>
+    (type, replica, history) => {
+      const done = verb(type, branch(type, replica, `${'zam'[reloads % 3]}${reloads++}`), history)
+      return done.changed ? done : { ...done, replica }
+    }
+  fc.assert(walks(fixture, { record, undo: reloaded(undo), redo: reloaded(redo) }), { numRuns: 40, seed: 8 })
 })

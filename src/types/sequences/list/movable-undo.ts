@@ -79,8 +79,8 @@ function restoreElement(undo: ListUndo, key: string, old: Row, next: Row): void 
   if (isCreated(row.peek())) clearKeys(undo, [key])
   row.emit(parts.element.bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
   putBack(undo, key, slot, [])
-  if (isCreated(next)) copyState(heldScope(undo, key), child, old[2], facetsOf, restored)
-  else undoContent(undo, key, old, next)
+  if (isCreated(next)) copyState(heldScope(undo, key), child, next[2], facetsOf, restored)
+  undoContent(undo, key, old, next)
 }
 
 /** The position keeps its old stamp, so a concurrent move wins over it, whenever that arrives. */

@@ -156,8 +156,9 @@ function rebuild(undo: Undoing, root: Op): void {
     putBack(undo, op)
     undo.rebuilt.add(op.node)
     const content = contentScope(kind, scope, op.node)
-    if (kind.child?.alive(content.peek())) undoContent(undo, op.node)
-    else if (kind.child) copyState(content, kind.child, contentIn(undo, was, op.node), facetsOf, restored)
+    if (kind.child && !kind.child.alive(content.peek()))
+      copyState(content, kind.child, contentIn(undo, undo.is, op.node), facetsOf, restored)
+    undoContent(undo, op.node)
     for (const child of childrenOf(was, op.node)) ops.push(child)
   }
 }
