@@ -125,7 +125,11 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
     // Undos after reloads have left rows that cancel each other out.
     const isAll = !authors.includes(writer) && countOf(state) === counted && everyReplica(before, row => !isOpen(row))
     const rows = isAll ? state : own
-    if (countOf(rows) === counted) {
+    // A row that an undo has written may also stand for earlier counts of other writers.
+    const isFree = everyReplica(before, (row, id) => {
+      return !isOpen(row) || authors.includes(id) || !authors.includes(restored.find({ id, counter: row.at }).id)
+    })
+    if (isFree && countOf(rows) === counted) {
       scope.emit(clearRows(rows))
       return
     }

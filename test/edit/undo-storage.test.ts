@@ -224,3 +224,18 @@ test(
     expect([undoOf(again, ['title']).undo().kind, again.title.value]).toEqual(['undone', ''])
   }),
 )
+
+test(
+  'counts that cancel out are all redone across reloads',
+  inWorld(async ({ open, wait }) => {
+    const storage = memoryStorage()
+    let shop = await open({ storage })
+    undoOf(shop, ['likes'], single)
+    for (const by of [2, -2, 3]) shop.likes.change(likes => (by > 0 ? likes.increment(by) : likes.decrement(-by)))
+    const shown: number[] = []
+    for (const action of ['reload', 'undo', 'reload', 'undo', 'undo', 'redo', 'reload', 'redo', 'redo'] as const)
+      if (action === 'reload') shop = await wait(shop.close()).then(() => open({ storage }))
+      else shown.push(undoOf(shop, ['likes'])[action]() && shop.likes.value)
+    expect(shown).toEqual([0, 2, 0, 2, 0, 3])
+  }),
+)
