@@ -7,7 +7,7 @@ export default {
     'test/browser/*.test.ts',
     'test/editors/*.ts',
     'test/editors/drivers/*.ts',
-    'test/editors/support/tab.ts',
+    'test/editors/support/{tab,mixed-driver}.ts',
     'test/processes/*.test.ts',
     'test/processes/writer.ts',
     'test/processes/support/{presence-page,soak,worker}.ts',

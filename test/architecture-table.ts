@@ -136,7 +136,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'edit/bindings': {
     holds: 'one entry point for each editor',
-    classes: ['codemirror-carets'],
+    classes: ['codemirror-carets', 'quill-placeholders'],
     mayImport: [...toDeclarations, 'store', 'edit'],
     packages: {
       '@codemirror/commands': 'edit/bindings',

@@ -53,6 +53,10 @@ export interface EditorAdapter {
   readonly show: (update: EditorUpdate) => void
   /** Called before updates and undo, for editors that report edits late: report them now. */
   readonly flush?: () => void
+  /** Returns true while the editor is in the middle of an update of its own. Updates then wait for a microtask. */
+  readonly isBusy?: () => boolean
+  /** Called whenever the editor is up to date again. Notify listeners that may edit here, not in `show`. */
+  readonly afterShow?: () => void
   /** `richModel(…)` for an editor with marks or blocks. Plain text if left out. */
   readonly model?: (type: AnyCrdt) => TextModel
 }

@@ -51,7 +51,8 @@ export function editOf(
     let at = 0
     let ended: Line | undefined
     const insertUpTo = (to: number): void => {
-      for (const span of sliced(spans, at, to)) push({ insert: span.text }, span.marks)
+      for (const span of sliced(spans, at, to))
+        push({ insert: span.text }, typedMarks(span.marks, stored[index], older[index], offset))
     }
     for (const [i, from, to, length] of pieces[j] as Piece[]) {
       deleteUpTo(i, from)
@@ -77,6 +78,14 @@ export function editOf(
   const last = changes.at(-1)
   if (last && 'retain' in last && !last.marks) changes.pop()
   return [changes, blocks.map(block => (block ? (lines.next().value as Line) : filler()))]
+}
+
+/** New text with the mark of the character before it gets that mark as stored, such as a link with a title that the editor hides. */
+function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undefined, offset: number): Values {
+  const [full, seen] = [stored, shown].map(line => sliced(line?.spans ?? [], offset - 1, offset)[0]?.marks)
+  return Object.fromEntries(
+    Object.entries(marks).map(([name, value]) => [name, (valuesEqual(value, seen?.[name]) && full?.[name]) || value]),
+  )
 }
 
 /** Visits the stretches in which none of several formattings of one text changes. */

@@ -56,7 +56,11 @@ export function editable(
 
   function pull(isUndo = false): void {
     if (isDestroyed || isShowing) return
-    if (composed === undefined) showUpdates(isUndo)
+    if (adapter.isBusy?.()) schedule()
+    else if (composed === undefined) {
+      showUpdates(isUndo)
+      adapter.afterShow?.()
+    }
     publish()
   }
 

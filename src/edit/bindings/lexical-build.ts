@@ -1,0 +1,138 @@
+/**
+ * Makes Lexical nodes for stored lines. Every line and character gets a place, whatever nodes the editor has.
+ */
+
+import {
+  $createLineBreakNode,
+  $createParagraphNode,
+  $getEditor,
+  $isDecoratorNode,
+  $isElementNode,
+  $isLineBreakNode,
+  $isTextNode,
+  type ElementNode,
+  type LexicalNode,
+} from 'lexical'
+import { valuesEqual } from '../../core/codec/value'
+import { objectUnit, readShape, type Values } from '../blocks'
+import type { Line, Span } from '../blocks-lines'
+import { squared } from '../blocks-tables'
+import { linesIn, type Tree, treesOf } from '../blocks-tree'
+import { $number } from './lexical-patch'
+import { $create, jsonOf, listTypes, type NodeJson, textJson, wrapperJson } from './lexical-shapes'
+
+/** Returns the element with children. */
+export function $filled(element: ElementNode, children: LexicalNode[]): ElementNode {
+  return children.length > 0 ? $number(element.splice(0, 0, children)) : element
+}
+
+function $leaf(text: string, marks: Values, isCode: boolean): LexicalNode {
+  const json = { detail: 0, mode: 'normal', ...textJson(marks), text, type: 'text' }
+  const embed = text === objectUnit && readShape(marks.embed)
+  if (embed) {
+    const node = $create(jsonOf(embed))
+    if ($isDecoratorNode(node) || ($isLineBreakNode(node) && !isCode)) return node
+    // The shape is node state, so it survives cut and paste.
+    return $create({ ...json, mode: 'token', $: { meldkit: embed } }) as LexicalNode
+  }
+  const { type = text === '\t' ? 'tab' : 'text', attrs } = readShape(marks.textNode) ?? {}
+  const node = type !== 'root' && $create({ ...json, ...attrs, ...textJson(marks), text, type })
+  return node && $isTextNode(node) && node.getTextContent() === text ? node : ($create(json) as LexicalNode)
+}
+
+/** @param wrappers the marks that may be inline elements, outermost first. */
+function $spans(spans: readonly Span[], [name, ...inner]: readonly string[], isCode: boolean): LexicalNode[] {
+  if (name === undefined)
+    return spans.flatMap(({ text, marks }) =>
+      text.split(/([\t\ufffc])/).flatMap(part => (part ? $leaf(part, marks, isCode) : [])),
+    )
+  let start = 0
+  return spans.flatMap(({ marks: { [name]: value } }, i) => {
+    if (i + 1 < spans.length && valuesEqual(value, spans[i + 1]?.marks[name])) return []
+    const children = $spans(spans.slice(start, i + 1), inner, isCode)
+    const wrapper = value === undefined ? value : $create(wrapperJson(name, value))
+    start = i + 1
+    return $isElementNode(wrapper) && wrapper.isInline() ? $filled(wrapper, children) : children
+  })
+}
+
+/** Returns the inline nodes of lines, with line breaks between them. */
+export function $inlines(lines: readonly Line[]): LexicalNode[] {
+  return lines.flatMap(({ spans, block }, i) => {
+    const names = [...new Set(spans.flatMap(span => Object.keys(span.marks)))]
+    const nodes = $spans(spans, names.filter(name => $getEditor()._nodes.has(name)).sort(), block.type === 'codeBlock')
+    return i > 0 ? [$createLineBreakNode(), ...nodes] : nodes
+  })
+}
+
+function $element(json: NodeJson | undefined): ElementNode | undefined {
+  const node = $create(json)
+  return $isElementNode(node) && !node.isInline() ? node : undefined
+}
+
+/** Returns top-level nodes, and their lines: the given ones, and fillers in tables. */
+export function $blocks(stored: readonly Line[]): [LexicalNode[], Line[]] {
+  const placed: Line[] = []
+  const has = (...types: string[]): boolean => types.every(type => $getEditor()._nodes.has(type))
+
+  function $textBlock(element: ElementNode, lines: readonly Line[]): ElementNode {
+    for (const line of lines) placed.push(line)
+    return $filled(element, $inlines(lines))
+  }
+
+  /** Shows each line as a paragraph, a quote or an item. */
+  const $simple = (tree: Tree, type: string, own?: Values): ElementNode[] =>
+    linesIn(tree).map(line => {
+      const json = { ...jsonOf({ ...tree, type: 'paragraph' }), shadowRoot: undefined, ...own, type }
+      return $textBlock($element(json) ?? $element({ type }) ?? $createParagraphNode(), [line])
+    })
+
+  const $container = (tree: Tree, children: LexicalNode[]): ElementNode =>
+    $filled(($element(jsonOf(tree)) ?? $element(jsonOf({ type: tree.type }))) as ElementNode, children)
+
+  const $list = (list: Tree): ElementNode =>
+    $container(
+      list,
+      (list.children ?? []).flatMap(item =>
+        $items(item, list.type === 'taskList' ? { checked: !!item.attrs?.checked } : {}),
+      ),
+    )
+
+  function $items(tree: Tree, own: Values): ElementNode[] {
+    if (!tree.children) return $simple(tree, 'listitem', { ...own, indent: 0 })
+    if (listTypes.has(tree.type)) return [$filled($element({ type: 'listitem' }) as ElementNode, [$list(tree)])]
+    return tree.children.flatMap(child => $items(child, own))
+  }
+
+  /** @param plain the node for paragraphs, and for blocks that the editor lacks. */
+  function $block(tree: Tree, plain: string): LexicalNode[] {
+    const { type, children, lines = [] } = tree
+    const $inside = (parent: Tree, kind = 'paragraph'): LexicalNode[] =>
+      (parent.children ?? []).flatMap(child => $block(child, kind))
+    const isStructure = listTypes.has(type) || /^(paragraph|table(Row|Cell|Header)?)$/.test(type)
+    if (!children) {
+      const node = isStructure ? undefined : $create(jsonOf(tree))
+      if ($isElementNode(node) && !node.isInline()) return [$textBlock(node, lines)]
+      if (!$isDecoratorNode(node) || lines.length > 1 || lines[0]?.text) return $simple(tree, plain)
+      placed.push(...lines)
+      return [node]
+    }
+    if (type === 'blockquote') return $inside(tree, 'quote')
+    if (listTypes.has(type) && has('list', 'listitem')) return [$list(tree)]
+    if (type === 'table' && has(type, 'tablerow', 'tablecell')) {
+      const rows = squared(children).map(row => {
+        // Cells from above may cover a whole row.
+        placed.push(...(row.lines ?? []))
+        return $container(
+          row,
+          (row.children ?? []).map(cell => $container(cell, $inside(cell))),
+        )
+      })
+      return [$container(tree, rows)]
+    }
+    const element = isStructure || type === 'heading' || type === 'codeBlock' ? undefined : $element(jsonOf(tree))
+    return element ? [$filled(element, $inside(tree))] : $inside(tree, plain)
+  }
+
+  return [treesOf(stored).flatMap(tree => $block(tree, 'paragraph')), placed]
+}

@@ -1,0 +1,252 @@
+/**
+ * Binds a Lexical editor to a text in a store.
+ *
+ * @packageDocumentation
+ */
+
+import {
+  $createRangeSelection,
+  $getNodeByKey,
+  $getSelection,
+  $isElementNode,
+  $isRangeSelection,
+  $isTextNode,
+  $setSelection,
+  type BaseSelection,
+  CAN_REDO_COMMAND,
+  CAN_UNDO_COMMAND,
+  COLLABORATION_TAG,
+  COMMAND_PRIORITY_CRITICAL,
+  getDOMTextNode,
+  HISTORIC_TAG,
+  type LexicalEditor,
+  type PointType,
+  REDO_COMMAND,
+  SKIP_DOM_SELECTION_TAG,
+  SKIP_SCROLL_INTO_VIEW_TAG,
+  UNDO_COMMAND,
+  type UpdateListenerPayload,
+} from 'lexical'
+import { invariant } from '../../core/base/error'
+import type { Binding, BindingOptions, EditorAdapter, EditorUpdate, TextHandle } from '../adapter'
+import type { ShownCaret, TextSelection } from '../carets'
+import { editable } from '../editable'
+import { richModel } from '../rich-model'
+import { type CaretOverlay, caretOverlay, type DomPoint } from './caret-overlay'
+import { forwardEvents, listen } from './dom-events'
+import { lexicalDocument } from './lexical-document'
+import { isBuiltInMark } from './lexical-shapes'
+
+const bound = /* @__PURE__ */ new WeakSet<LexicalEditor>()
+const ownTag = 'meldkit'
+
+/**
+ * Keeps a Lexical editor in sync with a text, a rich text or a document: `bindLexical(store.page, editor)`.
+ *
+ * @throws InvariantError `argument` if `editor` is not a Lexical editor, is already bound or is updating, or the field has no text.
+ */
+export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: BindingOptions = {}): Binding {
+  invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {
+    return 'bindLexical: expected a Lexical editor that is not bound yet, and a call outside of its updates.'
+  })
+  let tag = ''
+  const model: EditorAdapter['model'] = type => {
+    tag = type.tag
+    return richModel(name => isBuiltInMark(name) || editor._nodes.has(name))(type)
+  }
+  const core = editable(handle, { show, flush, model, isBusy: () => editor._updating, afterShow: announce }, options)
+  const content = lexicalDocument(tag)
+  const directions = [
+    ['undo', UNDO_COMMAND, CAN_UNDO_COMMAND],
+    ['redo', REDO_COMMAND, CAN_REDO_COMMAND],
+  ] as const
+  const announced: { undo?: boolean; redo?: boolean } = {}
+  let overlay: CaretOverlay | undefined
+  let shownCarets: readonly ShownCaret[] = []
+  let knownRange: StaticRangeInit | undefined
+  let isLocked = false
+
+  const read = <T>($read: () => T): T => editor.getEditorState().read($read, { editor })
+  const commitPending = (): void => editor.read(() => {})
+  const hasFocus = (): boolean => editor.getRootElement()?.matches(':focus') ?? false
+  const $positionOf = (point: PointType): number => content.$positionOf(point.getNode(), point.offset)
+
+  function $selected(): TextSelection | undefined {
+    const [anchor, head] = $getSelection()?.getStartEndPoints()?.map($positionOf) ?? []
+    return anchor === undefined || head === undefined ? undefined : { anchor, head }
+  }
+
+  function reportSelection(): void {
+    const selection = read($selected)
+    core.select(selection ?? { anchor: 0, head: 0 }, !!selection && hasFocus())
+  }
+
+  function onUpdate(update: UpdateListenerPayload): void {
+    knownRange = domRange()
+    if (update.tags.has(ownTag)) return
+    const changes = read(() => content.$edits(update))
+    if (changes.length > 0) core.edit(changes, { isUndoable: !update.tags.has(HISTORIC_TAG) })
+    else if (update.dirtyElements.size > 0) core.pull()
+    reportSelection()
+    overlay?.draw()
+  }
+
+  /** A point that is still right stays, since one position can be several points, such as in and after a link. */
+  function $move(point: PointType, position: number): void {
+    const old = $getNodeByKey(point.key)
+    const size = $isElementNode(old) ? old.getChildrenSize() : (old?.getTextContentSize() ?? 0)
+    if (point.key !== 'root' && old?.isAttached() && point.offset <= size && $positionOf(point) === position) return
+    const [node, offset] = content.$pointAt(position)
+    point.set(node.getKey(), offset, $isTextNode(node) ? 'text' : 'element')
+  }
+
+  function $moved(selection: BaseSelection, { anchor, head }: TextSelection): BaseSelection {
+    const range = $isRangeSelection(selection) ? selection : $createRangeSelection()
+    $move(range.anchor, anchor)
+    if (anchor === head) range.focus.set(range.anchor.key, range.anchor.offset, range.anchor.type)
+    else $move(range.focus, head)
+    return range
+  }
+
+  /** Transforms are skipped: the author's editor ran them, and every reader would send their result again. */
+  function apply($change: () => void, selection?: TextSelection, isUndo = false): void {
+    const tags = [ownTag, HISTORIC_TAG, ...(isUndo ? [] : [COLLABORATION_TAG, SKIP_SCROLL_INTO_VIEW_TAG])]
+    const $update = () => {
+      const before = $getSelection()?.clone()
+      const nodes = $isRangeSelection(before) ? undefined : before?.getNodes()
+      const wanted = selection ?? $selected() ?? { anchor: 0, head: 0 }
+      $setSelection(null)
+      $change()
+      // Selected images and cells stay selected.
+      const isKept = !before || (!isUndo && nodes?.every(node => node.isAttached()))
+      $setSelection(isKept ? (before?.clone() ?? null) : $moved(before, wanted))
+      // Otherwise Lexical announces the selection within this commit, and that runs the transforms.
+      editor._lastNotifiedSelection = $getSelection()
+    }
+    commitPending()
+    editor.update($update, {
+      discrete: true,
+      skipTransforms: true,
+      tag: hasFocus() ? tags : [...tags, SKIP_DOM_SELECTION_TAG],
+    })
+  }
+
+  /** Returns the browser's selection, from anchor to focus. */
+  function domRange(): StaticRangeInit | undefined {
+    const selection = hasFocus() ? editor.getRootElement()?.ownerDocument.getSelection() : undefined
+    if (!selection?.anchorNode || !selection.focusNode) return undefined
+    const { anchorNode, anchorOffset, focusNode, focusOffset } = selection
+    return { startContainer: anchorNode, startOffset: anchorOffset, endContainer: focusNode, endOffset: focusOffset }
+  }
+
+  /** The browser reports a moved caret late. A remote change before that would move it back. */
+  function readMovedCaret(): void {
+    const [before, now] = [Object.values(knownRange ?? {}), domRange()]
+    if (!now || Object.values(now).every((part, i) => part === before[i])) return
+    knownRange = now
+    editor.update(() => {
+      const selection = $getSelection()
+      if ($isRangeSelection(selection)) selection.applyDOMRange(now as StaticRange)
+    })
+    commitPending()
+  }
+
+  function flush(): void {
+    commitPending()
+    readMovedCaret()
+    const $repair = content.takeRepair()
+    if ($repair) apply($repair)
+  }
+
+  function lock(isReadOnly: boolean): void {
+    // An editor that the application made read-only stays so.
+    if (isReadOnly ? !editor.isEditable() : !isLocked) return
+    isLocked = isReadOnly
+    editor.setEditable(!isReadOnly)
+    editor.getRootElement()?.setAttribute('contenteditable', String(!isReadOnly))
+  }
+
+  function show({ changes, selection, carets, isUndo, isReadOnly }: EditorUpdate): void {
+    if (changes.length > 0) apply(() => content.$show(changes), selection, isUndo)
+    lock(isReadOnly)
+    shownCarets = carets
+    overlay?.draw(carets)
+  }
+
+  function announce(): void {
+    for (const [direction, , command] of directions) {
+      const can = core.can(direction)
+      if (can === announced[direction]) continue
+      announced[direction] = can
+      editor.dispatchCommand(command, can)
+    }
+  }
+
+  function $domPointAt(position: number): DomPoint | undefined {
+    const [node, offset] = content.$pointAt(position)
+    const element = editor.getElementByKey(node.getKey())
+    const text = $isTextNode(node) && getDOMTextNode(element)
+    if (text) return [text, Math.min(offset, text.length)]
+    return element ? [element, Math.min(offset, element.childNodes.length)] : undefined
+  }
+
+  function attach(root: HTMLElement): () => void {
+    overlay = caretOverlay(root, position => read(() => $domPointAt(position)))
+    overlay.draw(shownCarets)
+    if (isLocked) root.contentEditable = 'false'
+    // Lexical moves the focus while it commits, before the edit is reported.
+    const reportSoon = (): void => queueMicrotask(() => stops.length > 0 && reportSelection())
+    const detach = [
+      overlay.destroy,
+      forwardEvents(root, { ...core, ...history }),
+      listen(root, { focus: reportSoon, blur: reportSoon }),
+    ]
+    return () => {
+      for (const stop of detach) stop()
+      overlay = undefined
+      core.compose(false)
+      reportSoon()
+    }
+  }
+
+  const history = { undo: () => editor.isEditable() && core.undo(), redo: () => editor.isEditable() && core.redo() }
+  apply(() => content.$show(core.content))
+  bound.add(editor)
+  const stops = [
+    core.destroy,
+    editor.registerUpdateListener(onUpdate),
+    editor.registerRootListener(root => (root ? attach(root) : undefined)),
+    ...directions.flatMap(([direction, command, canCommand]) => [
+      editor.registerCommand(
+        command,
+        () => {
+          // Commands run inside an update, which may hold edits that are not reported yet.
+          queueMicrotask(history[direction])
+          return true
+        },
+        COMMAND_PRIORITY_CRITICAL,
+      ),
+      editor.registerCommand(
+        canCommand,
+        can => {
+          if (can === announced[direction]) return false
+          // Lexical's own history is installed, and a toolbar may have received its answer.
+          delete announced[direction]
+          core.pull()
+          return true
+        },
+        COMMAND_PRIORITY_CRITICAL,
+      ),
+    ]),
+    () => lock(false),
+    () => bound.delete(editor),
+  ]
+  core.pull()
+  return {
+    ...history,
+    destroy() {
+      if (!editor._updating) commitPending()
+      for (const stop of stops.splice(0)) stop()
+    },
+  }
+}

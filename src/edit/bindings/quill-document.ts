@@ -1,0 +1,161 @@
+/**
+ * Keeps the content of a Quill editor equal to the lines of a text. Both count positions alike.
+ */
+
+import type Quill from 'quill'
+import type { Delta, Op, Parchment } from 'quill'
+import { isWellFormed } from '../../core/clock/replica-id'
+import { valuesEqual } from '../../core/codec/value'
+import { objectUnit, sharedDepth } from '../blocks'
+import { changedLines, type Line, lineOf, lineStart, sliced } from '../blocks-lines'
+import { isInlineChange, type LineRange, mirror } from '../blocks-mirror'
+import { type Changes, newLength, oldLength, total } from '../changes'
+import { lineFormats, type QuillFormats } from './quill-formats'
+
+type LineBlot = Parchment.Blot & { delta(): Delta }
+type Shown = Line & { readonly key: LineBlot; readonly ops: readonly Op[] }
+
+/** The content of one editor. */
+export interface QuillDocument {
+  /** Applies changes without any event, and returns them as a delta. Without changes, it shows edited blocks as others see them. */
+  readonly show: (changes?: Changes) => Delta | undefined
+  /** Returns false if there are edits to fetch. */
+  readonly isCurrent: () => boolean
+  /** Returns the edits since the last call. `caret` is the position at which they ended. */
+  readonly edits: (caret?: number) => Changes
+  /** Returns the edit of a composition around a node, which Quill reads only once the word is finished. */
+  readonly composed: (node: Node) => Changes
+}
+
+/** Quill compares and patches in quadratic time, so larger changes replace the whole content. */
+const patchMax = 2000
+
+/** The first `show` replaces what the editor holds. */
+export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocument {
+  const { editor, scroll } = quill
+  const library = quill.constructor as typeof Quill
+  const Delta = library.import('delta')
+  const lines = mirror<Shown>()
+  const { stored, shown } = lines
+  /** Quill replaces this object with every change. */
+  let known: Delta | undefined
+
+  const deltaOf = (ops: readonly Op[]): Delta =>
+    ops.reduce((delta, op) => delta.insert(op.insert ?? '', op.attributes), new Delta())
+
+  /** Reads what the editor has in place of a range. */
+  function read([from, to]: LineRange, blots: readonly LineBlot[] = scroll.lines()): Shown[] {
+    let before = shown[from - 1]
+    return blots.slice(from, to + blots.length - shown.length).map(key => {
+      const { ops } = key.delta()
+      before = { ...formats.read(ops, before), key, ops }
+      return before
+    })
+  }
+
+  function rendered(wanted: readonly Line[], keptRow?: unknown): Delta {
+    let rows = 0
+    return deltaOf(
+      wanted.flatMap((line, i) => {
+        const { parents = [] } = line.block
+        const depth = parents.findIndex(({ type }) => type === 'tableRow')
+        if (depth < 0) rows = 0
+        else if (sharedDepth(wanted[i - 1]?.block.parents ?? [], line.block) <= depth) rows++
+        return formats.opsOf(line, String(keptRow ?? parents[depth]?.id ?? rows))
+      }),
+    )
+  }
+
+  function replaceAll(wanted: readonly Line[]): Delta {
+    const length = scroll.length()
+    editor.deleteText(0, length)
+    editor.insertContents(0, rendered(wanted))
+    editor.deleteText(scroll.length() - 1, 1)
+    lines.replace([0, shown.length], wanted, read([0, shown.length]))
+    return editor.delta.slice().delete(length)
+  }
+
+  function patch(from: number, to: number, changed: readonly Line[], isLarge: boolean): Delta {
+    const within = (start: number, end?: number): Line[] =>
+      stored.slice(start, from).concat(changed, stored.slice(to, end))
+    if (isLarge) return replaceAll(within(0))
+    const isInline = isInlineChange(stored, [from, to], changed) && !!stored[from]?.text === !!changed[0]?.text
+    const range = isInline ? ([from, to] as const) : lines.around(from, to)
+    const wanted = within(...range)
+    const target = rendered(wanted, isInline ? lineFormats(shown[from]?.ops).table : undefined)
+    const length = scroll.length() - lineStart(stored, range[1]) + lineStart(stored, range[0]) + target.length()
+    let now = shown.slice(...range)
+    // Quill's comparison never ends on half an emoji.
+    if (!now.every(line => isWellFormed(line.text))) return replaceAll(within(0))
+    let applied = new Delta()
+    // Quill gets some changes next to block embeds and code right only at the second attempt.
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const difference = deltaOf(now.flatMap(line => line.ops)).diff(target)
+      if (difference.ops.length === 0) break
+      applied = applied.compose(editor.applyDelta(new Delta().retain(lineStart(stored, range[0])).concat(difference)))
+      now = read(range)
+    }
+    if (scroll.length() !== length || wanted.some((line, i) => line.text !== now[i]?.text))
+      return applied.compose(replaceAll(within(0)))
+    lines.replace(range, wanted, now)
+    return applied
+  }
+
+  /** Compares the lines, since events come out of order when a listener edits. */
+  function edited(): readonly [...LineRange, blots: LineBlot[]] | undefined {
+    if (known === editor.delta) return undefined
+    const blots = scroll.lines()
+    const grown = blots.length - shown.length
+    const isSame = (i: number, j: number): boolean =>
+      shown[i]?.key === blots[j] && valuesEqual(shown[i]?.ops, blots[j]?.delta().ops)
+    let [from, to] = [0, shown.length]
+    while (from < to && isSame(from, from)) from++
+    while (from < Math.min(to, to + grown) && isSame(to - 1, to - 1 + grown)) to--
+    return from < to || grown ? [from, to, blots] : undefined
+  }
+
+  function domText(node: Node): string {
+    const blot = scroll.find(node)
+    if (blot instanceof library.import('parchment').EmbedBlot && blot.length() > 0) return objectUnit
+    return node.nodeValue?.replaceAll('\ufeff', '') ?? [...node.childNodes].map(domText).join('')
+  }
+
+  return {
+    show(changes) {
+      const invalid = lines.takeInvalid()
+      const isLarge = !known || total(changes ?? [], step => Math.abs(newLength(step) - oldLength(step))) > patchMax
+      const delta = changes
+        ? patch(...changedLines(stored, changes), isLarge)
+        : invalid && patch(...invalid, stored.slice(...invalid), false)
+      known = editor.delta
+      return delta
+    },
+    isCurrent: () => !edited(),
+    edits(caret) {
+      const found = edited()
+      known = editor.delta
+      if (!found) return []
+      const [from, to, blots] = found
+      const isInline = isInlineChange(shown, [from, to], read([from, to], blots))
+      const range = isInline ? ([from, to] as const) : lines.around(from, to)
+      if (!isInline) lines.invalidate(range)
+      return lines.edit(range, read(range, blots), caret && Math.max(caret - lineStart(stored, range[0]), 0))
+    },
+    composed(node) {
+      const index = shown.findIndex(line => line.key.domNode.contains(node))
+      const line = shown[index]
+      if (!line) return []
+      const text = domText(line.key.domNode)
+      const grown = text.length - line.text.length
+      let [from, to] = [0, line.text.length]
+      while (from < to && text[from] === line.text[from]) from++
+      while (from < Math.min(to, to + grown) && text[to - 1 + grown] === line.text[to - 1]) to--
+      const head = sliced(line.spans, 0, from)
+      const { embed: _, ...marks } = head.at(-1)?.marks ?? {}
+      const word = sliced([{ text, marks }], from, to + grown)
+      const spans = [...head, ...word, ...sliced(line.spans, to, line.text.length)]
+      // Without operations, the line is read again at the end.
+      return lines.edit([index, index + 1], [{ ...lineOf(spans, line.block), key: line.key, ops: [] }], to + grown)
+    },
+  }
+}
