@@ -55,7 +55,7 @@ indexOfCursor(Note, cut, cursor) // => 3
 indexOfCursor(Note, cut, cursorAt(Note, start, 8, { side: 'before' })) // => 3
 const [between] = change(Note, cut, note => note.insert(3, ' and'))
 view(Note, between) // => 'tea and milk'
-indexOfCursor(Note, between, cursor) // => 7
+indexOfCursor(Note, between, cursor) // => 3
 
 // #endregion
 

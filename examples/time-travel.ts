@@ -110,9 +110,9 @@ const [short] = change(Note, third, note => note.delete(9, 10))
 const [compacted, delta] = compact(Note, short, versionOf(short.seen))
 view(Note, compacted) // => 'black tea'
 codeOf(() => at(Note, compacted, monday)) // => 'history'
-toJson(Note, short).state // => [6, ['alice'], [0, 2, 0], [33, 37, 24, 77], [2, 1, 4], [], 0, 'black tea', 'green with milk', [['alice', [], [0, 0, 12, 27, 17, 30]]]]
-toJson(Note, compacted).state // => [3, [['alice', 26]], ['alice'], [0, 2, 0], [33, 37, 24, 5], [2, 1, 4], [], 1, 'black tea']
-toJson(Note, delta).state // => [33, [['alice', 26]], [['alice', [17, 25]]]]
+toJson(Note, short).state // => [6, ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 0, 'black tea', 'green with milk', [['alice', [], [0, 0, 12, 27, 17, 30]]]]
+toJson(Note, compacted).state // => [3, [['alice', 26]], ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 1, 'black tea']
+toJson(Note, delta).state // => [1, [['alice', 26]]]
 
 // #endregion
 

@@ -4,7 +4,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { build } from 'esbuild'
 import ts from 'typescript'
 import { ensureBuilt } from './build.mjs'
@@ -45,15 +45,22 @@ function extract(commit, folder) {
   run('tar', ['-xf', 'files.tar'], folder, `The files of ${commit} cannot be unpacked.`)
 }
 
-/** Two things may change: types may accept more than they did, and the error messages in reworded.json have the new text given there. */
+/**
+ * Three things may change: types may accept more than they did, the error messages in reworded.json have their new text, and the
+ * expressions in corrected.json have their new result. That file lists them by reason, then by example.
+ */
 function allowChanges(commit, folder) {
-  const reworded = JSON.parse(ts.sys.readFile(join(root, 'test', 'released', commit, 'reworded.json')) ?? '{}')
+  const read = name => JSON.parse(ts.sys.readFile(join(root, 'test', 'released', commit, name)) ?? '{}')
+  const [reworded, corrections] = [read('reworded.json'), Object.values(read('corrected.json'))]
   for (const file of ts.sys.readDirectory(join(folder, 'examples'), ['.ts', '.tsx'])) {
-    const text = readFileSync(file, 'utf8').replaceAll('@ts-expect-error', '@ts-ignore')
-    writeFileSync(
-      file,
-      text.replace(/(?<=\/\/ => ).*/g, claim => reworded[claim] ?? claim),
-    )
+    const corrected = Object.assign({}, ...corrections.map(byFile => byFile[relative(join(folder, 'examples'), file)]))
+    const text = readFileSync(file, 'utf8')
+      .replaceAll('@ts-expect-error', '@ts-ignore')
+      .replace(
+        /^(.*?) \/\/ => (.*)/gm,
+        (_, code, claim) => `${code} // => ${corrected[code] ?? reworded[claim] ?? claim}`,
+      )
+    writeFileSync(file, text)
   }
 }
 

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type AnyCrdt, type Delta, decode, encode, equal, fromJson, toJson } from '../../src/index'
 import { bytesOf, type Golden, goldenTypes, handMade, history, typeOf } from './golden'
-import { goldenFile, readGoldens } from './golden-file'
+import { goldenFile, readGoldens, releasedFile } from './golden-file'
 
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
@@ -30,6 +30,7 @@ if (process.env.MELDKIT_UPDATE_GOLDEN) {
   writeFileSync(goldenFile, `${JSON.stringify(now, null, 2)}\n`)
 }
 const goldens = readGoldens()
+const readable = [...goldens, ...readGoldens(releasedFile)]
 
 describe('golden encodings', () => {
   test('are at least 200, over all types', () => {
@@ -44,7 +45,7 @@ describe('golden encodings', () => {
 
   test.each(goldenTypes)('of %s are read, and written again as they were', name => {
     const type = typeOf(name)
-    for (const { hex, json } of goldens.filter(golden => golden.type === name)) {
+    for (const { hex, json } of readable.filter(golden => golden.type === name)) {
       const delta = decode(type, bytesOf(hex))
       expect(hexOf(encode(type, delta))).toBe(hex)
       expect(JSON.stringify(toJson(type, delta))).toBe(json)
@@ -53,7 +54,7 @@ describe('golden encodings', () => {
 
   test.each(goldenTypes)('of %s are equal to what their JSON says', name => {
     const type = typeOf(name)
-    for (const { hex, json } of goldens.filter(golden => golden.type === name)) {
+    for (const { hex, json } of readable.filter(golden => golden.type === name)) {
       const delta = fromJson(type, JSON.parse(json))
       expect(hexOf(encode(type, delta))).toBe(hex)
       expect(equal(type, delta, decode(type, bytesOf(hex)))).toBe(true)

@@ -158,10 +158,10 @@ export const textMutants: readonly Mutant[] = [
     textOf(treeText({ ...fugueRules, hangsOnNext: (_, hasNext) => hasNext })),
   ),
   mutant(
-    'insert behind tombstones',
-    'The place of an insert is behind the tombstones that follow the letter before it, so what others wrote in their place comes first.',
+    'insert in front of tombstones',
+    'New text goes in front of the tombstones at its position, so an undo brings a replaced word back behind what others appended.',
     'oracle',
-    textOf(treeText({ ...fugueRules, isBehindTombstones: true })),
+    textOf(treeText({ ...fugueRules, isBehindTombstones: false })),
   ),
   mutant(
     'live beats tombstone',

@@ -31,7 +31,7 @@ export interface TreeRules {
 export const fugueRules: TreeRules = {
   siblings: byDot,
   hangsOnNext: parentHasRight => parentHasRight,
-  isBehindTombstones: false,
+  isBehindTombstones: true,
 }
 
 function byDot(a: Letter, b: Letter): number {
