@@ -9,7 +9,11 @@ const edits = [
   commands.deleteCharBackward,
   commands.deleteGroupForward,
   commands.deleteLine,
-  commands.moveLineUp,
+  // With a second selection on the first line, CodeMirror's own command throws.
+  (view: EditorView) => {
+    commands.simplifySelection(view)
+    commands.moveLineUp(view)
+  },
   commands.copyLineDown,
   commands.indentMore,
   commands.transposeChars,
