@@ -44,8 +44,7 @@ export function dotFunFacets<Payload, Value, Edit>(
  * Undoes a change of one store: takes back what it wrote and still stands, and puts back, under fresh dots, what it
  * replaced. Does nothing where somebody has written over the change, or anew since it removed something.
  *
- * What comes back has the stamp that it had, and the winner of it that of the write in whose place it stands again: so
- * it wins over nothing that had won over either.
+ * What comes back keeps its old stamp. So a concurrent write that had lost to the change now wins, whenever it arrives.
  */
 export function restore<Value>(
   scope: Scope<DotFun<Value>>,
@@ -66,10 +65,8 @@ export function restore<Value>(
   if (wrote.length > 0 ? stands.length === 0 : replaced.length === 0 || isAnew()) return
   // Ascending by stamp, since of equal stamps the later dot wins: what won before wins again.
   const back = [...replaced].sort((a, b) => a.stamp - b.stamp)
-  const fresh = back.map((entry, i) => {
-    const rank = i === back.length - 1 ? stands : []
-    const stamp = rank.reduce((most, { stamp }) => Math.max(most, stamp), entry.stamp)
-    const written = dotEntry(scope.writer, scope.take(), stamp, entry.value)
+  const fresh = back.map(entry => {
+    const written = dotEntry(scope.writer, scope.take(), entry.stamp, entry.value)
     restored.note(entry, written)
     return written
   })

@@ -6,11 +6,16 @@ import {
   change,
   type Edit,
   encode,
+  type LwwMapEdit,
   latticeRegister,
+  lwwMap,
   lwwRegister,
+  type MovableListEdit,
   maxLattice,
   merge,
+  movableList,
   mvRegister,
+  type OrMapEdit,
   orMap,
   pnCounter,
   type RecordOptions,
@@ -236,6 +241,29 @@ describe('undo after others have edited', () => {
     expect(titleOf(alice)).toBe('X')
     const undone = undo(Title, alice.replica, alice.history, { now: 2_000 })
     expect([titleOf(undone), undone.changed]).toEqual(['X', true])
+  })
+
+  test.each<[string, AnyCrdt, (edit: never, value: string) => void]>([
+    ['lwwRegister', Title, (edit: Edit<typeof Title>, value) => edit.set(value)],
+    ['lwwMap', lwwMap<string>(), (edit: LwwMapEdit<string>, value) => edit.set('key', value)],
+    ['orMap', orMap(Title), (edit: OrMapEdit<Edit<typeof Title>>, value) => edit.at('key').set(value)],
+    [
+      'movableList',
+      movableList<string>(),
+      (edit: MovableListEdit<string>, value) => (edit.length > 0 ? edit.set(0, value) : edit.push(value)),
+    ],
+  ])('shows a concurrent write that had lost to the change, also if it arrives later: %s', (_, type, set) => {
+    const writes = (of: User<AnyCrdt>, value: string) => does(type, of, edit => set(edit as never, value))
+    const start = writes(user(type, 'carol'), 'old')
+    const bob = writes(sees(type, user(type, 'bob'), start), 'theirs')
+    const zoe = writes(sees(type, user(type, 'zoe'), start), 'mine')
+    const met = sees(type, zoe, bob)
+    const shown = (of: User<AnyCrdt>) => JSON.stringify(view(type, of.replica))
+    expect(shown(met)).toBe(shown(zoe))
+    const undone = undo(type, met.replica, met.history)
+    expect(shown(undone)).toBe(shown(bob))
+    expect(shown(sees(type, undo(type, zoe.replica, zoe.history), bob))).toBe(shown(bob))
+    expect(shown(redo(type, undone.replica, undone.history))).toBe(shown(zoe))
   })
 
   test('leaves an element that somebody has added again after it was removed', () => {
