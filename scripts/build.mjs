@@ -121,9 +121,11 @@ function writeOtherFormats() {
     const loader = `${name.includes('/') ? '..' : '.'}/shared/common-js.cjs`
     // The inner `require` is spelled out for bundlers.
     write(`${name}.cjs`, `module.exports = require('${loader}')(() => require('${file}.js'), '${name}.js')\n`)
-    // fast-check declares its classes once for each module system, and the two do not mix. So ES modules need their own import of it.
+    // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES modules need their
+    // own import of them.
     const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
-    write(`${name}.d.ts`, /^import .* from 'fast-check'/m.test(types) ? types : `export * from '${file}.cjs'\n`)
+    const isTwofold = name.startsWith('editor/') || /^import .* from 'fast-check'/m.test(types)
+    write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
   }
   // Tells frameworks that hooks run in browsers; bundling drops such a line.
   for (const file of ['react.js', 'react.cjs']) write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)

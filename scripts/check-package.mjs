@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { checkNames } from './check-names.mjs'
 import { root } from './ensure-install.mjs'
+import { onlyEs } from './entries.mjs'
 import { packInto } from './pack.mjs'
 import { importTs } from './run-ts.mjs'
 
@@ -15,10 +16,9 @@ const folder = join(reports, 'package')
 const { tarball, installed, entries } = packInto(folder)
 renameSync(tarball, join(reports, 'package.tgz'))
 
-const ids = JSON.stringify(entries)
 /** Loads each entry point, and opens a store that loads more code. */
-const program = load => `(async () => {
-  for (const id of ${ids}) ${load}(id)
+const program = (load, ids = entries) => `(async () => {
+  for (const id of ${JSON.stringify(ids)}) ${load}(id)
   const { register, strong, text } = ${load}('meldkit')
   if (text.name !== 'text') throw new Error('Error messages would name ' + text.name)
   const store = await (${load}('meldkit/store')).open({ seats: strong(register(1)) })
@@ -26,10 +26,11 @@ const program = load => `(async () => {
   if (outcome.value !== 2) throw new Error(JSON.stringify(outcome))
   await store.close()
 })()`
-const required = ['--input-type=commonjs', '-e', program('require')]
+const required = ids => ['--input-type=commonjs', '-e', program('require', ids)]
+const withCommonJs = entries.filter(id => !onlyEs.includes(id))
 run('import', ['--input-type=module', '-e', program('await import')])
-run('require', required)
-run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required])
+run('require', required(entries))
+run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required(withCommonJs)])
 run('the command', [join(installed, 'dist', 'cli.js'), '--version'])
 console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)

@@ -3,11 +3,11 @@
 // from npm, into .generated/.
 
 import { spawn } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { ensureInstall, root } from './ensure-install.mjs'
-import { mapEntries } from './entries.mjs'
+import { mapEntries, onlyEs } from './entries.mjs'
 import { installApart } from './install-apart.mjs'
 import { packInto } from './pack.mjs'
 
@@ -75,9 +75,10 @@ function writeProject() {
     const published = text.replaceAll(/'\.\.\/\.\.\/(src\/.+)'/g, (_, path) => `'${names[`${path}.ts`] ?? path}'`)
     write(file, published)
   }
-  const imports = entries.map((entry, i) => `import * as entry${i} from '${entry}'\n`)
-  for (const file of ['entries.ts', 'entries.cts'])
-    write(file, `${imports.join('')}export const all = [${entries.map((_, i) => `entry${i}`).join(', ')}]\n`)
+  const importing = ids => ids.map((id, i) => `export * as entry${i} from '${id}'\n`).join('')
+  write('entries.ts', importing(entries))
+  write('entries.cts', importing(entries.filter(id => !onlyEs.includes(id))))
+  cpSync(join(root, 'examples', 'editors'), join(folder, 'editors'), { recursive: true })
   mkdirSync(join(folder, 'node_modules', 'vitest'))
   const run = '(name: string, run: () => unknown): void\n'
   const vitest = `export { expectTypeOf } from 'expect-type'\nexport declare function test${run}export declare function describe${run}`
@@ -88,15 +89,16 @@ function writeProject() {
 
 /**
  * The settings to try. Tests are compiled with each of them by every compiler, and in every combination by the fastest; the
- * declarations themselves once more without `skipLibCheck`, for ESM and CommonJS.
+ * declarations themselves once more without `skipLibCheck`, for ESM and CommonJS. The fastest also compiles the editors' examples.
  */
 function projects(version) {
-  const crossed = version.startsWith('7') ? ['bundler-loose', 'nodenext-exact'] : []
+  const crossed = version.startsWith('7') ? ['bundler-loose', 'nodenext-exact', 'bundler-editors'] : []
   return ['declarations', 'bundler-exact', 'nodenext-loose', ...crossed]
 }
 
 function settingsOf(project) {
   const isBundled = project.startsWith('bundler')
+  const isPage = project.endsWith('editors')
   return {
     compilerOptions: {
       strict: true,
@@ -104,11 +106,13 @@ function settingsOf(project) {
       module: isBundled ? 'esnext' : 'nodenext',
       moduleResolution: isBundled ? 'bundler' : 'nodenext',
       target: 'es2022',
-      lib: ['es2023'],
+      lib: isPage ? ['es2023', 'dom'] : ['es2023'],
+      // The examples import style sheets.
+      ...(isPage && { noUncheckedSideEffectImports: false }),
       types: ['node'],
       skipLibCheck: project !== 'declarations',
       noEmit: true,
     },
-    include: project === 'declarations' ? ['entries.ts', 'entries.cts'] : ['*.test-d.ts'],
+    include: project === 'declarations' ? ['entries.ts', 'entries.cts'] : [isPage ? 'editors/*.ts' : '*.test-d.ts'],
   }
 }

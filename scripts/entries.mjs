@@ -53,3 +53,6 @@ export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meld
 /** Returns an object with the key and value that `pairOf` returns for each entry point. */
 export const mapEntries = pairOf =>
   Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))
+
+/** Their editors are published as ES modules only, so older loaders and compilers cannot `require` them. */
+export const onlyEs = ['meldkit/editor/lexical', 'meldkit/editor/quill']
