@@ -4,12 +4,15 @@
 
 import { invariant } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
-import { encode } from '../replica/encode'
+import { decode, encode } from '../replica/encode'
 import type { Delta } from '../replica/replica'
 import { makeDelta } from '../replica/replica'
+import { withCode } from '../store/lazy'
+import { versionsOf } from '../store/versions'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import type { StructState } from '../types/struct'
+import { schemasWith } from '../types/versions/version-reader'
 
 /** A field at one moment. It shares memory with other versions, so it is cheap to keep. */
 export interface FieldVersion<V = unknown> {
@@ -55,8 +58,8 @@ export function stateOfVersion({ context, place }: StoreField, version: FieldVer
 export async function loadVersion(field: StoreField, bytes: Uint8Array): Promise<FieldVersion> {
   const { of, at, label } = field.place
   const type = field.context.plan[of]
-  const { portableCodec } = await import('../replica/portable')
-  const saved = portableCodec(type).decode(bytes)
+  const schemas = schemasWith([], versionsOf(field.context.plan).translator)
+  const saved = await withCode(() => decode(type, bytes, { schemas }))
   invariant(
     saved.state.every((part, i) => i === at || part === type.bottom[i]),
     'argument',
