@@ -29,7 +29,17 @@ export default {
   excludeInternal: true,
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
-  intentionallyNotExported: ['SequenceState', 'Items', 'CheckedSchema', 'ConnectionCodec', 'EvolvedFields'],
+  intentionallyNotExported: [
+    'SequenceState',
+    'Items',
+    'CheckedSchema',
+    'ConnectionCodec',
+    'EvolvedFields',
+    'Entries',
+    'InitialNode',
+    'LeafContent',
+    'Marks',
+  ],
   validation: {
     notExported: true,
     invalidLink: true,

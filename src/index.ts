@@ -52,7 +52,7 @@ export { joinTokens, type SessionToken, sessionToken } from './guarantees/sessio
 export { type Strong, type StrongOptions, strong } from './guarantees/strong/declaration'
 export { type Weak, type WeakOptions, type WeakType, weak } from './guarantees/weak/declaration'
 // Initial content.
-export { type InitialContent, withInitial } from './initial/with-initial'
+export { withInitial } from './initial/with-initial'
 export type { Brief } from './node/sync/brief'
 export { sync } from './node/sync/full-sync'
 export type { Barred, Copied, Rejected, Rejection, Span } from './node/sync/rejection'
@@ -109,7 +109,6 @@ export {
   type Spending,
 } from './types/bounded-counter'
 export { type CausalLengthSet, type CausalLengthSetEdit, causalLengthSet } from './types/causal-length-set'
-export type { RowOptions } from './types/conflict-rule'
 export type { AnyCrdt, Contribution, Edit, Explanation, State, Value } from './types/contract'
 export { type DisableWinsFlag, type DisableWinsFlagEdit, disableWinsFlag } from './types/disable-wins-flag'
 export { type EnableWinsFlag, type EnableWinsFlagEdit, enableWinsFlag } from './types/enable-wins-flag'

@@ -178,7 +178,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/collections.ts': ['core/collections'],
   'entries/planner.ts': [...toDeclarations, 'planner'],
   'entries/quorum.ts': ['core/base', 'quorum'],
-  'entries/schema.ts': [...toDeclarations, 'migrate'],
+  'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
     ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { InitialContent } from '../initial/with-initial'
 export { evolve } from '../migrate/evolve'
 export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../migrate/evolved'
 export {
@@ -25,3 +26,4 @@ export {
   withGuarantee,
 } from '../migrate/steps'
 export { type PortableCodec, portableCodec } from '../replica/portable'
+export type { RowOptions } from '../types/conflict-rule'

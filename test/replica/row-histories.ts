@@ -16,7 +16,6 @@ import {
   orMap,
   pnCounter,
   type Replica,
-  type RowOptions,
   record,
   replica,
   struct,
@@ -26,6 +25,7 @@ import {
   undoHistory,
   type Value,
 } from 'meldkit'
+import type { RowOptions } from 'meldkit/schema'
 
 export const Row = struct({ title: lwwRegister(''), likes: pnCounter(), tags: addWinsSet<string>(), note: text() })
 type RowEdit = Edit<typeof Row>
