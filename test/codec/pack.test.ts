@@ -35,6 +35,13 @@ const samples: readonly (readonly [name: string, bytes: Uint8Array])[] = [
   ['stored bytes', random(40)],
 ]
 
+test.each([64, 127, 128, 700])('the candidates in %i bytes are those that a table of all hashes finds', length => {
+  const bytes = prose(40_000)
+  // The last four places lack the bytes of a longer match.
+  const start = (tables: readonly Int32Array[]) => tables.map(table => table.slice(0, length - 4))
+  expect(start(chains(bytes.slice(0, length)))).toEqual(start(chains(bytes)))
+})
+
 describe('packing', () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 400 }),

@@ -33,15 +33,21 @@ export function symbolOf(n: number, split: number): number {
 export function chains(bytes: Uint8Array): readonly Int32Array[] {
   const tables = (size: number): Int32Array[] => [3, 4, 5].map(() => new Int32Array(size).fill(-1))
   const before = tables(bytes.length)
-  const last = tables(0x10000)
+  // Hashes have 16 bits. Short inputs get smaller tables with linear probing, which find the same places.
+  const mask = Math.min((2 << (32 - Math.clz32(bytes.length))) - 1, 0xffff)
+  const [last, hashes] = [tables(mask + 1), tables(mask + 1)]
   for (let at = 0; at < bytes.length; at++) {
     let hash = 0
     for (let i = 0; i < 5 && at + i < bytes.length; i++) {
       hash = Math.imul(hash ^ (bytes[at + i] as number), 0x9e3779b1)
       if (i < 2) continue
       const places = last[i - 2] as Int32Array
-      ;(before[i - 2] as Int32Array)[at] = places[hash >>> 16] as number
-      places[hash >>> 16] = at
+      const taken = hashes[i - 2] as Int32Array
+      let slot = (hash >>> 16) & mask
+      while (taken[slot] !== hash >>> 16 && taken[slot] !== -1) slot = (slot + 1) & mask
+      ;(before[i - 2] as Int32Array)[at] = places[slot] as number
+      places[slot] = at
+      taken[slot] = hash >>> 16
     }
   }
   return before

@@ -29,13 +29,14 @@ const depths = [2, 16] as const
 /** More bytes are packed quickly: the fewest bits would take a third of a second for each MB, in which nothing else happens. */
 const thoroughMax = 256 * 1024
 
-/** More bytes are stored as they are where time matters: to pack them would take more than 15 ms. */
+/** Where time matters, fewer bytes are stored, since finding the codes takes longer than a keystroke; more would take over 15 ms. */
+const quickMin = 512
 const quickMax = 1024 * 1024
 
 /** Packs bytes. The result is at most one byte longer: where packing does not help, they are stored. O(n). */
 export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
   const size = bytes.length
-  const isStored = size < packedMin || size >= packed || (isQuick === true && size > quickMax)
+  const isStored = size < packedMin || size >= packed || (isQuick === true && (size < quickMin || size > quickMax))
   const small = isStored ? undefined : fold(bytes, isQuick === true || size > thoroughMax)
   if (small !== undefined) return small
   const stored = new Uint8Array(size + 1)

@@ -16,6 +16,8 @@ import type { ClassDisk, DiskRecord, Gathered, Writing } from './class-state'
 
 /** Records up to this size are merged with their neighbours: some milliseconds of work at most. */
 const mergedMax = 65_536
+/** A smaller record is soon merged again, so it is not worth packing. */
+const shortLivedMax = 512
 /** The size of a record whose content the next write has anyway. */
 const held = -1
 
@@ -64,7 +66,7 @@ export function nextRecord<T extends AnyCrdt>(
     delta = merge(type, neighbour.delta, delta)
     size += neighbour.size
   }
-  if (size > own) bytes = encode(type, delta)
+  if (size > own) bytes = size < shortLivedMax ? encodeQuickly(type, delta) : encode(type, delta)
   return {
     record: recordOf(next, weightOf(type, delta, bytes), delta, isReplaced),
     bytes,
