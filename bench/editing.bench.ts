@@ -1,6 +1,7 @@
 // What a keystroke costs the store and the core of the bindings, without an editor: `npm run bench -- editing`.
 // Two stores in one process, each with storage and an undo history. Each keystroke is a message of its own, and is shown before the next.
 // All processor time counts, with garbage collection: for the author until the reader's store gets the bytes, then for the reader.
+// "edit" is the part that the author's key handler waits for, in elapsed time.
 
 import { causal, richDocument, text, weak } from 'meldkit'
 import { type Changes, carets, editable, richModel } from 'meldkit/edit'
@@ -36,6 +37,7 @@ async function measure(workload: Workload): Promise<Record<string, number>> {
   const schema = { note: causal(marks === undefined ? text() : richDocument()), carets: weak(carets()) }
   const hub = inProcessHub()
   let receivedMs = 0
+  let editMs = 0
   let bytes = 0
   let onShown = (): void => {}
   async function join(replica: string) {
@@ -64,12 +66,15 @@ async function measure(workload: Workload): Promise<Record<string, number>> {
   const type = (changes: Changes, caret: number): Promise<void> =>
     new Promise(resolve => {
       onShown = resolve
+      const startMs = performance.now()
       author.editor.edit(changes)
       author.editor.select({ anchor: caret, head: caret }, true)
+      editMs += performance.now() - startMs
     })
   await type(contentOf(workload), 0)
   reader.editor.select({ anchor: 5, head: 5 }, true)
   bytes = 0
+  editMs = 0
   let [at, authorMs, readerMs] = [0, 0, 0]
   for (let i = 0; i < keystrokes; i++) {
     if (i % 30 === 0) at = (i * 7919) % units
@@ -81,6 +86,7 @@ async function measure(workload: Workload): Promise<Record<string, number>> {
   }
   const each = (sum: number): number => Number((sum / keystrokes).toPrecision(2))
   const row = {
+    'edit, ms': each(editMs),
     'author, ms': each(authorMs),
     'reader, ms': each(readerMs),
     bytes: each(bytes),

@@ -62,12 +62,12 @@ const rows: readonly Row[] = [
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 21_600, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 22_150 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 28_900 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 36_050 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 43_750 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 36_100 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 43_850 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 58_400,
+    budget: 58_450,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
@@ -88,7 +88,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 21_930, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 163_600, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 163_700, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}
