@@ -115,15 +115,15 @@ describe('lwwMap', () => {
     expect(encode(Settings, decode(Settings, encode(Settings, deleted)))).toEqual(encode(Settings, deleted))
   })
 
-  test('undoing a delete brings the value back, over no write that had won over the delete', () => {
+  test('undoing a delete shows the write that would have won without it', () => {
     const deleted = remove(alice, 'theme', 20)
     const history = record(Settings, undoHistory(Settings), alice, deleted)
     expect(view(Settings, undo(Settings, deleted, history).replica).get('theme')).toBe('dark')
     const newer = merge(Settings, deleted, set(bob, 'theme', 'light', 30))
     expect(view(Settings, undo(Settings, newer, history).replica).get('theme')).toBe('light')
-    // The delete had hidden an older one, which the value that comes back hides as well.
-    const older = merge(Settings, deleted, set(bob, 'theme', 'light', 10))
-    expect(view(Settings, undo(Settings, older, history).replica).get('theme')).toBe('dark')
+    const hidden = merge(Settings, deleted, set(bob, 'theme', 'light', 10))
+    expect(view(Settings, hidden).has('theme')).toBe(false)
+    expect(view(Settings, undo(Settings, hidden, history).replica).get('theme')).toBe('light')
   })
 
   test('undoing the first set of a key leaves no mark, and undoing a set over a delete brings the delete back', () => {
@@ -132,7 +132,7 @@ describe('lwwMap', () => {
     const deleted = remove(alice, 'theme', 2)
     const again = set(deleted, 'theme', 'light', 3)
     const undone = undo(Settings, again, record(Settings, undoHistory(Settings), deleted, again)).replica
-    expect(toJson(Settings, undone).state).toEqual([['theme', [['4@alice', 3 * 1024]]]])
+    expect(toJson(Settings, undone).state).toEqual([['theme', [['4@alice', 2 * 1024]]]])
   })
 
   test('`why` tells of the delete that won and of the set that lost, with the key', () => {
