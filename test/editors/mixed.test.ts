@@ -3,7 +3,7 @@
 import { afterAll, expect, test } from 'vitest'
 import { settled } from './support/checks'
 import { endIn, foreign, holding } from './support/documents'
-import { fuzz } from './support/scenarios'
+import { fuzz, seeds } from './support/scenarios'
 import { openStage } from './support/stage'
 
 const stage = await openStage('../support/mixed-driver')
@@ -52,7 +52,7 @@ test('three editors type into every block, and nothing is lost', { timeout: 600_
     after.map(span => ({ ...span, text: span.text.replace(/\[(\d{3})?/, (_, typed) => (typed ? '[' : '')) })),
   ).toEqual(before)
 
-  await fuzz(room)
+  await fuzz(room, seeds[0]!)
   const letters = (text: string) => text.replace(/[\n\ufffc]/g, '')
   for (const text of await bob.page.evaluate(() => mixed.map(editor => editor.text())))
     expect(letters(text)).toBe(letters(server.page.value.text))

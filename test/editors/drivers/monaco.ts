@@ -45,12 +45,14 @@ export const driver: Driver = (parent, source, options) => {
     },
     insert,
     fuzz(dice) {
-      const starts = Array.from({ length: 1 + dice.below(3) }, () => dice.below(model.getValueLength() + 1))
+      const [kind, command] = [dice.below(12), dice.pick(commands)]
+      // With several selections, Monaco's own `joinLines` can make overlapping edits, and throws.
+      const length = command.endsWith('joinLines') ? 1 : 1 + dice.below(3)
+      const starts = Array.from({ length }, () => dice.below(model.getValueLength() + 1))
       editor.focus()
       editor.setSelections(starts.map(at => range(at, at + dice.below(3))))
-      const kind = dice.below(12)
       if (kind < 5) insert(dice.word())
-      else if (kind < 10) editor.trigger('keyboard', dice.pick(commands), null)
+      else if (kind < 10) editor.trigger('keyboard', command, null)
       else if (kind < 11) model.setValue(`${dice.word()}\r\n${model.getValue()}`)
       else model.pushEOL(monaco.editor.EndOfLineSequence.CRLF)
     },

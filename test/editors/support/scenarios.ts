@@ -222,14 +222,17 @@ export const scenarios: Record<string, Scenario> = {
   },
 }
 
-/** The commands follow from MELDKIT_SEED; when the changes of the other page arrive does not. */
-export const fuzz: Scenario = async room => {
+/** The seeds of the fuzz test, from MELDKIT_SEED on. Longer searches add sessions, since one long session makes huge documents. */
+export const seeds = Array.from({ length: byDepth(1, 2, 25) }, (_, i) => Number(process.env.MELDKIT_SEED ?? 1) + i)
+
+/** The commands follow from the seed; when the changes of the other page arrive does not. */
+export async function fuzz(room: Room, seed: number): Promise<void> {
   const { alice, bob, server, field } = room
-  const dice = seededDice(Number(process.env.MELDKIT_SEED ?? 1))
+  const dice = seededDice(seed)
   const users = [alice, bob]
   let changes = 0
   server[field].subscribe(() => changes++)
-  for (let round = 1; round <= byDepth(12, 24, 300); round++) {
+  for (let round = 1; round <= 12; round++) {
     for (const user of users) await user.setOnline(dice.below(3) > 0)
     await Promise.all(users.map(({ page }) => page.evaluate(seed => tab.fuzz(seed, 10), dice.below(2 ** 31))))
     if (round % 3 > 0) continue

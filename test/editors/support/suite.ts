@@ -1,7 +1,7 @@
 // Declares the browser tests of one editor.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fuzz, type Scenario, scenarios } from './scenarios'
+import { fuzz, type Scenario, scenarios, seeds } from './scenarios'
 import type { Field } from './schema'
 import { openStage, type Stage } from './stage'
 
@@ -29,6 +29,8 @@ export function editorSuite(driver: string, fields: readonly [Field, ...Field[]]
   }
 
   for (const [name, run] of Object.entries(scenarios)) scenario(name, run)
-  for (const field of fields) scenario(`fuzz: random commands on the field ${field} end equal`, fuzz, field)
+  for (const field of fields)
+    for (const seed of seeds)
+      scenario(`fuzz ${seed}: random commands on the field ${field} end equal`, room => fuzz(room, seed), field)
   return scenario
 }
