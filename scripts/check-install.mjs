@@ -1,7 +1,8 @@
 // `npm run check:install`: installs the package as users do, outside of the checkout, and runs the first program of README.md
 // there, as the README says: as an ES module, as CommonJS, and as TypeScript, whose types are checked too.
 //
-// The git URL installs the last commit. The others install the files as they are.
+// The git URL installs the last commit. The others install the files as they are. `--tarballs` leaves out the git URL,
+// which installs all development packages and builds again.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -48,6 +49,7 @@ async function check() {
     // npm 12 asks for the permission, older ones have it as their default.
     'npm, git URL': project => npm(project, '--allow-git=root', `git+${pathToFileURL(clone)}`),
   }
+  if (process.argv.includes('--tarballs')) delete ways['npm, git URL']
   const projects = []
   for (const [way, install] of Object.entries(ways)) {
     const started = performance.now()
