@@ -9,6 +9,7 @@ import {
   encode,
   fromJson,
   merge,
+  openStruct,
   reconcile,
   replica,
   richDocument,
@@ -112,6 +113,23 @@ test('a large document travels in fragments, in any order', () => {
     assemblyOf(Page, encodeHead(Page, large)),
   )
   expect(toJson(Page, assembled(whole)!)).toEqual(toJson(Page, large))
+})
+
+test('a fragment of a field can be read where the text has nothing left for it', () => {
+  const Fields = openStruct({ page: Page })
+  // The dots of the marks follow those of the text, so the last part of the text is empty if the one before ends with it.
+  const [large] = change(Fields, replica(Fields, 'a'), ({ page }) => {
+    page.insert(0, 'x'.repeat(64))
+    for (let i = 0; i < 600; i++) page.mark(i % 64, (i % 64) + 1, 'size', i)
+  })
+  let whole = assemblyOf(Fields, encodeHead(Fields, large))
+  let rest: Fragments<typeof Fields> | undefined = { ...fragmentsOf(Fields, large), entries: 1 }
+  for (let i = 0; rest; i++) {
+    const [bytes, next]: ReturnType<typeof nextFragment<typeof Fields>> = nextFragment(rest)
+    whole = withFragment(whole, i, !next, bytes)
+    rest = next
+  }
+  expect(toJson(Fields, assembled(whole)!)).toEqual(toJson(Fields, large))
 })
 
 test('bad names and rules are refused', () => {

@@ -124,7 +124,7 @@ export function richType<Rules extends MarkRules>(
     view: view as RichText<Rules>['view'],
     edit: scope => richEdit(scope, kind) as RichTextEdit<keyof Rules & string>,
     changes: richChanges,
-    cutting: richCutting,
+    cutting: richCutting(parts.bottom),
     facets: {
       reconcile: (scope, next) => reconcileRich(scope, next, withNamesOf(kind, scope.read()), view),
       inverse: (scope, before, after, restored) => inverseRich(scope, before, after, restored, kind),
