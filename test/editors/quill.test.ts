@@ -78,6 +78,21 @@ scenario('typing stays in its cell while another user adds a column', async room
   expect(await alice.page.locator('tr:nth-child(2) td').allTextContents()).toEqual(['', '', 'ax'])
 })
 
+scenario('cells with which the table module pads rows during a remote change are sent', async room => {
+  const { alice, bob } = room
+  await alice.select(0)
+  await alice.page.evaluate(() => (quill.getModule('table') as Table).insertTable(2, 2))
+  await settled(room)
+  await alice.page.evaluate(() => {
+    // Quill reads this cell only when the store's change arrives, and then pads the other row.
+    const cell = quill.root.querySelector('td') as HTMLElement
+    tab.store.page.change(edit => edit.insert(edit.length, 'end\n', {}))
+    cell.after(cell.cloneNode(true))
+  })
+  await settled(room)
+  for (const { page } of [alice, bob]) expect(await page.locator('td').count()).toBe(6)
+})
+
 scenario('listeners get remote changes, and may edit', async room => {
   await room.alice.page.evaluate(
     () =>
