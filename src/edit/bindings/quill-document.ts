@@ -85,11 +85,11 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
     const target = rendered(wanted, isInline ? lineFormats(shown[from]?.ops).table : undefined)
     const length = scroll.length() - lineStart(stored, range[1]) + lineStart(stored, range[0]) + target.length()
     let now = shown.slice(...range)
-    // Quill's comparison never ends on half an emoji.
-    if (!now.every(line => isWellFormed(line.text))) return replaceAll(within(0))
     let applied = new Delta()
     // Quill gets some changes next to block embeds and code right only at the second attempt.
     for (let attempt = 0; attempt < 2; attempt++) {
+      // Quill's comparison never ends on half an emoji, which a wrong first attempt can also leave.
+      if (!now.every(line => isWellFormed(line.text))) return applied.compose(replaceAll(within(0)))
       const difference = deltaOf(now.flatMap(line => line.ops)).diff(target)
       if (difference.ops.length === 0) break
       applied = applied.compose(editor.applyDelta(new Delta().retain(lineStart(stored, range[0])).concat(difference)))

@@ -37,7 +37,8 @@ const formats = Object.entries({
 }).flatMap(([name, values]) => [...values, false].map(value => [name, value] as const))
 
 function command(quill: Quill, dice: Dice): void {
-  // Quill itself fails on half an emoji.
+  // Quill itself fails on half an emoji. Its text lacks the cells that it has just padded until it is updated.
+  quill.update()
   const whole = (at: number) => at - Number(/[\udc00-\udfff]/.test(quill.getText(at, 1)))
   const at = whole(dice.below(quill.getLength()))
   const length = whole(Math.min(at + dice.below(5), quill.getLength() - 1)) - at
