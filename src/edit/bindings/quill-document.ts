@@ -127,6 +127,8 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
       const delta = changes
         ? patch(...changedLines(stored, changes), isLarge)
         : invalid && patch(...invalid, stored.slice(...invalid), false)
+      // Quill can leave a new cell without the `<br>` that a caret needs.
+      for (const cell of delta ? quill.root.querySelectorAll('td:empty') : []) scroll.find(cell)?.optimize({})
       known = editor.delta
       return delta
     },

@@ -85,8 +85,10 @@ export const driver: Driver = (parent, source, options) => {
             .map(({ insert }) => (typeof insert === 'string' ? insert : '\ufffc'))
             .join('')
             .slice(0, -1),
-    content: () =>
-      quill.composition.isComposing ? [{ insert: `${quill.root.textContent}\n` }] : quill.getContents().ops,
+    content() {
+      if (quill.root.querySelector('td:empty')) throw new Error('A cell has no room for a caret.')
+      return quill.composition.isComposing ? [{ insert: `${quill.root.textContent}\n` }] : quill.getContents().ops
+    },
     select: (anchor, head) => quill.setSelection(Math.min(anchor, head), Math.abs(head - anchor)),
     selection() {
       const { index, length } = quill.getSelection(true)
