@@ -1,19 +1,12 @@
 import { expect } from 'vitest'
 import { eventually, given, settled } from './support/checks'
 import { endIn } from './support/documents'
+import { keepsChosenFormat } from './support/scenarios'
 import { editorSuite } from './support/suite'
 
 const scenario = editorSuite('lexical', ['page', 'rich', 'note'])
 
-scenario('a format chosen at the caret outlasts remote typing', async room => {
-  await given(room, 'tea')
-  await room.alice.select(3)
-  await room.alice.press('ControlOrMeta+b')
-  room.write(0, 'my ')
-  await settled(room, 'my tea')
-  await room.alice.type('po')
-  await eventually(() => room.server.page.value.spans).toContainEqual({ text: 'po', marks: { bold: true } })
-})
+scenario('a format chosen at the caret outlasts remote typing', keepsChosenFormat)
 
 scenario('a caret that has just moved stays when a change arrives', async room => {
   await given(room, 'tea')

@@ -5,6 +5,7 @@ import { byDepth } from '../support/depth'
 import { eventually, given, settled } from './support/checks'
 import { seededDice } from './support/dice'
 import { endIn, foreign, holding, nonsense } from './support/documents'
+import { keepsChosenFormat } from './support/scenarios'
 import type { Room } from './support/stage'
 import { editorSuite } from './support/suite'
 
@@ -102,15 +103,7 @@ scenario('listeners get remote changes, and may edit', async room => {
   await settled(room, 'api tea tea')
 })
 
-scenario('a format chosen at the caret outlasts remote typing', async room => {
-  await given(room, 'tea')
-  await room.alice.select(3)
-  await room.alice.press('ControlOrMeta+b')
-  room.write(0, 'my ')
-  await settled(room, 'my tea')
-  await room.alice.type('po')
-  await eventually(() => spans(room)).toContainEqual(['po', { bold: true }])
-})
+scenario('a format chosen at the caret outlasts remote typing', keepsChosenFormat)
 
 scenario('a caret is drawn at its position, outside of the content', async room => {
   await given(room, 'tea\n\npot')

@@ -222,6 +222,17 @@ export const scenarios: Record<string, Scenario> = {
   },
 }
 
+/** For editors that bind a key to bold. */
+export const keepsChosenFormat: Scenario = async room => {
+  await given(room, 'tea')
+  await room.alice.select(3)
+  await room.alice.press('ControlOrMeta+b')
+  room.write(0, 'my ')
+  await settled(room, 'my tea')
+  await room.alice.type('po')
+  await eventually(() => room.server.page.value.spans).toContainEqual({ text: 'po', marks: { bold: true } })
+}
+
 /** The seeds of the fuzz test, from MELDKIT_SEED on. Longer searches add sessions, since one long session makes huge documents. */
 export const seeds = Array.from({ length: byDepth(1, 2, 25) }, (_, i) => Number(process.env.MELDKIT_SEED ?? 1) + i)
 
