@@ -107,7 +107,7 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
     const standsAs = restored.find({ id, counter: did.at })
     const holder = getOf(state, standsAs.id) ?? noRow
     const stands = did.at > from && isOpen(holder) && standsAs.counter > holder.baseAt
-    // Of changes that are undone together, somebody may have cleared the first ones only.
+    // Of changes that are undone together, another replica may have cleared the first ones only.
     const isCut = now.baseAt > from && now.baseAt < did.at
     if (stands) {
       authors.push(id)

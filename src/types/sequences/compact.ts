@@ -1,7 +1,7 @@
 /**
  * What causal stability allows a sequence to drop: history, and the tombstones that nothing can refer to any more.
  *
- * Whoever writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on one: on the
+ * A replica that writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on one: on the
  * last of a row, or on the first, as movable lists and older programs do. So both ends of each row of tombstones stay, as does
  * whatever an element that stays hangs on. The others cannot be named again.
  */

@@ -197,7 +197,7 @@ export function clearedRevivals<C extends Content>(state: SequenceState<C>): Rev
   return endings
 }
 
-/** The revivals of whoever has seen just these dots. */
+/** The revivals of a replica that has seen just these dots. */
 export function revivalsAt<C extends Content>({ revivals, floor }: SequenceState<C>, seen: CausalContext): Revivals<C> {
   return revivals.flatMap(revival => {
     const revocations = revival.revocations.filter(({ id, counter }) => hasSeen(seen, id, counter))

@@ -1,7 +1,7 @@
 /**
  * The children of revived elements.
  *
- * A tombstone takes no edits, so replicas disagree on what it held. An undo therefore writes the child anew, into its revocation,
+ * A tombstone takes no edits, so replicas disagree on what it held. An undo therefore copies the child into its revocation,
  * and later edits go there. The tree only mirrors the child that shows.
  */
 import type { VersionVector } from '../../../core/clock/version-vector'
