@@ -117,8 +117,8 @@ await Promise.all([shop, other, third, late, copy, restored].map(each => each.cl
 // #endregion
 
 // #region compile
-// @ts-expect-error: strong data has no synchronous value
-shop.stock.value
+// @ts-expect-error: the value of strong data says first whether it is current
+shop.stock.value > 0
 // #endregion
 
 void [told, names]

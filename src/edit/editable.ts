@@ -97,7 +97,7 @@ export function editable(
       if (caretOwners.get(carets) === adapter)
         carets.change(caret => (next ? caret.set({ ...user, ...next }) : caret.leave()))
     } catch (error) {
-      if ((error as { readonly code?: string }).code !== 'permission') throw error
+      if (!/^(permission|rule)$/.test((error as { readonly code: string }).code)) throw error
     }
   }
 

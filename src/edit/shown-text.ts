@@ -87,7 +87,7 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
         })
       } catch (error) {
         drift = 'lost'
-        throw error
+        if (!context.preview?.report(error)) throw error
       }
     },
     pull() {

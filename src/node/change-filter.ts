@@ -41,6 +41,11 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
   readonly value: Values
 }
 
+/** A change with what its fields show without it, which rules about content need. */
+export interface FilteredChange extends IncomingChange {
+  readonly before?: (field: string) => unknown
+}
+
 /** Values by field, each made when it is looked at: most rules need none. */
 export function shownBy(fields: readonly string[], look: (field: string) => unknown): IncomingChange['value'] {
   const getters = fields.map(field => [field, { enumerable: true, get: () => look(field) }] as const)
@@ -51,10 +56,10 @@ export function shownBy(fields: readonly string[], look: (field: string) => unkn
  * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only whether the peer may
  * change these fields at all.
  */
-export type ChangeFilter = (change: IncomingChange, isOfRights?: boolean) => string | undefined
+export type ChangeFilter = (change: FilteredChange, isOfRights?: boolean) => string | undefined
 
 /** The part of a change that is about one field. */
-export function onlyOf(change: IncomingChange, field: string): IncomingChange {
+export function onlyOf(change: FilteredChange, field: string): FilteredChange {
   return { ...change, data: [field], value: shownBy([field], () => change.value[field]) }
 }
 
@@ -71,7 +76,7 @@ export function incomingOf(
   before: Delta<AnyCrdt>,
   after: Delta<AnyCrdt>,
   delta?: Delta<AnyCrdt>,
-): IncomingChange {
+): FilteredChange {
   const news = subtractContexts(after.seen, before.seen)
   // Initial content is part of the edit that brings it, so it needs the same permissions.
   const seeds = news.ids.filter(id => isInitialWriter(id))
@@ -80,13 +85,9 @@ export function incomingOf(
   const changed = fields.map(
     ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
-  const changeOf = (are: readonly boolean[]): IncomingChange => {
+  const changeOf = (are: readonly boolean[]): FilteredChange => {
     const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
-    const view = (name: string): unknown => {
-      const field = declaredField(type, name)
-      return field && fieldView(type, after.state as StructState, field.at)
-    }
-    return { of, from, writers, data, value: shownBy(data, view) }
+    return { of, from, writers, data, value: shownBy(data, viewIn(type, after)), before: viewIn(type, before) }
   }
   if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
   const named = fields.map(field => dotsIn(field.type, field.parts[2]))
@@ -103,6 +104,13 @@ export function incomingOf(
     )
   return changeOf(isHidden ? changed.map(() => true) : touched)
 }
+
+const viewIn =
+  (type: AnyCrdt, { state }: Delta<AnyCrdt>) =>
+  (name: string): unknown => {
+    const field = declaredField(type, name)
+    return field && fieldView(type, state as StructState, field.at)
+  }
 
 /** Whether the latest change of somebody else shows nowhere. Earlier ones are mostly gone since their writer wrote again. */
 function hasLost(news: CausalContext, named: CausalContext, from: string): boolean {

@@ -63,6 +63,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   followUp?(context: StepContext & State): boolean
   afterEvent?(context: StepContext & State, before: NodeState): void
 
+  /** Returns true if a step has stored another value under a key. */
+  hasChanged?(before: Partial<State>, after: State, key: string): boolean
   /** The memory that its data takes, for `limits.storeBytesMax`. */
   bytes?(state: State): number
   /** The requests that give its data to the node that replaces this one. */

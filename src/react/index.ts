@@ -6,7 +6,7 @@
 export { Hydration, type HydrationProps } from './hydration'
 export type { Live } from './live'
 export { type Asked, type Pending, useOutcome } from './use-outcome'
-export { useStatus, type WithStatus } from './use-status'
+export { useReadOnly, useStatus, type WithStatus } from './use-status'
 export { useTextarea } from './use-textarea'
 export { type UndoControls, useUndo } from './use-undo'
 export { useDatum, useView } from './use-view'

@@ -5,8 +5,7 @@ import { isPlainObject } from '../core/codec/value'
 import type { Subscribe } from '../store/watchers'
 
 /**
- * Eventual, causal, weak and bounded data, and a store as a whole. Strong, quorum and session data are none, since nobody here can say
- * at once what they are: `useOutcome` asks for them.
+ * A store, or any of its fields but a session field, which is read with a token: use `useOutcome` for that.
  */
 export interface Live<V> {
   /** The same reference until it changes. */

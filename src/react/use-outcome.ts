@@ -18,7 +18,7 @@ export interface Pending<V> {
 /**
  * Asks when the component appears and whenever `deps` change, and gives the outcome: `pending` until then, `ok`, `failed` or `unknown`.
  *
- * Nobody is told when strong data change elsewhere, so what it gives is what was so when it was asked. To ask again, change a dependency. A
+ * It reads once; `useDatum` follows strong and quorum data. To ask again, change a dependency. A
  * question whose component is gone, or whose `deps` have changed, is ended by its signal. What `ask` throws goes to the error boundary. On
  * a server it is `pending`.
  *

@@ -32,3 +32,26 @@ export function useStatus(store: WithStatus): StoreStatus {
   const server = useServerSide(store)
   return useSyncExternalStore(store.subscribeStatus, store.status, server.status)
 }
+
+/**
+ * Returns true while the server lets this store only read a field. The component renders again only when that changes.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { useReadOnly } from 'meldkit/react'
+ * import { open } from 'meldkit/store'
+ * import { createElement } from 'react'
+ * import { renderToString } from 'react-dom/server'
+ *
+ * const page = await open({ likes: eventual(pnCounter()) })
+ * const Like = () => createElement('button', { disabled: useReadOnly(page, 'likes') }, 'Like')
+ * renderToString(createElement(Like)) // => '<button>Like</button>'
+ * await page.close()
+ * ```
+ */
+export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & string): boolean {
+  const server = useServerSide(store)
+  const isIn = (source: WithStatus) => (): boolean => source.status().readOnly.includes(field)
+  return useSyncExternalStore(store.subscribeStatus, isIn(store), isIn(server))
+}

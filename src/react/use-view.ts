@@ -1,5 +1,5 @@
 /**
- * Hooks for data that are always here: a component renders again when what it shows has changed, and not else.
+ * Hooks for live data: a component renders again when what it shows has changed, and not else.
  */
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react'
 import type { Subscribe } from '../store/watchers'
@@ -9,8 +9,8 @@ import { kept, type Live } from './live'
 /**
  * What a datum shows now. The component renders again when that is another value, once for each batch of changes.
  *
- * Strong, quorum and session data have no value at once, so their handles do not compile here: ask for them by `useOutcome`. Of bounded data
- * it gives the whole read, `fresh` or `tooStale`, and renders again when it turns from one into the other.
+ * Of a strong or quorum field it returns a `LiveValue`: `pending`, `current` or `stale`. Of a bounded field it returns the whole read,
+ * `fresh` or `tooStale`. Session fields need a token, so use `useOutcome` for them.
  *
  * @example
  * ```ts

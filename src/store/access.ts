@@ -15,7 +15,7 @@ import type { Plan } from './plan'
 /** What this needs of the store. */
 export interface AccessParts {
   readonly plan: Plan
-  readonly options: Pick<StoreOptions, 'authorize' | 'canApply'>
+  readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules'>
   readonly onError: (error: unknown) => void
   /** The names of the members now. */
   readonly members: () => readonly string[]

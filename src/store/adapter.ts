@@ -16,6 +16,8 @@ export interface Connection {
    * neither is a server, as between tabs.
    */
   readonly isIncoming?: boolean
+  /** The name of the store on this connection, in place of the option `store`. Clients of a room may use either of two. */
+  readonly storeName?: string
   /** Takes a frame of at most `frameBytesMax` bytes. Ignored once closed. */
   readonly send: (frame: Uint8Array) => void
   /** Bytes taken and not yet handed to the network: who sends waits while there are too many. */
@@ -26,8 +28,11 @@ export interface Connection {
   readonly close: (reason: string, code?: CloseCode) => void
 }
 
-/** Why a connection is over: `refused` if one of the two does not accept the other, `ended` for all else, such as a restart. */
-export type CloseCode = 'refused' | 'ended'
+/**
+ * Why a connection is over: `refused` if one of the two does not accept the other, `final` if retrying will not change that, `ended` for
+ * all else, such as a restart.
+ */
+export type CloseCode = 'refused' | 'final' | 'ended'
 
 /** What the shell does with a connection. */
 export interface ConnectionHandlers {
@@ -93,6 +98,8 @@ export interface StorageSession {
    * all later ones of this session fail as well, since they may build on it: open the storage again.
    */
   readonly write: (changes: readonly RecordChange[]) => Promise<void>
+  /** For storages that delay writes: an operation on strong or quorum data waits for the write under way. */
+  readonly hurry?: () => void
   /** Waits for writes under way and gives the lock back. */
   readonly close: () => Promise<void>
   /**

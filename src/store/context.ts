@@ -16,9 +16,11 @@ import type { NodeState } from '../node/node-state'
 import { sentence } from './connections/refusals'
 import type { Disk, UndoRecords } from './disk'
 import type { FewSet } from './few'
+import type { PageEvents } from './page-events'
 import type { Plan } from './plan'
 import type { Clock } from './platform'
 import type { Rights } from './rights'
+import type { Preview } from './rule-check'
 import type { Shell } from './shell'
 import type { Waiters } from './waiters'
 import type { Watchers } from './watchers'
@@ -27,6 +29,7 @@ import type { Watchers } from './watchers'
 export interface StoreContext {
   readonly plan: Plan
   readonly clock: Clock
+  readonly page: PageEvents
   readonly watchers: Watchers
   readonly waiters: Waiters
   /** The state of the node. `Added` is what the caller's part adds to it. */
@@ -51,11 +54,15 @@ export interface StoreContext {
   readonly refusal: () => string
   /** True if there are peers that may say who the members are. */
   readonly isWaitedFor: boolean
+  /** True if no server has to accept its changes. */
+  readonly decides: boolean
   readonly onError: (error: unknown) => void
   /** The undo records that the store found when it opened. Those of a storage that it takes over later are another tab's. */
   undoRecords?: UndoRecords | undefined
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
+  /** Set on a client with rules. */
+  preview?: Preview
   /** Set by the first undo history. Called after each local change, before any listener. */
   onChange?: (of: DataClass, before: NodeState) => void
 }
@@ -77,7 +84,17 @@ export interface OwnedContext extends StoreContext, ReplyListener {
 export interface ContextOptions
   extends Pick<
     StoreContext,
-    'plan' | 'clock' | 'watchers' | 'waiters' | 'rights' | 'strong' | 'relay' | 'isWaitedFor' | 'onError'
+    | 'plan'
+    | 'clock'
+    | 'page'
+    | 'watchers'
+    | 'waiters'
+    | 'rights'
+    | 'strong'
+    | 'relay'
+    | 'isWaitedFor'
+    | 'decides'
+    | 'onError'
   > {
   readonly supervisor: { readonly current: () => CurrentNode }
 }
@@ -90,6 +107,7 @@ export function storeContext(parts: ContextOptions): OwnedContext {
 class OpenContext implements OwnedContext {
   readonly plan: Plan
   readonly clock: Clock
+  readonly page: PageEvents
   readonly watchers: Watchers
   readonly waiters: Waiters
   readonly rights: Rights
@@ -97,14 +115,17 @@ class OpenContext implements OwnedContext {
   readonly relay: EngineRelay | undefined
   private readonly supervisor: ContextOptions['supervisor']
   readonly isWaitedFor: boolean
+  readonly decides: boolean
   readonly onError: (error: unknown) => void
   questions: ReplyListener | undefined = undefined
   declare onChange?: NonNullable<StoreContext['onChange']>
+  declare preview?: Preview
   isClosed = false
 
   constructor(parts: ContextOptions) {
     this.plan = parts.plan
     this.clock = parts.clock
+    this.page = parts.page
     this.watchers = parts.watchers
     this.waiters = parts.waiters
     this.rights = parts.rights
@@ -113,6 +134,7 @@ class OpenContext implements OwnedContext {
     this.supervisor = parts.supervisor
     this.onError = parts.onError
     this.isWaitedFor = parts.isWaitedFor
+    this.decides = parts.decides
   }
 
   currentNode(): CurrentNode {
@@ -138,7 +160,7 @@ class OpenContext implements OwnedContext {
 
   change(of: DataClass, recipe: (edit: never) => unknown): OperationId | undefined {
     this.assertOpen()
-    const guarded = guard(this.rights.guarded(recipe))
+    const guarded = guard(this.rights.guarded(this.preview?.checked(of, recipe) ?? recipe))
     const now = this.clock.wallMs()
     const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now }
     const { shell } = this.supervisor.current()
@@ -202,6 +224,11 @@ export interface CurrentNode {
   readonly disk: Disk
   /** The peers to which there is a connection. */
   readonly connected: FewSet<string>
+  /** When a connected peer has sent something last, by the monotonic clock. */
+  readonly heardMs: (peer: string) => number | undefined
+  /** Asks a connected peer for a sign of life. */
+  readonly ping: (peer: string) => void
+  /** Why a peer was refused last, or refused this store. */
   readonly refusal: () => string | undefined
 }
 

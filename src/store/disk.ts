@@ -109,6 +109,7 @@ export function openDisk(session: StorageSession, host: DiskHost): Disk {
       if (problem !== undefined || isClosed) return
       changes.set(key, value)
       token = latest = of
+      if (isVote(key)) session.hurry?.()
     },
     undo,
     flush,
@@ -176,6 +177,9 @@ class MemoryDisk implements Disk {
   }
 }
 
+/** Returns true for the records that answers about strong and quorum data wait for. */
+export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
+
 const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
 
 /**
@@ -187,7 +191,7 @@ export function recordsOf(
 ): Pick<StorageSession, 'records' | 'damaged' | 'uncopiedId'> {
   if (session === undefined) return nothing
   const records = new Map(session.records)
-  const lost = session.damaged.filter(key => !records.has(key) && /^(strong|quorum)\/|^members$/.test(key))
+  const lost = session.damaged.filter(key => !records.has(key) && (isVote(key) || key === 'members'))
   for (const key of lost) records.set(key, new Uint8Array())
   const { damaged, uncopiedId } = session
   return { records, damaged: damaged.filter(key => !lost.includes(key)), ...(uncopiedId && { uncopiedId }) }

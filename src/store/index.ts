@@ -7,6 +7,7 @@
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
 export type { RelayOptions } from '../guarantees/eventual/engine-timing'
 export type { LocalHandle } from '../guarantees/eventual/handle'
+export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
 export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
 export type { SessionHandle, SessionOptions, SessionRead, SessionReceipt } from '../guarantees/session/handle'
@@ -35,7 +36,7 @@ export {
 } from './adapter'
 export type { FrameLimits } from './connections/frame'
 // What is said between nodes before they sync
-export type { Grant, Permissions } from './connections/grant'
+export type { Grant, Permissions, Refusal } from './connections/grant'
 export type { Hello } from './connections/hello'
 export type { LinkEnd } from './connections/link'
 export type { LinkLimits, LinksLimits } from './connections/link-limits'
@@ -48,6 +49,7 @@ export {
   type LinkTimers,
   links,
 } from './connections/links'
+export { type FieldRules, rulesOf } from './content-rules'
 // What engines offer
 export {
   type CacheEngine,
@@ -71,10 +73,11 @@ export type { FirstSync } from './first-sync'
 // What a store tells of its work
 export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 export { open } from './open'
-export type { Rejection, StoreLimits, StoreOptions } from './options'
+export type { CredentialsSource, StoreLimits, StoreOptions } from './options'
 export type { PageEvent, PageEvents } from './page-events'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
+export type { Rejection, RuledChange, Rules } from './rule-check'
 export type { DatumStatus, EnginesStatus, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from './status'
 // What an application holds
 export type {

@@ -26,13 +26,18 @@ import { versionsOf } from './versions'
 /** What a node is made with besides the plan and the change filter. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
   readonly isVolatile: boolean
+  readonly isFiltered: boolean
   readonly fitting: number
   /** Whether an engine brings changes as well. */
   readonly isStreamed: boolean
 }
 
-/** Nodes without a change filter differ in their names alone: what they are made of is there once for each plan. */
+/** Nodes differ in their names and change filters alone: what they are made of is there once for each plan. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
+
+/** The change filter of the node whose step is running. */
+let stepping: ChangeFilter | undefined
+const steppingFilter: ChangeFilter = (change, isOfRights) => (stepping as ChangeFilter)(change, isOfRights)
 
 /** Makes nodes, and encodes their messages. */
 export interface NodeMaker {
@@ -51,15 +56,39 @@ export function nodeMaker(
   // The rest is for what stands around the data.
   const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
   const isStreamed = options.engine?.relay !== undefined
-  const how: NodeLimits = { isVolatile, fitting, isStreamed, ...(sync && { sync }), ...(limits && { limits }) }
-  if (changeFilter !== undefined) return makerOf(plan, how, changeFilter)
+  const how: NodeLimits = {
+    isVolatile,
+    isFiltered: changeFilter !== undefined,
+    fitting,
+    isStreamed,
+    ...(sync && { sync }),
+    ...(limits && { limits }),
+  }
   const last = makers.get(plan)
-  const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how, undefined) }
+  const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how) }
   makers.set(plan, known)
-  return known.make
+  return changeFilter ? { ...known.make, node: self => filtered(known.make.node(self), changeFilter) } : known.make
 }
 
-function makerOf(plan: Plan, how: NodeLimits, changeFilter: ChangeFilter | undefined): NodeMaker {
+function filtered({ initial, partsIn, step }: NodeMachine, changeFilter: ChangeFilter): NodeMachine {
+  return {
+    initial,
+    partsIn,
+    step(state, event) {
+      // A filter may change another store.
+      const outer = stepping
+      stepping = changeFilter
+      try {
+        return step(state, event)
+      } finally {
+        stepping = outer
+      }
+    },
+  }
+}
+
+function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
+  const changeFilter = how.isFiltered ? steppingFilter : undefined
   const options = nodeOptions(plan, how, changeFilter)
   const { description, translator } = versionsOf(plan)
   const schema = schemaPart(description, translator, how.isVolatile)
@@ -74,6 +103,13 @@ function makerOf(plan: Plan, how: NodeLimits, changeFilter: ChangeFilter | undef
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
   const parts = [membershipPart(options.sync?.isReliable === true, changeFilter), ...own]
+  const { datum } = plan.agreed[0] ?? {}
+  const live =
+    datum && runtimes[datum.guarantee].code.get().runtime.livePart?.(keysOf(plan.agreed), options.groups ?? {})
+  if (live !== undefined) {
+    made.set(live.name, live)
+    parts.push(live)
+  }
   return { node: node(options, { ...replicatedCode, schema, parts, findPart }), codecs: name => findPart(name)?.codec }
 }
 

@@ -14,8 +14,9 @@ import type { NodeMessage } from '../node/node-message'
 import { connectionCodec, lastShort } from '../node/wire/connection-codec'
 import type { Codecs } from '../node/wire/wire'
 import { type Access, type AccessParts, OpenAccess } from './access'
-import type { StorageSession } from './adapter'
+import type { Connection, StorageSession } from './adapter'
 import type { Permissions } from './connections/grant'
+import { protocol } from './connections/hello'
 import { type LinkCache, linkCache } from './connections/link-cache'
 import { linkLimits } from './connections/link-limits'
 import { type LinkEvents, type Links, type LinksOptions, type LinkTimers, nodeLinks } from './connections/links'
@@ -23,11 +24,12 @@ import { type Network, network } from './connections/network'
 import { repeats } from './connections/outbound-queue'
 import { type Ended, type PeerHost, peerEvents } from './connections/peer-events'
 import type { Refusals } from './connections/refusals'
+import type { CurrentNode } from './context'
 import { type Disk, type DiskHost, memoryDisk, openDisk, recordsOf } from './disk'
 import { features } from './features'
 import { FewMap, FewSet } from './few'
 import { nodeMaker } from './make-node'
-import type { StoreOptions } from './options'
+import type { CredentialsSource, StoreOptions } from './options'
 import { membersFor } from './own-name'
 import type { PageEvents } from './page-events'
 import type { Plan } from './plan'
@@ -38,19 +40,10 @@ import { repeating } from './timers'
 import { versionsOf } from './versions'
 
 /** A running instance. */
-export interface NodeInstance {
-  readonly name: string
-  readonly shell: Shell
-  readonly disk: Disk
+export interface NodeInstance extends CurrentNode {
   readonly network: Network
-  /** The peers to which there is a connection. */
-  readonly connected: FewSet<string>
   /** How the last connection to a peer ended, of those to which there is none now. */
   readonly ended: (peer: string) => Ended | undefined
-  /** When a connected peer has sent something last, by the monotonic clock. */
-  readonly heardMs: (peer: string) => number | undefined
-  /** Why somebody was refused last, or refused us. */
-  readonly refusal: () => string | undefined
   /** Whether a peer takes less than it is sent. */
   readonly isSlow: (peer: string) => boolean
   /** Changes what a connected peer may do; false ends its connections. */
@@ -78,8 +71,6 @@ export interface InstanceHost {
 
 /** Of how many peers it is remembered why they are not connected. */
 const endedMax = 1000
-/** Of the messages of `node/wire/wire.ts`. */
-const protocol = 1
 
 /**
  * Starts a node under a name, with what is in a storage or with nothing. Its connections begin with `network.start`.
@@ -207,6 +198,10 @@ class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
     return this.links.to(peer)?.heardMs()
   }
 
+  ping(peer: string): void {
+    this.links.to(peer)?.ask()
+  }
+
   isSlow(peer: string): boolean {
     return this.links.to(peer)?.isSlow() ?? false
   }
@@ -289,12 +284,13 @@ const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string 
   `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores do not get it. Split this text, list or entry into several.`
 
 function linksOptions(
-  { options, clock, random, onError }: InstanceHost,
+  parts: InstanceHost,
   name: string,
   { shell, access: { authorize } }: PeerHost,
   codecs: Codecs,
   events: LinkEvents,
 ): LinksOptions {
+  const { options, clock, random } = parts
   const { store = 'meldkit', credentials = '', connections } = options
   const life = clock.wallMs() * 1024 + (random() % 1024)
   const last = lastShort()
@@ -303,15 +299,10 @@ function linksOptions(
     events,
     codec: isShort => connectionCodec(isShort, last, codecs),
     // Two stores that by mistake have one name must not have one life, too, when they begin in the same millisecond.
-    self:
-      typeof credentials === 'string'
-        ? { protocol, store, name, life, credentials }
-        : {
-            ...{ protocol, store, name, life },
-            get credentials() {
-              return given(credentials, onError)
-            },
-          },
+    self: { protocol, store, name, life, credentials: typeof credentials === 'string' ? credentials : '' },
+    ...(typeof credentials !== 'string' && {
+      credentials: connection => credentialsFor(connection, credentials, parts),
+    }),
     ...(authorize && { authorize }),
     ...(connections && { limits: connections }),
     // More is read when what was read is taken in.
@@ -327,14 +318,19 @@ const timersOf = /* @__PURE__ */ memoByIdentity((clock: Clock): Required<Pick<Li
   }
 })
 
-/** What the application's function returns as credentials. Without them the peer decides what comes of it. */
-function given(credentials: () => string, onError: (error: unknown) => void): string {
+/** Asks the application. If that fails, a server is not greeted: it might admit a guest, and reject all pending changes. */
+async function credentialsFor(
+  { label, isIncoming }: Connection,
+  credentials: CredentialsSource,
+  { refusals, onError }: InstanceHost,
+): Promise<string> {
   try {
-    const text: unknown = credentials()
+    const text: unknown = await credentials({ refusal: refusals.now()[label] })
     invariant(typeof text === 'string', 'argument', () => `Store: credentials must return text, got ${typeof text}.`)
     return text
   } catch (error) {
     onError(error)
+    if (isIncoming === false) throw error
     return ''
   }
 }

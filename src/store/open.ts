@@ -14,7 +14,7 @@ import { layoutOf } from '../types/layout'
 import type { CheckedSchema } from './checked-schema'
 import type { Permissions } from './connections/grant'
 import { type Refusals, type RefusalsHost, refusals, rejections } from './connections/refusals'
-import { type OwnedContext, storeContext } from './context'
+import { type OwnedContext, type StoreContext, storeContext } from './context'
 import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
@@ -27,8 +27,9 @@ import { fieldsWith, labelOf, shownFields } from './plan'
 import { type Clock, isDownloaded, logWarning, quietly, reportError, soon, systemClock, systemRandom } from './platform'
 import { type Report, report } from './report'
 import { type Rights, rightsOf } from './rights'
+import type { Rejection } from './rule-check'
 import type { StoreStatus } from './status'
-import type { ChangedValues, Store } from './store'
+import type { ChangedValues, Store, StoreVerbs } from './store'
 import { type Supervisor, type SupervisorHost, supervisor } from './supervisor'
 import { storeOf, type VerbParts } from './verbs'
 import { prefetchTranslator, versionsOf } from './versions'
@@ -77,11 +78,23 @@ export async function open<const S>(
   schema: CheckedSchema<S>,
   given: StoreOptions<ChangedValues<NoInfer<S>>> = {},
 ): Promise<Store<S>> {
-  const plan = planOf(schema as Schema)
-  checkOptions(given as StoreOptions)
+  return (await openWithParts(schema as Schema, given as StoreOptions)).store as Store<S>
+}
+
+/** An open store, and what the server of a room needs of its inside. */
+export interface Opened {
+  readonly store: StoreVerbs<Schema>
+  readonly context: StoreContext
+  readonly supervisor: Supervisor
+}
+
+/** Does the work of `open`. */
+export async function openWithParts(schema: Schema, given: StoreOptions): Promise<Opened> {
+  const plan = planOf(schema)
+  checkOptions(given)
   const onError = given.onError ? quietly(given.onError) : reportQuietly
   // Nothing is added to the copy: V8 would give each a hidden class of its own.
-  const copy = { ...(given as StoreOptions) }
+  const copy = { ...given }
   const missing = codeFor(plan, copy).filter(code => !code.isLoaded())
   if (missing.length > 0) await Promise.all(missing.map(code => code.load()))
   const observed = copy.observer && features.observer.get()
@@ -99,7 +112,8 @@ export async function open<const S>(
   })
   if (options.peers?.length || options.engine) parts.cancelPrefetch = prefetchTranslator(parts.clock)
   const store = storeOf(parts)
-  return (observed?.observedStore(store, schema as Schema, options) ?? store) as Store<S>
+  const { context, supervisor } = parts
+  return { store: observed?.observedStore(store, schema, options) ?? store, context, supervisor }
 }
 
 /** The code that a store needs from its start. */
@@ -136,7 +150,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   private readonly caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */
   private reported: Report | undefined = undefined
-  private told: SupervisorHost['rejected'] | undefined = undefined
+  private told: StoreOptions['onRejected'] = undefined
   private closing: Promise<void> | undefined = undefined
 
   constructor(
@@ -155,11 +169,14 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     this.engines = options.engine === undefined ? noEngines : this.enginesWith(waiting)
     const { strong, relay, caughtUpWith } = this.engines
     this.context = storeContext({
-      ...{ plan, clock, watchers: watchers(onError), waiters: waiting, rights: this.rights, strong, relay },
+      ...{ plan, clock, page, watchers: watchers(onError), waiters: waiting, rights: this.rights, strong, relay },
       supervisor: this.supervisor,
       onError,
       isWaitedFor: peers.length > 0,
+      decides: peers.length === 0 || options.authorize !== undefined,
     })
+    if (options.rules && !options.authorize)
+      this.context.preview = options.rules.preview(this.context, rejection => this.tell(rejection))
     this.caughtUp = firstSync(peers.length === 0 && relay === undefined, caughtUpWith, plan.causal.children.length > 0)
   }
 
@@ -197,9 +214,8 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     this.context.ended(reason)
   }
 
-  rejected(rejection: Parameters<SupervisorHost['rejected']>[0]): void {
-    this.told ??= rejections(this.options, this.onError, logWarning)
-    this.told({ ...rejection, data: rejection.data.map(name => labelOf(this.plan, name)) })
+  rejected({ peer, data, reason }: Parameters<SupervisorHost['rejected']>[0]): void {
+    this.tell({ by: peer, data: data.map(name => labelOf(this.plan, name)), reason })
   }
 
   refused(): string | undefined {
@@ -227,6 +243,11 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       .finally(() => context.waiters.end('The store was closed.'))
       .then(engines.close, engines.close)
     return this.closing
+  }
+
+  private tell(rejection: Rejection): void {
+    this.told ??= rejections(this.options, this.onError, logWarning)
+    this.told(rejection)
   }
 
   private enginesWith(waiters: Waiters): StoreEngines {
@@ -258,6 +279,8 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       ended: peer => supervisor.current().ended(peer),
       heardMs: peer => supervisor.current().heardMs(peer),
       refused: () => refusals.now(),
+      isRefusedForGood: () => refusals.isFinal(),
+      user: () => rights.grant?.user,
       readOnly: () => rights.readOnly(),
       schema: () => schemaStatus(context.state(), plan, versionsOf(plan).usedTranslator(), name => labelOf(plan, name)),
       engines: engines.status,

@@ -15,6 +15,7 @@ import type { Engines } from './engine-adapter'
 import type { StoreObserver } from './observer'
 import type { PageEvents } from './page-events'
 import { type Clock, logWarning } from './platform'
+import type { Rejection, Rules } from './rule-check'
 
 export type { StoreLimits }
 
@@ -37,8 +38,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   readonly stream?: RelayOptions
   /** Who agrees on strong data, and whose disks receipts count, when the data are new. Later, members are changed by `members`. */
   readonly members?: readonly string[]
-  /** Sent to servers for their `authorize`. A function returns it for each connection, so that a token can be renewed. */
-  readonly credentials?: string | (() => string)
+  /** Sent to servers for their `authorize`. A function is called for each connection, so that a token can be renewed. */
+  readonly credentials?: string | CredentialsSource
   /**
    * Decides about each peer that connects: `true` allows everything, an object such as `{ write: ['notes'] }` only that, `false` or a text
    * that says why not refuses the peer. Without it everybody may do everything.
@@ -49,6 +50,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    * allowed it.
    */
   readonly canApply?: (change: IncomingChange<Values>) => boolean
+  /** Rules about content, from `rulesOf`. A store with `authorize` enforces them on its clients; any other previews them on its own changes. */
+  readonly rules?: Rules
   /** Is called with what listeners throw, and with errors that no caller can get. The console if left out. */
   readonly onError?: (error: unknown) => void
   /** Is told whose connection was refused or ended, and why. If left out, each reason is logged to the console once. */
@@ -71,14 +74,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   readonly page?: PageEvents
 }
 
-/** A change of this store that a server rejected. */
-export interface Rejection {
-  /** The name of the server. */
-  readonly by: string
-  /** The fields that the change was to change. */
-  readonly data: readonly string[]
-  readonly reason: string
-}
+/** Returns the credentials for a connection. `refusal` is set if the server refused the last attempt: fetch a new token then. */
+export type CredentialsSource = (last: { readonly refusal: string | undefined }) => string | Promise<string>
 
 /** All options, to find misspelt ones. */
 const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
@@ -92,6 +89,7 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   credentials: true,
   authorize: true,
   canApply: true,
+  rules: true,
   onError: true,
   onRefused: true,
   onRejected: true,
@@ -125,7 +123,7 @@ export function checkOptions(options: StoreOptions): void {
       logWarning(
         `Store: open has no option ${show(name)} and ignores it. The options are ${Object.keys(known).join(', ')}.`,
       )
-  const { replica, members = [], peers = [], storage, engine = {} } = options
+  const { replica, members = [], peers = [], storage, engine = {}, rules } = options
   if (replica !== undefined) checkNames([replica])
   checkNames(members)
   // Throws when they are too many to agree.
@@ -136,6 +134,9 @@ export function checkOptions(options: StoreOptions): void {
       return `Store: ${name} is a function, got ${show(given)}.`
     })
   }
+  invariant(rules === undefined || typeof rules?.preview === 'function', 'argument', () => {
+    return `Store: rules is what rulesOf(schema, { … }) returns, got ${show(rules)}.`
+  })
   invariant(Array.isArray(peers) && peers.every(peer => typeof peer?.start === 'function'), 'argument', () => {
     return `Store: peers is a list of transports, such as [webSocket(url)], got ${show(peers)}.`
   })

@@ -7,6 +7,7 @@ import { InvariantError, show } from '../core/base/error'
 import { votersOf } from '../node/members'
 import { decodeMembers } from '../node/wire/members-codec'
 import type { StorageSession } from './adapter'
+import { isVote } from './disk'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 
@@ -48,7 +49,7 @@ export function keepName(session: StorageSession, name: string): void {
  */
 export function memberName({ records }: StorageSession, given: readonly string[]): string | undefined {
   // Only members keep these.
-  if (![...records.keys()].some(key => /^(strong|quorum)\//.test(key))) return undefined
+  if (![...records.keys()].some(isVote)) return undefined
   const members = membersIn(records) ?? given
   if (members.length === 1) return members[0]
   const whose = members.length === 0 ? 'a member' : `one of the members ${members.map(show).join(', ')}`

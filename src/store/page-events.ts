@@ -7,9 +7,9 @@ import type { NetworkEvent } from './adapter'
 
 /**
  * `hide`: the page is closed or left, perhaps for good; what is done at once still counts. `freeze`: nothing of it runs after this until
- * it is back. `show`: it is back as it was, from the back/forward cache.
+ * it is back. `show`: it is back as it was, from the back/forward cache. `focus`: its window has got the focus.
  */
-export type PageEvent = 'hide' | 'freeze' | 'show' | NetworkEvent
+export type PageEvent = 'hide' | 'freeze' | 'show' | 'focus' | NetworkEvent
 
 /** Where the events of a page come from. */
 export interface PageEvents {
@@ -49,6 +49,7 @@ function follow(page: PageLike, listener: (event: PageEvent) => void): () => voi
   const network = { online: () => listener('online'), offline: () => listener('offline') }
   const listeners: { readonly [type: string]: (event: { readonly persisted?: boolean }) => void } = {
     ...network,
+    focus: () => listener('focus'),
     // Browsers hide a visible page right after this. Applications save drafts when it is hidden, which must still be sent.
     pagehide() {
       isLeaving = true

@@ -23,9 +23,9 @@ export interface Receipt {
   readonly state: () => ReceiptState
   /**
    * Waits until the change is as safe as a level says. `unknown` when that is not known by the deadline: the change stays, and
-   * may get there later.
+   * may get there later. `accepted` waits for the server's decision, and fails with the reason if the change is rejected.
    */
-  readonly reached: (level: ReceiptLevel, options?: ReachedOptions) => Promise<Outcome<ReceiptState>>
+  readonly reached: (level: ReceiptLevel | 'accepted', options?: ReachedOptions) => Promise<Outcome<ReceiptState>>
 }
 
 /** How long an operation that needs others may take, and under which name it goes. */

@@ -7,7 +7,7 @@ import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
-import { classOfOperation, receiptIn, rejectionOf } from '../node/replicated/receipts'
+import { classOfOperation, isAccepted, receiptIn, rejectionOf } from '../node/replicated/receipts'
 import type { StoreContext } from './context'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline } from './waiters'
@@ -34,7 +34,7 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
 async function reached(
   context: StoreContext,
   operation: OperationId | undefined,
-  level: ReceiptLevel,
+  level: ReceiptLevel | 'accepted',
   { deadline, signal }: ReachedOptions = {},
 ): Promise<Outcome<ReceiptState>> {
   context.assertOpen()
@@ -43,13 +43,19 @@ async function reached(
     return 'Receipt: this store has no engine that brings changes to others. Open it with engine: { relay: … }.'
   })
   // Bad input is refused now, not after the first answer.
-  isReached(receiptState(context, operation), level)
+  if (level !== 'accepted') isReached(receiptState(context, operation), level)
   if (operation === undefined) return ok(receiptState(context, operation))
   const check = (): Outcome<ReceiptState> | undefined => {
     const reason = rejectionOf(context.state(), operation)
-    if (reason !== undefined) return failed(`The change was taken back, since another store rejects it: ${reason}`)
+    if (reason !== undefined)
+      return failed(
+        level === 'accepted' ? reason : `The change was taken back, since another store rejects it: ${reason}`,
+      )
     const state = receiptState(context, operation)
-    return isReached(state, level) ? ok(state, { by: state.by }) : undefined
+    // A store without peers, or with `authorize`, has the last word itself.
+    const isDone =
+      level === 'accepted' ? context.decides || isAccepted(context.state(), operation) : isReached(state, level)
+    return isDone ? ok(state, { by: state.by }) : undefined
   }
   const over = (reason: string) => {
     const { by, membersCount } = receiptState(context, operation)

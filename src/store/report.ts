@@ -36,6 +36,8 @@ export interface ReportSource {
   readonly heardMs: (peer: string) => number | undefined
   /** The connections that are refused now, with the reason. */
   readonly refused: () => StoreStatus['refused']
+  readonly isRefusedForGood: () => boolean
+  readonly user: () => unknown
   readonly readOnly: () => readonly string[]
   readonly schema: () => SchemaStatus
   readonly engines: () => EnginesStatus
@@ -138,6 +140,8 @@ function statusOf(
     isRemoved,
     peers: peersOf(source, peers, state, said),
     refused: source.refused(),
+    isRefusedForGood: source.isRefusedForGood(),
+    user: source.user(),
     readOnly: source.readOnly(),
     schema: source.schema(),
     engines: source.engines(),

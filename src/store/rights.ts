@@ -15,6 +15,8 @@ import { shownFields } from './plan'
 export interface Rights {
   /** The fields that no server lets this store change. The same reference until it changes. */
   readonly readOnly: () => readonly string[]
+  /** What a server has granted last; undefined until one has. */
+  readonly grant: Grant | undefined
   /** A peer has said what this store may do there. */
   readonly follow: (peer: LinkedPeer) => void
   /** Why a field cannot be changed; undefined if it can. */
@@ -32,7 +34,7 @@ const serversMax = 100
 
 /** What is told about rights. */
 export interface RightsHost {
-  /** Other fields can be changed than before. */
+  /** The permissions or the user may have changed. */
   readonly changed: () => void
 }
 
@@ -50,6 +52,7 @@ class StoreRights implements Rights {
   /** By the label of the connection: a server may have another name after each start. */
   private servers: FewMap<string, ServerRights> | undefined = undefined
   private denied = none
+  grant: Grant | undefined = undefined
 
   constructor(
     private readonly plan: Plan,
@@ -70,8 +73,8 @@ class StoreRights implements Rights {
     servers.set(label, { name, denied })
     if (servers.size > serversMax) servers.delete(servers.keys().next().value as string)
     const next = denied.filter(field => Array.from(servers.values()).every(server => server.denied.includes(field)))
-    if (next.join('\n') === this.denied.join('\n')) return
-    this.denied = Object.freeze(next)
+    if (next.join('\n') !== this.denied.join('\n')) this.denied = Object.freeze(next)
+    this.grant = received
     this.host.changed()
   }
 

@@ -1,18 +1,19 @@
 /**
- * Enforces `authorize` and `canApply`: admits peers, and filters their changes.
+ * Enforces `authorize`, `rules` and `canApply`: admits peers, and filters their changes.
  */
 
-import { invariant, show } from '../core/base/error'
-import { isPlainObject } from '../core/codec/value'
+import { invariant, named, show } from '../core/base/error'
+import { checkValue } from '../core/codec/check-value'
+import { isPlainObject, valuesEqual } from '../core/codec/value'
 import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
 import type { RegisterValue } from '../guarantees/strong/register-value'
-import type { ChangeFilter, IncomingChange } from '../node/change-filter'
+import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
 import { shownBy } from '../node/change-filter'
 import type { Access, AccessParts, KnownPeer } from './access'
 import { OpenAccess } from './access'
 import type { Connection } from './adapter'
-import type { Grant, Permissions } from './connections/grant'
-import { everything, grantOf, includes } from './connections/grant'
+import type { Grant, Permissions, Refusal } from './connections/grant'
+import { everything, grantOf, includes, isRefusal } from './connections/grant'
 import type { Hello } from './connections/hello'
 import type { Admission, Links } from './connections/links'
 import { refusePromise } from './context'
@@ -20,6 +21,7 @@ import { FewSet } from './few'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { labelOf } from './plan'
+import { ruledChange } from './rule-check'
 
 /** Makes the access of a store with rules. */
 export function accessOf(parts: AccessParts, versions?: OtherVersions): Access {
@@ -40,7 +42,7 @@ class RuledAccess extends OpenAccess {
     const { authorize, canApply } = parts.options
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
     this.authorize = authorize && ((connection, hello) => this.admitted(authorize, connection, hello))
-    this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights ? undefined : allows)
+    this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights, allows)
   }
 
   override permit(wires: Links, peer: string, permissions: Permissions | boolean): void {
@@ -76,7 +78,11 @@ class RuledAccess extends OpenAccess {
 
   private admission(answer: unknown, name: string): Admission {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
+    if (isRefusal(answer)) return checkedRefusal(answer)
     const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
+    // Unless `authorize` checks names, one user could otherwise push another off the server.
+    const present = this.parts.isConnected(name) ? this.peers.get(name)?.given?.user : undefined
+    if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
     return grant.members || !this.parts.members().includes(name)
       ? grant
       : `the name ${name} is that of a member, and needs the permission members`
@@ -87,8 +93,8 @@ class RuledAccess extends OpenAccess {
     return given.forward || (given === everything && (role === 'server' || this.parts.members().includes(name)))
   }
 
-  /** @param allows `canApply`; undefined to check only permissions. */
-  private problemOf(came: IncomingChange, allows: ChangeFilter | undefined): string | undefined {
+  /** @param allows `canApply`, if there is one. */
+  private problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
     const { options, plan } = this.parts
     const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
     const peer = this.peers.get(change.from)
@@ -96,11 +102,34 @@ class RuledAccess extends OpenAccess {
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
-    if (allows === undefined) return undefined
+    if (isOfRights) return undefined
+    const isBelieved = peer !== undefined && this.isBelieved(change.from, peer)
+    // Other servers have applied the rules to the changes of their clients.
+    const broken = isBelieved ? undefined : this.brokenRule(change, peer?.given?.user)
+    if (broken !== undefined || allows === undefined) return broken
     const writers = [...new Set([...change.writers, change.from])]
-    const reason = allows(peer !== undefined && this.isBelieved(change.from, peer) ? change : { ...change, writers })
+    const reason = allows(isBelieved ? change : { ...change, writers })
     if (reason !== undefined && peer?.role === 'server') this.tellApart(migrated(change, plan))
     return reason
+  }
+
+  /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
+  private brokenRule(stored: FilteredChange, user: unknown): string | undefined {
+    const { options, plan, onError } = this.parts
+    if (options.rules === undefined || options.authorize === undefined) return undefined
+    const { of, data, value, before = () => undefined } = migrated(stored, plan)
+    try {
+      for (const field of data) {
+        // Everybody may leave.
+        if (of === 'weak' && value[field] === undefined) continue
+        const reason = options.rules.check(field, ruledChange(() => user, () => before(field), () => value[field])) // biome-ignore format: one line
+        if (reason !== undefined) return reason
+      }
+      return undefined
+    } catch (error) {
+      onError(error)
+      return 'A rule has failed on the server.'
+    }
   }
 
   /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
@@ -117,32 +146,38 @@ class RuledAccess extends OpenAccess {
 }
 
 /** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
-function inFields(change: IncomingChange, { agreed }: Plan, versions: OtherVersions | undefined): IncomingChange {
+function inFields(change: FilteredChange, { agreed }: Plan, versions: OtherVersions | undefined): FilteredChange {
   const data = change.data.flatMap(key => {
     const names = agreed.filter(place => place.key === key).map(({ name }) => name)
     return names.length === 0 ? [key] : names
   })
-  const look = (field: string): unknown => {
+  const look = (field: string, register: unknown = {}): unknown => {
     const place = agreed.find(({ name }) => name === field)
-    return place && valueIn(place, change.value as RegisterValue, versions)
+    return place && valueIn(place, register as RegisterValue, versions)
   }
-  return { ...change, data, value: shownBy(data, look) }
+  const value = shownBy(data, field => look(field, change.value))
+  return { ...change, data, value, before: field => look(field, change.before?.(field)) }
 }
 
 /** Returns a change with the names and values that the application uses. */
-function migrated(change: IncomingChange, plan: Plan): IncomingChange {
+function migrated(change: FilteredChange, plan: Plan): FilteredChange {
   if (plan.shown.eventual === plan.eventual || change.of === 'members') return change
   const data = [...new Set(change.data.map(name => labelOf(plan, name)))]
-  const look = (label: string): unknown => {
+  const look = (label: string, stored: FilteredChange['before']): unknown => {
     const field = plan.fields.find(field => field.label === label)
-    const value = change.value[field?.name ?? label]
-    const values = change.of === 'weak' ? field?.type.lens?.values : undefined
+    const value = stored?.(field?.name ?? label)
+    const values = change.of === 'weak' && value !== undefined ? field?.type.lens?.values : undefined
     return values === undefined ? value : values.to(value)
   }
-  return { ...change, data, value: shownBy(data, look) }
+  const value = shownBy(data, label => look(label, name => change.value[name]))
+  return { ...change, data, value, before: label => look(label, change.before) }
 }
 
-function canChange({ write, strong, members }: Grant, { of, data }: IncomingChange): boolean {
+function canChange({ write, strong, members }: Grant, change: FilteredChange): boolean {
+  const { of, data, from, writers, value, before } = change
+  // A client that has lost a permission may still take back its caret.
+  const isWithdrawn = (name: string): boolean => value[name] === undefined && before?.(name) !== undefined
+  if (of === 'weak' && writers[0] === from && data.every(isWithdrawn)) return true
   if (of === 'members') return members
   // Who may change nothing does not add to the history either.
   if (of !== 'strong' && of !== 'quorum')
@@ -159,9 +194,10 @@ export function changeFilterOf(
   onError: (error: unknown) => void,
   plan?: Plan,
 ): ChangeFilter {
-  const allows = (change: IncomingChange): boolean => {
+  const allows = (change: FilteredChange): boolean => {
     try {
-      const answer: unknown = canApply(plan ? migrated(change, plan) : change)
+      const { before: _, ...shown } = plan ? migrated(change, plan) : change
+      const answer: unknown = canApply(shown)
       refusePromise(
         answer,
         'canApply returned a promise, so nothing is applied. Return true or false at once; look up who may do what before.',
@@ -175,7 +211,19 @@ export function changeFilterOf(
   return change => (allows(change) ? undefined : forbidden)
 }
 
-const known = ['read', 'write', 'strong', 'members', 'forward']
+/** @throws InvariantError `argument` when it has no reason, or other keys. */
+export function checkedRefusal(given: Refusal): Refusal {
+  const { refuse, retry = true, ...others } = given
+  const isValid = typeof refuse === 'string' && refuse !== '' && typeof retry === 'boolean'
+  invariant(isValid && Object.keys(others).length === 0, 'argument', () => {
+    return `Permissions: authorize returned ${show(given)}. A refusal looks like { refuse: "Signed out", retry: false }.`
+  })
+  return { refuse, retry }
+}
+
+const known = ['read', 'write', 'strong', 'members', 'forward', 'user']
+/** A user travels in the handshake. */
+const userLengthMax = 4096
 
 /**
  * Permissions with nothing left out.
@@ -183,7 +231,7 @@ const known = ['read', 'write', 'strong', 'members', 'forward']
  * @param from what gave them, for messages: `authorize returned`.
  * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts itself.
  */
-function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
+export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
   // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
   invariant(isPlainObject(given), 'argument', () => {
     return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a text that says why not.`
@@ -194,7 +242,7 @@ function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     })
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
-  const { read, write, strong, members, forward } = given as Permissions
+  const { read, write, strong, members, forward, user } = given as Permissions
   checkFields('read', read, [...local, ...agreed])
   checkFields('write', write, local)
   checkFields('strong', strong, agreed)
@@ -205,7 +253,7 @@ function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
   invariant((read as unknown) !== false, 'argument', () => {
     return 'Permissions: a peer that can read nothing has no use for a connection. Return false to refuse it.'
   })
-  const grant = grantOf(given as Permissions)
+  const grant = grantOf({ ...(given as Permissions), user: checkedUser(user) })
   const stored = (labels: Grant['read']): Grant['read'] =>
     labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
   return {
@@ -214,6 +262,18 @@ function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     write: stored(readable('write', grant, local)),
     strong: stored(whole(readable('strong', grant, agreed), plan)),
   }
+}
+
+function checkedUser(user: unknown): unknown {
+  if (user === undefined) return user
+  const checked = named(
+    () => 'Permissions: user',
+    () => checkValue(user),
+  )
+  invariant(JSON.stringify(checked).length <= userLengthMax, 'argument', () => {
+    return `Permissions: user has more than ${userLengthMax} characters as JSON. Return only what rules need, such as an id and a role.`
+  })
+  return checked
 }
 
 function checkFields(key: string, fields: unknown, names: readonly string[]): void {

@@ -5,6 +5,7 @@
 import type { Guaranteed } from '../guarantees/catalog'
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
+import type { Groups } from '../node/replicated/partial-state'
 import type { StoreContext } from './context'
 import type { Field, Plan } from './plan'
 
@@ -14,6 +15,8 @@ export interface Runtime<Declaration = Guaranteed> {
   check?(fields: readonly Field<Declaration>[], plan: Plan, members: readonly string[]): void
   /** Makes its part of the node. `fields` is empty if only peers have such fields. */
   part?(fields: readonly Field<Declaration>[], options: NodeOptions): Part
+  /** Makes the part that tells subscribers of changes, if the members keep its data. */
+  livePart?(keys: readonly string[], groups: Groups): Part
   /** Makes the handle of a field. */
   handle(context: StoreContext, field: Field<Declaration>): object
 }

@@ -20,6 +20,10 @@ export interface StoreStatus {
   readonly peers: { readonly [name: string]: PeerStatus }
   /** The connections that are refused now, by their label, such as `websocket wss://example.com`, with the reason. */
   readonly refused: { readonly [connection: string]: string }
+  /** True if its server has refused this store with `retry: false`. It stays offline until `reconnect()` of the transport. */
+  readonly isRefusedForGood: boolean
+  /** The user that `authorize` of the server returned for this store; undefined before that, or without one. */
+  readonly user: unknown
   /** The fields that this store cannot change now, since its servers let it only read them. The same reference until it changes. */
   readonly readOnly: readonly string[]
   readonly data: { readonly [name: string]: DatumStatus }

@@ -95,12 +95,12 @@ export async function issueToken(
  * }
  * ```
  */
-export async function checkToken(
+export async function checkToken<Answer extends Admission = Admission>(
   secret: string | Uint8Array,
   { name, credentials }: Pick<Hello, 'name' | 'credentials'>,
-  admit: (claims: TokenClaims) => Admission | Promise<Admission> = () => true,
+  admit: (claims: TokenClaims) => Answer | Promise<Answer> = () => true as Answer,
   nowMs: number = Date.now(),
-): Promise<Admission> {
+): Promise<Answer | string> {
   const claims = await signedClaims(await keyOf(secret), credentials)
   if (typeof claims === 'string') return claims
   const { sub, exp, nbf = 0, iat = 0 } = claims

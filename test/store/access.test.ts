@@ -203,7 +203,7 @@ test('of two connections of one name with other permissions the newest stays', a
 })
 
 describe('a rejected change', () => {
-  const rejection = { kind: 'rejected', peer: 'server', of: 'eventual', data: ['cart'], reason: 'no\nway' } as const
+  const rejection = { by: 'server', data: ['cart'], reason: 'no\nway' } as const
 
   test('is told to onRejected', () => {
     const [onRejected, onError, log] = [vi.fn(), vi.fn(), vi.fn()]

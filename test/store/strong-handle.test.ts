@@ -23,7 +23,10 @@ const stock = {
 function handleAfter(values: readonly number[], answer: (results: readonly unknown[]) => Outcome<NodeReply>) {
   const ask = async ({ change }: { readonly change: RegisterChange }) =>
     answer(values.map((value, at) => change({ stock: value }, at).result))
-  return registerHandle<number>({ strong: { ask }, assertOpen() {} } as unknown as StoreContext, stock)
+  return registerHandle<number>(
+    { strong: { ask }, assertOpen() {}, watchers: { tell() {} } } as unknown as StoreContext,
+    stock,
+  )
 }
 
 function sell(left: number): number {

@@ -25,6 +25,7 @@ import type {
   Applied,
   BoundedHandle,
   Fresh,
+  LiveValue,
   LocalHandle,
   QuorumHandle,
   QuorumRegisterHandle,
@@ -174,11 +175,9 @@ describe('quorum', () => {
     expectTypeOf(added).toEqualTypeOf<Promise<Outcome<ReadonlySet<string>>>>()
   })
 
-  test('has no value here, and no update that two writers could not break', () => {
-    // @ts-expect-error: members must be asked
-    shop.motd.value
-    // @ts-expect-error: nobody tells when it changes
-    shop.tags.subscribe
+  test('has no plain value here, and no update that two writers could not break', () => {
+    expectTypeOf(shop.motd.value).toEqualTypeOf<LiveValue<string>>()
+    shop.tags.subscribe(live => expectTypeOf(live).toEqualTypeOf<LiveValue<ReadonlySet<string>>>())
     // @ts-expect-error: another may write between the read and the write: that is strong
     shop.motd.update
     // @ts-expect-error: not a text
@@ -200,9 +199,9 @@ describe('strong', () => {
     expectTypeOf(shop.queue.change(queue => queue.names.remove('ann'))).toEqualTypeOf<Promise<Outcome<void>>>()
   })
 
-  test('has no value here, and no write that has not seen what it replaces', () => {
+  test('has no plain value here, and no write that has not seen what it replaces', () => {
     // @ts-expect-error: only a majority can say what it is
-    shop.queue.value
+    shop.queue.value.served
     // @ts-expect-error: an update is a function of the value
     void shop.stock.update(9)
     // @ts-expect-error: what others wrote would be lost

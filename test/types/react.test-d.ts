@@ -40,14 +40,14 @@ describe('hooks', () => {
   })
 
   test('refuse data that have no value at once', () => {
-    // @ts-expect-error: others must be asked
-    useDatum(shop.stock)
-    // @ts-expect-error: members must be asked
-    useDatum(shop.motd)
+    // @ts-expect-error: it may be pending or stale
+    useDatum(shop.stock) > 0
+    // @ts-expect-error: so may this
+    useDatum(shop.motd).length
     // @ts-expect-error: a token must be brought
     useDatum(shop.profile)
     // @ts-expect-error: nor is there anything to select from
-    useView(shop.stock, n => n)
+    useView(shop.profile, n => n)
     // @ts-expect-error: a handle has no status
     useStatus(shop.likes)
     // @ts-expect-error: it has a value at once

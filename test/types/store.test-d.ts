@@ -81,13 +81,13 @@ describe('what handles give', () => {
 })
 
 describe('what must not compile', () => {
-  test('strong data have no value, and no change without an outcome', () => {
+  test('strong data have no plain value, and no change without an outcome', () => {
     // @ts-expect-error: only a majority can say what it is
-    shop.stock.value
+    shop.stock.value > 0
     // @ts-expect-error: a register is updated by a function of its value
     shop.stock.change
-    // @ts-expect-error: it is not there to be listened to
-    shop.stock.subscribe
+    // @ts-expect-error: a listener must first see whether it is current
+    shop.stock.subscribe((left: number) => left)
     // @ts-expect-error: not a number
     shop.stock.update(() => 'nine')
     // @ts-expect-error: an outcome is not a value

@@ -56,7 +56,7 @@ export async function openLevel(
   level: LevelLike,
   label: string,
   check: () => Promise<void> = async () => {},
-): Promise<Required<Omit<StorageSession, 'uncopiedId'>>> {
+): Promise<Required<Omit<StorageSession, 'uncopiedId' | 'hurry'>>> {
   const { records, damaged } = await openAndRead(level)
   /** Writes are queued, so that each is after every one that was asked for before. */
   let last: Promise<void> = Promise.resolve()

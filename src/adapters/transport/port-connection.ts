@@ -142,7 +142,7 @@ export function portWay(
         end(
           typeof word.reason === 'string' ? escapeControls(word.reason.slice(0, reasonLengthMax)) : 'closed',
           // Earlier releases send none.
-          word.code === 'refused' || word.code === 'ended' ? word.code : undefined,
+          word.code === 'refused' || word.code === 'final' || word.code === 'ended' ? word.code : undefined,
         )
     },
     stop(reason) {

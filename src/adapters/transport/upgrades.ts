@@ -13,6 +13,8 @@ import { subprotocol } from './websocket'
 export interface UpgradeTaker {
   /** Only requests for this path; undefined for what is for no other path. */
   readonly path: string | undefined
+  /** True if it takes the paths below `path` as well. */
+  readonly isPrefix: boolean
   readonly take: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
 }
 
@@ -59,17 +61,23 @@ function endUnanswered(socket: Socket): void {
   socket.once('close', () => clearTimeout(timer))
 }
 
-/** The taker of a path comes first. One without a path gets the rest; when others listen, too, only what names our subprotocol. */
+/** The taker of a path comes first, then that of the longest prefix. One without a path gets the rest; when others listen, too, only what names our subprotocol. */
 function takerOf(
   takers: readonly UpgradeTaker[],
   { url = '/', headers }: IncomingMessage,
   isShared: boolean,
 ): UpgradeTaker | undefined {
-  const path = url.split('?', 1)[0]
+  const path = url.split('?', 1)[0] as string
   const names = headers['sec-websocket-protocol']?.split(',') ?? []
   const mayTakeRest = !isShared || names.some(name => name.trim() === subprotocol)
+  const above = (): readonly UpgradeTaker[] =>
+    takers
+      .filter(taker => taker.isPrefix && path.startsWith(`${taker.path}/`))
+      .sort((a, b) => String(a.path).length - String(b.path).length)
   return (
-    takers.findLast(taker => taker.path === path) ?? takers.findLast(taker => taker.path === undefined && mayTakeRest)
+    takers.findLast(taker => taker.path === path) ??
+    above().at(-1) ??
+    takers.findLast(taker => taker.path === undefined && mayTakeRest)
   )
 }
 

@@ -1,7 +1,7 @@
 /**
  * Connects to a WebSocket server, in browsers and on Node from version 22 on; on Node 20 pass the `WebSocket` of the package ws.
  *
- * Lost connections are made again, with growing, jittered waits. Encryption is the `wss:` of the address; what the server
+ * Lost connections are made again, with growing, jittered waits, unless the server says that retrying is useless. Encryption is the `wss:` of the address; what the server
  * learns of the client is its request and its hello. Left out: the server, see `websocket-server.ts`.
  */
 import { InvariantError, show } from '../../core/base/error'
@@ -52,6 +52,12 @@ export interface WebSocketOptions extends Backoff {
 
 const connectMsDefault = 10_000
 
+/** A client as a transport. */
+export interface WebSocketTransport extends Transport {
+  /** Connects now if there is no connection, also after a final refusal. Call it when the user has signed in again. */
+  readonly reconnect: () => void
+}
+
 /** The subprotocol that both sides name, so that a server for other things does not answer by accident. */
 export const subprotocol = 'meldkit.1'
 
@@ -71,20 +77,28 @@ export const subprotocol = 'meldkit.1'
  * webSocket('ws://127.0.0.1:8080', { WebSocket }).label // => 'websocket ws://127.0.0.1:8080'
  * ```
  */
-export function webSocket(url: string, options: WebSocketOptions = {}): Transport {
+export function webSocket(url: string, options: WebSocketOptions = {}): WebSocketTransport {
   const Socket = options.WebSocket ?? (globalThis as { WebSocket?: WebSocketOptions['WebSocket'] }).WebSocket
   if (Socket === undefined)
     throw new InvariantError(
       'argument',
       'webSocket needs a global WebSocket, or options.WebSocket: on Node 20 install ws and pass its WebSocket.',
     )
+  const running = new Set<Attempts>()
   return {
     label: `websocket ${publicAddress(url)}`,
+    reconnect() {
+      for (const attempts of running) attempts.now()
+    },
     async start(host) {
       const attempts = keepConnected(host, url, Socket, options)
       // An address that is asked for may take its time.
       if (options.url === undefined) await attempts.first
-      return async () => attempts.stop()
+      running.add(attempts)
+      return async () => {
+        running.delete(attempts)
+        attempts.stop()
+      }
     },
   }
 }
@@ -92,6 +106,8 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Transpor
 interface Attempts {
   /** Rejects when the address that was given is none. */
   readonly first: Promise<void>
+  /** Ends the wait between two attempts. */
+  readonly now: () => void
   readonly stop: () => void
 }
 
@@ -103,14 +119,16 @@ function keepConnected(
 ): Attempts {
   let isStopped = false
   let isFirst = true
+  let isFinal = false
   let failures = 0
   let timer: ReturnType<typeof setTimeout> | undefined
   /** Runs between two attempts. */
   let pause: ReturnType<typeof setTimeout> | undefined
   let socket: FollowedSocket | undefined
 
-  function again(lastedMs: number): void {
-    if (isStopped) return
+  function again(lastedMs: number, code?: CloseCode): void {
+    isFinal = code === 'final'
+    if (isStopped || isFinal) return
     failures = lastedMs >= (options.stableMs ?? stableMsDefault) ? 1 : failures + 1
     pause = setTimeout(attempt, backoffMs(failures, host.random(), options))
   }
@@ -149,7 +167,12 @@ function keepConnected(
   /** What the browser says is a reason to look, not a proof: a connection that answers stays, and attempts go on in any case. */
   function networkChanged(event: NetworkEvent): void {
     if (event !== 'visible') socket?.doubt(event)
-    if (event === 'offline' || pause === undefined) return
+    if (event !== 'offline' && !isFinal) now()
+  }
+
+  function now(): void {
+    if (pause === undefined && !isFinal) return
+    isFinal = false
     clearTimeout(pause)
     failures = 0
     void attempt()
@@ -158,6 +181,7 @@ function keepConnected(
   const unsubscribe = host.subscribeNetwork?.(networkChanged)
   return {
     first: attempt(),
+    now,
     stop() {
       isStopped = true
       unsubscribe?.()
@@ -181,7 +205,7 @@ function followSocket(
   label: string,
   host: TransportHost,
   options: WebSocketOptions,
-  ended: (lastedMs: number) => void,
+  ended: (lastedMs: number, code: CloseCode | undefined) => void,
 ): FollowedSocket {
   let handlers: ConnectionHandlers | undefined
   let openedAt: number | undefined
@@ -197,7 +221,7 @@ function followSocket(
     // A server that does not answer the closing would hold the process for half a minute.
     if (socket.terminate !== undefined) later(() => socket.terminate?.(), 1000)
     handlers?.closed(reason, codeOf(number))
-    ended(openedAt === undefined ? 0 : performance.now() - openedAt)
+    ended(openedAt === undefined ? 0 : performance.now() - openedAt, codeOf(number))
   }
 
   socket.onopen = () => {
@@ -251,12 +275,12 @@ function closeSocket(socket: WebSocketLike, code: number, reason: string): void 
   }
 }
 
-/** What stands for our codes in a WebSocket, whose numbers from 4000 on are free. Earlier releases send 1000 for both. */
-export const closeNumbers: { readonly [code in CloseCode]: number } = { ended: 4000, refused: 4001 }
+/** What stands for our codes in a WebSocket, whose numbers from 4000 on are free. Earlier releases send 1000 for all. */
+export const closeNumbers: { readonly [code in CloseCode]: number } = { ended: 4000, refused: 4001, final: 4002 }
 
 /** The code that a number stands for, if it does. */
 export const codeOf = (number: number): CloseCode | undefined =>
-  number === closeNumbers.refused ? 'refused' : number === closeNumbers.ended ? 'ended' : undefined
+  (Object.keys(closeNumbers) as CloseCode[]).find(code => closeNumbers[code] === number)
 
 /** At most 123 bytes fit beside the code. Plain letters are kept, others become `?`, so that units are bytes. */
 export function closeReason(reason: string): string {

@@ -20,6 +20,7 @@ export type InvariantCode =
   | 'operation-id'
   | 'permission'
   | 'replica-id'
+  | 'rule'
   | 'schema'
   | 'session'
   | 'simulation'

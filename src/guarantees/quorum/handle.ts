@@ -13,6 +13,8 @@ import type { Runtime } from '../../store/runtime'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { shownType } from '../../types/contract'
 import type { RegisterEdit } from '../../types/register'
+import { type LiveHandle, type Methods, withLive } from '../live/handle'
+import { livePart } from '../live/part'
 import { operationsMaxDefault } from '../membership/operations'
 import { isPlainDatum } from '../strong/register-value'
 import type { QuorumRecipe } from './copy'
@@ -21,7 +23,7 @@ import { quorumProblem } from './level'
 import { quorumPart } from './part'
 
 /** A register that is read from some members and written to some. */
-export interface QuorumRegisterHandle<V> {
+export interface QuorumRegisterHandle<V> extends LiveHandle<V> {
   /** The last acknowledged value, or a newer one. */
   readonly read: (options?: AskOptions) => Promise<Outcome<V>>
   /** Writes a value over the newest that the members it asks have. */
@@ -29,7 +31,7 @@ export interface QuorumRegisterHandle<V> {
 }
 
 /** Any other datum that is read from some members and written to some. */
-export interface QuorumHandle<T extends AnyCrdt> {
+export interface QuorumHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
   /** All acknowledged changes are in it. */
   readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
   /** Changes it; the recipe sees what a read gives. */
@@ -54,11 +56,16 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
   },
   part: (fields, options) =>
     quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
+  livePart,
   handle: (context, field) =>
-    isPlainDatum(shownType(field.type)) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
+    withLive(
+      context,
+      field,
+      isPlainDatum(shownType(field.type)) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
+    ),
 }
 
-function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): QuorumRegisterHandle<V> {
+function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): Methods<QuorumRegisterHandle<V>> {
   return {
     read: options => ask(context, place, undefined, options) as Promise<Outcome<V>>,
     write: (value, options) =>
@@ -67,7 +74,7 @@ function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): Quo
 }
 
 /** The handle of any other quorum datum. */
-function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumField): QuorumHandle<T> {
+function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumField): Methods<QuorumHandle<T>> {
   type Shown = Promise<Outcome<Value<T>>>
   return {
     read: options => ask(context, place, undefined, options) as Shown,

@@ -77,6 +77,8 @@ export function quorumPart(
         beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
       },
     },
+    hasChanged: ({ quorum }, after, key) =>
+      (quorum && champGet(quorum.replica.copies, key)) !== champGet(after.quorum.replica.copies, key),
     bytes: ({ quorum }) => sizeOfPart(quorum.replica.copies),
   }
 }

@@ -40,7 +40,14 @@ export function proxyWorkFor(
     return 'answered'
   }
   const value = shownBy([key], () => copies.shown(held === undefined ? copy : copies.join(held, copy)))
-  const why = changeFilter({ of: 'quorum', from, writers: [from], data: [key], value })
+  const why = changeFilter({
+    of: 'quorum',
+    from,
+    writers: [from],
+    data: [key],
+    value,
+    before: () => copies.shown(held),
+  })
   if (why === undefined) return undefined
   const reason = rejectedBy(self, [key], why)
   if (isAwaited) return { kind: 'proxy', from, name, offered: { copy, reason } }

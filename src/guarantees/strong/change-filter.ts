@@ -67,7 +67,8 @@ export function filteredChange(
   }
   // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.
   const names = data.length > 0 ? data : namesIn(key, found)
-  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {} })
+  const before = () => found ?? {}
+  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {}, before })
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 

@@ -42,6 +42,10 @@ export interface EngineStrong {
   /** Rejects with `InvariantError` `schema` if the engine holds a field as another type. */
   readonly checkTypes: (versions: OtherVersions, client: StrongEngine) => Promise<void>
   readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
+  /** Returns the key of a register in the engine. */
+  readonly nameOf: (key: string) => string
+  /** Returns how many updates of a register have ended here. */
+  readonly updates: (key: string) => number
   /** Reads a register from a copy that lags behind, where the engine has some. */
   readonly copies: CopyReader | undefined
   /** Why the engine did not answer last; undefined when it did. */
@@ -71,6 +75,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   /** Their revisions then, also where somebody is likely to have come since. */
   const left = new Map<string, string>()
   const unresolved = new Map<OperationId, Running['since']>()
+  const updates = new Map<string, number>()
   let [asked, unknowns] = [0, 0]
   let problem: string | undefined
 
@@ -167,6 +172,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     run.isOver = true
     leave()
     remember(reply, run)
+    if (change !== undefined) for (const key of keys) updates.set(key, (updates.get(key) ?? 0) + 1)
     copies?.moved()
     return reply
   }
@@ -176,6 +182,8 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     engine,
     checkTypes: (versions, client) => checkTypes({ ...parts, engine: client }, names, versions),
     ask,
+    nameOf,
+    updates: key => updates.get(key) ?? 0,
     copies: copies?.read,
     problem: () => problem,
   }

@@ -18,6 +18,8 @@ import { checkDeadline } from '../../store/waiters'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { shownType } from '../../types/contract'
 import type { Unreachable } from '../facts'
+import { type LiveHandle, type Methods, withLive } from '../live/handle'
+import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
 import type { Strong } from './declaration'
@@ -33,8 +35,8 @@ import { checkData, checkSize, datumIn, isPlainDatum } from './register-value'
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
 export type RecipeResult = Json | undefined | void
 
-/** A strong datum: it has no value here, since only a majority can say what it is. */
-export interface StrongHandle<T extends AnyCrdt> {
+/** A strong field: only a majority can say what its value is, so read it or subscribe to it. */
+export interface StrongHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
   /** What it is: all changes that were answered before the call are in it. */
   readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
   /** What a copy has that lags behind, with the guarantees of a session; for engines with copies. */
@@ -50,7 +52,7 @@ export interface StrongHandle<T extends AnyCrdt> {
 }
 
 /** A strong register: a plain value that all agree on. */
-export interface StrongRegisterHandle<V> {
+export interface StrongRegisterHandle<V> extends LiveHandle<V> {
   /** What it is: all updates that were answered before the call are in it. */
   readonly read: (options?: AskOptions) => Promise<Outcome<V>>
   /**
@@ -87,12 +89,17 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
   },
   part: (fields, { changeFilter, groups = {} }) =>
     agreedPart({ keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter }, groups),
+  livePart,
   handle: (context, field) =>
-    isPlainDatum(shownType(field.type)) ? registerHandle(context, field) : strongHandle(context, field),
+    withLive(
+      context,
+      field,
+      isPlainDatum(shownType(field.type)) ? registerHandle(context, field) : strongHandle(context, field),
+    ),
 }
 
 /** The handle of a strong register. */
-export function registerHandle<V>(context: StoreContext, place: StrongField): StrongRegisterHandle<V> {
+export function registerHandle<V>(context: StoreContext, place: StrongField): Methods<StrongRegisterHandle<V>> {
   return {
     read: options => read(context, place, options) as Promise<Outcome<V>>,
     readCopy: options => readCopy(context, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
@@ -110,7 +117,7 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): St
 }
 
 /** The handle of any other strong datum. */
-function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): StrongHandle<T> {
+function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): Methods<StrongHandle<T>> {
   const name = place.label
   return {
     read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
@@ -288,7 +295,7 @@ function ask(
   const [key] = keys
   const request: StrongRequest =
     change === undefined ? { kind: 'read', key, otherwise } : { kind: 'update', key, change, otherwise }
-  const instead =
-    strong && (() => strong.ask({ keys, ...(change && { change }), isQueued: otherwise === 'queue' }, options))
+  const asked = { keys, ...(change && { change }), isQueued: otherwise === 'queue' }
+  const instead = strong && (() => strong.ask(asked, options).finally(() => change && context.watchers.tell()))
   return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)
 }

@@ -21,6 +21,7 @@ import { deniesHidden } from './hidden-entries'
 import type { StrongMessage, StrongRequest } from './messages'
 import { emptyStrong, endStrong, proxyLost, requestStrong, strongInNewEpoch, strongTimer } from './proposer'
 import { carried, endMove, isTooEarly, settleEnded, startMove } from './reconfigure'
+import { changedData } from './round'
 import type { Ended, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
 
@@ -79,6 +80,10 @@ export function agreedPart(
       if (move !== undefined && move.epoch < context.members.epoch) endMove(context)
     },
     followUp: context => followUp(context, settings),
+    hasChanged(before, after, key) {
+      const [old, now] = [before, after].map(({ strong }) => strong?.acceptors.get(key)?.value?.value)
+      return old !== now && changedData(old, now).length > 0
+    },
     bytes({ strong }) {
       let bytes = 0
       for (const acceptor of strong.acceptors.values()) bytes += sizeOfPart(acceptor)

@@ -3,10 +3,12 @@
  */
 
 import { InvariantError, invariant, named } from '../../core/base/error'
+import { once } from '../../core/base/memo'
 import { checkValue } from '../../core/codec/check-value'
 import { frozenMap } from '../../core/codec/frozen-map'
 import type { Json } from '../../core/codec/value'
 import { valuesEqual } from '../../core/codec/value'
+import { champGet } from '../../core/collections/champ'
 import { weakerReads } from '../../development/weaker-reads'
 import type { StoreContext } from '../../store/context'
 import { checkFunction, refusePromise } from '../../store/context'
@@ -68,6 +70,16 @@ export const runtime: Runtime<Weak<WeakType>> = {
 function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField): WeakHandle<T> {
   const read = reader(context, place) as () => WeakHandle<T>['value']
   const watched = context.watchers.watch(read)
+  // Otherwise others would see it until it expires, and this store would repeat it in vain.
+  const withdrawIfDenied = once(() =>
+    context.watchers
+      .watch(() => context.rights.problemOf(place.label))
+      .subscribe(problem => {
+        if (problem !== undefined && !context.isClosed) say(undefined)
+      }),
+  )
+  const say = (content: Json | undefined): void =>
+    context.take<WeakRequest>({ kind: 'say', datum: place.name, content })
   return {
     get value() {
       weakerReads.read?.(place.label, 'weak')
@@ -81,12 +93,26 @@ function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField)
         () => place.label,
         () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown, place.type.lens?.values?.back),
       )
-      if (last !== undefined) context.take<WeakRequest>({ kind: 'say', datum: place.name, content: last.content })
+      if (last?.content !== undefined) preview(context, place, last.content)
+      if (last !== undefined) say(last.content)
+      withdrawIfDenied()
       context.watchers.tellSync()
       return applied
     },
     subscribe: watched.subscribe,
   }
+}
+
+/** Throws if a rule forbids what this store wants to show. */
+function preview(context: StoreContext, { label, at, type }: WeakField, content: Json): void {
+  const shown = (value: Json | undefined): unknown =>
+    value === undefined || type.lens?.values === undefined ? value : type.lens.values.to(value)
+  const own = () => champGet((context.state<WithWeak>().weak.data[at] as WeakDatum).slots, context.self())?.content
+  context.preview?.check(
+    label,
+    () => shown(own()),
+    () => shown(content),
+  )
 }
 
 /** What a recipe says last; undefined when it says nothing. */

@@ -145,8 +145,8 @@ function takeIn(
   if (untilMs + expireMs <= nowMs) return
   // Readers may show it for longer than it is carried, and would take an expired copy for a goodbye.
   if (field.isCarried && untilMs <= nowMs && said.content !== undefined) return
-  const value = { [name]: said.content }
-  if (from !== nobody && changeFilter({ of: 'weak', from, writers: [writer], data: [name], value }) !== undefined) {
+  const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: said.content } } as const
+  if (from !== nobody && changeFilter({ ...change, before: () => known?.content }) !== undefined) {
     note(context, 'weak slot forbidden')
     return
   }

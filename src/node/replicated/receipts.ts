@@ -35,6 +35,15 @@ export function receiptIn(state: NodeState, operation: OperationId): ReceiptStat
   })
 }
 
+/** Returns true if a server has applied a change. A peer without a role counts if it has `authorize`. */
+export function isAccepted(state: NodeState, operation: OperationId): boolean {
+  const { dot } = fateOf(state, operation)
+  if (dot === undefined) return true
+  for (const [name, { role, seen }] of state[classOfOperation(operation)].sync.peers)
+    if ((role === 'server' || name === state.partial.rights?.peer) && hasSeen(seen, dot.id, dot.counter)) return true
+  return false
+}
+
 /** Why others do not take a change, which is here no more; undefined for all others. */
 export function rejectionOf(state: NodeState, operation: OperationId): string | undefined {
   return fateOf(state, operation).reason

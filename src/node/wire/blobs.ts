@@ -97,11 +97,16 @@ export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Arr
 }
 
 /** What is in such a record. Throws `DecodeError`. */
-export function opened<Whole>(bytes: Uint8Array, mark: number, read: (from: BlobReader) => Whole): Whole {
+export function opened<Whole>(
+  bytes: Uint8Array,
+  mark: number,
+  read: (from: BlobReader) => Whole,
+  limits: Limits = {},
+): Whole {
   const sum = checksum(bytes, Math.min(sumBytes, bytes.length), bytes.length, mark)
   if (bytes.length < sumBytes || uint32At(bytes, 0) !== sum)
     throw new DecodeError('checksum', 0, `the checksum ${sum}`, bytes.length)
-  return readBlobs(bytes.subarray(sumBytes), {}, read)
+  return readBlobs(bytes.subarray(sumBytes), limits, read)
 }
 
 export function readFlag({ head }: BlobReader): boolean {

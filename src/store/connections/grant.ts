@@ -15,16 +15,30 @@ export interface Grant {
   readonly strong: true | readonly string[]
   readonly members: boolean
   readonly forward: boolean
+  readonly user?: Json
 }
+
+/** Refuses a client, and says whether retrying makes sense: `{ refuse: 'Signed out', retry: false }`. */
+export interface Refusal {
+  /** The reason. A WebSocket carries its first 123 characters, as ASCII. */
+  readonly refuse: string
+  /** If false, the client stops reconnecting. True if left out. */
+  readonly retry?: boolean
+}
+
+export const isRefusal = (answer: unknown): answer is Refusal => (answer as Refusal | undefined)?.refuse !== undefined
 
 /** Everything but to be believed who made a change: what `true` of `authorize` means. */
 export const everything: Grant = { read: true, write: true, strong: true, members: true, forward: false }
 
 /** Fills in what was left out of permissions. The lists are copied: an application may go on with its own. */
 export function grantOf(permissions: Permissions): Grant {
-  const { read = true, write, strong, members = false, forward = false } = permissions
-  return { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
+  const { read = true, write, strong, members = false, forward = false, user } = permissions
+  const grant = { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
+  return withUser(grant, user as Json)
 }
+
+const withUser = (grant: Grant, user: Json | undefined): Grant => (user === undefined ? grant : { ...grant, user })
 
 const fieldsOf = (fields: boolean | readonly string[] = false): true | readonly string[] =>
   fields === true || [...new Set(fields || [])].sort()
@@ -60,10 +74,10 @@ export function knowsShort(welcome: Uint8Array): boolean {
 export function decodeGrant(bytes: Uint8Array): Grant | undefined {
   const value = byteReader(bytes, 0, bytes.length).value()
   if (value === null) return undefined
-  const { read, write, strong, members, forward } = value as unknown as Grant
+  const { read, write, strong, members, forward, user } = value as unknown as Grant
   if (![read, write, strong].every(isFields))
     throw new DecodeError('malformed', 0, 'permissions with lists of fields', value)
-  return { read, write, strong, members: members === true, forward: forward === true }
+  return withUser({ read, write, strong, members: members === true, forward: forward === true }, user)
 }
 
 const isFields = (given: unknown): boolean =>
@@ -85,4 +99,8 @@ export interface Permissions {
   readonly members?: boolean
   /** Whether it is believed who made a change. If not, changes that it forwards count as its own, too. False if left out. */
   readonly forward?: boolean
+  /** Its user, as plain data of up to 4 KB. Rules receive it, and the peer shows it as `status().user`. */
+  readonly user?: unknown
+  /** Only a `Refusal` has it. */
+  readonly refuse?: never
 }

@@ -21,6 +21,9 @@ export interface Hello {
   readonly credentials: string
 }
 
+/** The version of the messages of `node/wire/wire.ts`. */
+export const protocol = 1
+
 /** The longest accepted hello, in bytes: the one thing that is read from strangers. */
 export const helloBytesMax = 16_384
 /** How long names may be, in UTF-16 units. */

@@ -19,7 +19,7 @@ import {
   frameWriter,
   type Received,
 } from './frame'
-import { decodeGrant, encodeGrant, encodeWelcome, type Grant, knowsShort } from './grant'
+import { decodeGrant, encodeGrant, encodeWelcome, type Grant, isRefusal, knowsShort, type Refusal } from './grant'
 import { type Beating, type Heartbeat, type HeartbeatTimers, heartbeat } from './heartbeat'
 import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import { type Inbox, inbox, type Reader } from './inbox'
@@ -31,7 +31,9 @@ import type { Stranger } from './pending-peers'
 export interface LinkContext {
   readonly self: Hello
   readonly limits: LinkLimits
-  /** Decides about a peer that said hello: what it may do, or a text that says why it is refused. */
+  /** Returns the hello for a connection. If that fails, the connection ends. */
+  readonly helloFor: (connection: Connection) => Hello | Promise<Hello>
+  /** Decides about a peer that said hello: what it may do, or why it is refused. */
   readonly admit: (connection: Connection, hello: Hello) => Admitted | Promise<Admitted>
   readonly timers: LinkClock
   /** Frames wait: `turn` is to be called. */
@@ -56,8 +58,8 @@ export interface LinkClock extends HeartbeatTimers {
   readonly nowMs: () => number
 }
 
-/** What a peer may do, undefined where nobody was asked; a text says why it is refused. */
-export type Admitted = Grant | undefined | string
+/** What a peer may do, or why it is refused; undefined where nobody was asked. */
+export type Admitted = Grant | Refusal | undefined
 
 /** How a connection ended. */
 export interface LinkEnd {
@@ -87,6 +89,8 @@ export interface Link {
   readonly isSlow: () => boolean
   /** When the peer has sent something last, or was connected, by the monotonic clock. */
   readonly heardMs: () => number
+  /** Asks the peer for a sign of life. */
+  readonly ask: () => void
   /** Takes in frames that wait, while they have at most so many bytes, but at least one; gives the bytes taken. */
   readonly turn: (bytesMax: number) => number
   readonly isWaiting: () => boolean
@@ -167,7 +171,7 @@ class PeerLink implements Link, Beating, Reader {
 
   /** A server speaks second. */
   begin(): void {
-    if (!this.isAsked) this.write('hello', encodeHello(this.context.self))
+    if (!this.isAsked) this.sendHello(() => this.resume('hello'))
   }
 
   hello(): Hello | undefined {
@@ -251,6 +255,26 @@ class PeerLink implements Link, Beating, Reader {
 
   giveUp(reason: string): void {
     this.stop(reason)
+  }
+
+  /** Credentials may take a while. Frames of the peer wait until they are sent. */
+  private sendHello(next: () => void): void {
+    this.stage = 'admitting'
+    const send = (hello: Hello): void => {
+      if (this.stage === 'closed') return
+      this.write('hello', encodeHello(hello))
+      next()
+    }
+    const hello = this.context.helloFor(this.connection)
+    if (hello instanceof Promise) hello.then(send).catch(() => this.stop('there are no credentials'))
+    else send(hello)
+  }
+
+  private resume(stage: Stage): void {
+    if (this.stage === 'closed') return
+    this.stage = stage
+    this.openIfReady()
+    if (this.frames.nextCost() > 0) this.context.waiting(this)
   }
 
   private write(kind: FrameKind, body?: Uint8Array): void {
@@ -365,18 +389,19 @@ class PeerLink implements Link, Beating, Reader {
 
   private decided(answer: Admitted): void {
     if (this.stage !== 'admitting') return
-    if (typeof answer === 'string') {
-      this.stop(answer, 'refused')
+    if (isRefusal(answer)) {
+      this.stop(answer.refuse, answer.retry === false ? 'final' : 'refused')
       return
     }
     this.grant = answer
-    this.stage = 'welcome'
-    this.forgetStranger()
-    if (this.isAsked) this.write('hello', encodeHello(this.context.self))
     this.told = answer
-    this.write('welcome', encodeWelcome(answer))
-    this.openIfReady()
-    if (this.frames.nextCost() > 0) this.context.waiting(this)
+    const welcome = (): void => {
+      this.forgetStranger()
+      this.write('welcome', encodeWelcome(answer))
+      this.resume('welcome')
+    }
+    if (this.isAsked) this.sendHello(welcome)
+    else welcome()
   }
 
   private openIfReady(): void {

@@ -10,8 +10,8 @@ import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../few'
 import { systemClock } from '../platform'
 import { repeating } from '../timers'
-import type { Permissions } from './grant'
-import { everything, type Grant, grantOf } from './grant'
+import type { Permissions, Refusal } from './grant'
+import { everything, type Grant, grantOf, isRefusal } from './grant'
 import type { Hello } from './hello'
 import { type Admitted, type Link, type LinkClock, type LinkContext, type LinkEnd, link } from './link'
 import { type LinksLimits, linkLimits } from './link-limits'
@@ -61,12 +61,14 @@ export interface LinksOptions {
   readonly events: LinkEvents
   readonly limits?: Partial<LinksLimits>
   readonly timers: LinkTimers
+  /** Returns the credentials for a connection, in place of those of `self`. @internal */
+  readonly credentials?: (connection: Connection) => string | Promise<string>
   /** @internal */
   readonly codec?: LinkContext['codec']
 }
 
-/** What `authorize` answers: `true` allows everything, `false` or a text that says why not refuses the peer. */
-export type Admission = boolean | string | Permissions
+/** What `authorize` answers: `true` allows everything, `false`, a reason or a `Refusal` refuses the peer. */
+export type Admission = boolean | string | Permissions | Refusal
 
 /** The clock of the shell. */
 export interface LinkTimers extends Later, Partial<Pick<LinkClock, 'every' | 'nowMs'>> {
@@ -84,7 +86,9 @@ export interface Links {
   /** Returns how many bytes wait to be sent to the peer; 0 when it is not connected. */
   readonly bufferedBytes: (peer: string) => number
   /** The connection that one speaks to a peer over; undefined when it is not connected. @internal */
-  readonly to: (peer: string) => Pick<Link, 'codec' | 'send' | 'waitingBytes' | 'isSlow' | 'heardMs'> | undefined
+  readonly to: (
+    peer: string,
+  ) => Pick<Link, 'codec' | 'send' | 'waitingBytes' | 'isSlow' | 'heardMs' | 'ask'> | undefined
   readonly peers: () => readonly LinkedPeer[]
   /** Closes all connections to a peer that sent what cannot be taken in. */
   readonly disconnect: (peer: string, reason: string) => void
@@ -122,6 +126,7 @@ class NodeLinks implements Links, LinkContext {
   readonly timers: LinkClock
   readonly codec: LinkContext['codec']
   private readonly authorize: LinksOptions['authorize']
+  private readonly credentials: LinksOptions['credentials']
   private readonly events: LinkEvents
   private readonly inputs: InputScheduler
   private readonly all = new FewSet<Link>()
@@ -132,13 +137,14 @@ class NodeLinks implements Links, LinkContext {
   /** Whether what is being closed was refused after it had opened. */
   private isRefusing = false
 
-  constructor({ self, authorize, events, limits, timers, codec }: LinksOptions) {
+  constructor({ self, authorize, credentials, events, limits, timers, codec }: LinksOptions) {
     const { after, nowMs = systemClock.monotonicMs, every = (ms, run) => repeating(timers, ms, run) } = timers
     this.self = self
     this.limits = limits === undefined ? linkLimits : { ...linkLimits, ...limits }
     this.timers = { after, nowMs, every }
     this.codec = codec ?? (isShort => connectionCodec(isShort, lastShort(), () => undefined))
     this.authorize = authorize
+    this.credentials = credentials
     this.events = events
     this.inputs = inputScheduler(this.limits.turnBytesMax, timers.soon)
     this.strangers = strangers(this.limits.handshakesMax)
@@ -206,20 +212,30 @@ class NodeLinks implements Links, LinkContext {
     this.inputs.waiting(link)
   }
 
+  helloFor(connection: Connection): Hello | Promise<Hello> {
+    const { self } = this
+    const hello = (credentials: string): Hello => ({ ...self, store: connection.storeName ?? self.store, credentials })
+    const credentials = this.credentials?.(connection) ?? self.credentials
+    return typeof credentials === 'string' ? hello(credentials) : credentials.then(hello)
+  }
+
   admit(connection: Connection, hello: Hello): Admitted | Promise<Admitted> {
     const { self, authorize } = this
-    if (hello.store !== self.store) return `this is the store ${self.store}, not ${hello.store}`
+    const { storeName = self.store } = connection
+    if (hello.store !== storeName) return { refuse: `this is the store ${storeName}, not ${hello.store}` }
     if (hello.name === self.name)
-      return hello.life === self.life ? 'this is the node itself' : `another node is called ${self.name}, too`
+      return {
+        refuse: hello.life === self.life ? 'this is the node itself' : `another node is called ${self.name}, too`,
+      }
     // Of the hello only this: its credentials must not stay in memory until there is an answer.
     const { name, life } = hello
     // Only who is let in learns who is connected.
     const judged = (answer: Admission | undefined): Admitted => {
       const admitted = authorize && admittedOf(answer)
-      if (typeof admitted === 'string') return admitted
-      return (
-        this.laterLife({ name, life }) ?? (connection.isIncoming !== false && this.isFull() ? this.full() : admitted)
-      )
+      if (isRefusal(admitted)) return admitted
+      const isFull = connection.isIncoming !== false && this.isFull()
+      const refuse = this.laterLife({ name, life }) ?? (isFull ? this.full() : undefined)
+      return refuse === undefined ? admitted : { refuse }
     }
     const answer = authorize?.(connection, hello)
     return isPromise(answer) ? Promise.resolve(answer).then(judged) : judged(answer)
@@ -324,8 +340,8 @@ const isPromise = (answer: Admission | Promise<Admission> | undefined): answer i
 
 function admittedOf(answer: Admission | undefined): Admitted {
   if (answer === true) return everything
-  if (typeof answer === 'object' && answer !== null) return grantOf(answer)
-  return typeof answer === 'string' && answer !== '' ? answer : 'not authorized'
+  if (typeof answer === 'object' && answer !== null) return isRefusal(answer) ? answer : grantOf(answer)
+  return { refuse: typeof answer === 'string' && answer !== '' ? answer : 'not authorized' }
 }
 
 /** The connections that have something to take in. */

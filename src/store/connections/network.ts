@@ -70,7 +70,7 @@ function networkEventsOf(page: PageEvents): NonNullable<TransportHost['subscribe
   if (page === noPage) return noEvents
   return listener =>
     page.subscribe(event => {
-      if (event !== 'hide' && event !== 'freeze' && event !== 'show') listener(event)
+      if (event === 'online' || event === 'offline' || event === 'visible') listener(event)
     })
 }
 

@@ -6,11 +6,11 @@
  */
 
 import { escapeControls } from '../../core/base/escape'
-import type { NodeEffect } from '../../node/node-event'
 import type { Connection } from '../adapter'
 import { FewMap, FewSet } from '../few'
 import type { StoreOptions } from '../options'
 import type { Clock } from '../platform'
+import type { Rejection } from '../rule-check'
 import type { LinkEnd } from './link'
 
 /** Follows the connections of one store. */
@@ -25,6 +25,8 @@ export interface Refusals {
   readonly now: () => Readonly<Record<string, string>>
   /** Why this store reaches nobody; undefined if a connection is open that is not refused, or none was refused. */
   readonly problem: () => string | undefined
+  /** True if that is so, and each of its servers has said that retrying is useless. */
+  readonly isFinal: () => boolean
 }
 
 /** What a refusal is told to. */
@@ -58,6 +60,7 @@ export function refusals(host: RefusalsHost): Refusals {
 interface Refused {
   readonly reason: string
   readonly wasOpen: boolean
+  readonly isFinal: boolean
 }
 
 class RefusedConnections implements Refusals {
@@ -83,18 +86,19 @@ class RefusedConnections implements Refusals {
     const reason = escapeControls(given)
     this.open.get(connection)?.()
     this.open.delete(connection)
-    const isRefused = code === undefined ? !endings.test(given) : code === 'refused'
+    const isRefused = code === undefined ? !endings.test(given) : code !== 'ended'
     const isRefusal = isFault || ((isTheirs || !wasOpen) && isRefused)
     if (!isRefusal) return
     // A client that gives up on a server has a log of its own.
-    if (!(isIncoming && isTheirs)) this.logOnce(label, reason)
+    const isFinal = code === 'final'
+    if (!(isIncoming && isTheirs)) this.logOnce(label, reason, isFinal)
     if (isTheirs && wasOpen) this.tell(label, reason)
     if (isIncoming) return
     this.refused ??= new FewMap()
     if (this.refused.size >= countMax && !this.refused.has(label)) return
     const before = this.refused.get(label)
-    this.refused.set(label, { reason, wasOpen })
-    if (before?.reason !== reason) this.follow(this.refused)
+    this.refused.set(label, { reason, wasOpen, isFinal })
+    if (before?.reason !== reason || before.isFinal !== isFinal) this.follow(this.refused)
   }
 
   tell(from: string, reason: string): void {
@@ -122,6 +126,10 @@ class RefusedConnections implements Refusals {
     return isReached ? undefined : [...refused.values()].at(-1)?.reason
   }
 
+  isFinal(): boolean {
+    return this.problem() !== undefined && [...(this.refused?.values() ?? [])].every(({ isFinal }) => isFinal)
+  }
+
   private follow(refused: FewMap<string, Refused>): void {
     this.known = Object.fromEntries(Array.from(refused.entries(), ([label, { reason }]) => [label, reason]))
     this.host.changed()
@@ -131,13 +139,13 @@ class RefusedConnections implements Refusals {
     if (this.refused?.delete(label) === true) this.follow(this.refused)
   }
 
-  private logOnce(label: string, reason: string): void {
+  private logOnce(label: string, reason: string, isFinal = false): void {
     this.logged ??= new FewSet()
     if (this.host.onRefused !== undefined || this.logged.has(reason) || this.logged.size >= countMax) return
     this.logged.add(reason)
     const advice = isOfNames.test(reason) ? ' Give each store a replica name of its own.' : ''
     this.host.log(
-      `Meldkit: the connection "${shown(label)}" is refused: ${sentence(shown(reason))} It is tried again.${advice}`,
+      `Meldkit: the connection "${shown(label)}" is refused: ${sentence(shown(reason))} It is ${isFinal ? 'not ' : ''}tried again.${advice}`,
     )
   }
 }
@@ -161,9 +169,9 @@ export function rejections(
   { onRejected }: Pick<StoreOptions, 'onRejected'>,
   onError: (error: unknown) => void,
   log: (text: string) => void,
-): (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void {
+): (rejection: Rejection) => void {
   const logged = new FewSet<string>()
-  return ({ peer, data, reason: given }) => {
+  return ({ by: peer, data, reason: given }) => {
     const reason = escapeControls(given)
     if (onRejected !== undefined) {
       try {

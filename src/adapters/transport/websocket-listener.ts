@@ -1,0 +1,236 @@
+/**
+ * Takes WebSocket connections on Node, with the package ws: on a port of its own, or on the HTTP server of an application.
+ *
+ * Frames larger than allowed are refused before they are in memory, and nothing is compressed: compression costs memory for
+ * each connection, and lets a short message unfold to a long one. Encryption is the server's (`https`) or a proxy's; whom to let in is
+ * `authorize`, which sees the request's headers in `connection.info`.
+ */
+import type { EventEmitter } from 'node:events'
+import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
+import { type RawData, type WebSocket, WebSocketServer } from 'ws'
+import { InvariantError } from '../../core/base/error'
+import { escapeControls } from '../../core/base/escape'
+import type { ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
+import { reportError } from '../../store/platform'
+import { gate } from './gate'
+import type { OriginCheck } from './origins'
+import { type Client, limitStranger, makeRoom } from './strangers'
+import { refuse, takeUpgrades } from './upgrades'
+import { closeNumbers, closeReason, codeOf, subprotocol } from './websocket'
+
+/** Where to listen. */
+export interface WebSocketServerOptions {
+  /** Listens on a port of its own; 0 takes any free one, see `address`. */
+  readonly port?: number
+  /** With `port`: the address to listen on. Default all of them. */
+  readonly host?: string
+  /** Takes the upgrades of an HTTP or HTTPS server that the application made, and leaves it running at the end. */
+  readonly server?: EventEmitter
+  /**
+   * Only requests for this path; others are left to other listeners of `server`, and refused where there are none. Without it, those
+   * listeners are left what does not name our subprotocol.
+   */
+  readonly path?: string
+  /** The sites whose pages can connect, such as `['https://app.example']`. If left out, pages of all sites can. */
+  readonly allowedOrigins?: readonly string[]
+  /** In place of `allowedOrigins`: {@link sameOrigin}, or a function of your own. Only `true` lets a request in. */
+  readonly isOriginAllowed?: OriginCheck
+  /** A client that is slower than this many waiting bytes is closed. Default 8 MiB. */
+  readonly bufferedBytesMax?: number
+  /** Connections at once; more are refused. Default 1024. A client that is not let in yet gives way to a new one. */
+  readonly connectionsMax?: number
+  /** With `port`: how long a client may take to send its request. Default 10 000. */
+  readonly requestMs?: number
+}
+
+/** A server as a transport. */
+export interface WebSocketServerTransport extends Transport {
+  /** Where it listens, if it listens on a port of its own and has started. */
+  readonly address: () => { readonly host: string; readonly port: number } | undefined
+}
+
+/** Lets a listener take all paths below its own. */
+export interface Subpaths {
+  /** Returns a status that refuses a request, or `trusted` to skip the check of its origin. */
+  readonly screen: (request: IncomingMessage) => number | 'trusted' | undefined
+}
+
+/** @throws InvariantError `argument` unless exactly one of `port` and `server` is given. */
+export function webSocketListener(options: WebSocketServerOptions, subpaths?: Subpaths): WebSocketServerTransport {
+  const { port, server, host = '', path, connectionsMax = 1024, requestMs = 10_000 } = options
+  if ((port === undefined) === (server === undefined))
+    throw new InvariantError(
+      'argument',
+      `${subpaths ? 'rooms' : 'webSocketServer'} needs either port or server, and not both.`,
+    )
+  const label = port === undefined ? `websocket-server ${path ?? '/'}` : `websocket-server ${host}:${port}`
+  const requests = gate(options.allowedOrigins, options.isOriginAllowed)
+  let listening: Server | undefined
+  return {
+    label,
+    address() {
+      const address = listening?.address()
+      return typeof address === 'object' && address !== null ? { host: address.address, port: address.port } : undefined
+    },
+    async start(transportHost) {
+      const { frameBytesMax, isGuarded, onError = reportError } = transportHost
+      const clients = new Set<Client>()
+      const upgrader = upgraderFor(frameBytesMax)
+      const own = port === undefined ? undefined : createServer(timesOf(requestMs), askForUpgrade)
+      const http = (own ?? server) as EventEmitter
+      const detach = takeUpgrades(http, {
+        path,
+        isPrefix: subpaths !== undefined,
+        take(request, socket, head) {
+          try {
+            const verdict = subpaths?.screen(request)
+            if (typeof verdict === 'number') refuse(socket, verdict)
+            else if (verdict === undefined && !requests.isOpen(request, onError)) refuse(socket, 403)
+            else if (!makeRoom(clients, connectionsMax)) refuse(socket, 503)
+            else
+              upgrader.handleUpgrade(request, socket, head, client =>
+                acceptClient(client, request, label, transportHost, options, clients),
+              )
+          } catch (error) {
+            // Another listener of the application has taken the same request.
+            onError(error)
+          }
+        },
+      })
+      const unwatch = isGuarded ? () => {} : requests.watch(http)
+      if (own !== undefined) await untilListening(own.listen(port, options.host))
+      listening = own
+      return async () => {
+        listening = undefined
+        unwatch()
+        detach()
+        for (const { end } of [...clients]) end('the server closes')
+        if (own !== undefined) await closed(own)
+      }
+    },
+  }
+}
+
+/** By the longest frame that may come. They know no connections, so all stores share them. */
+const upgraders = new Map<number, WebSocketServer>()
+
+function upgraderFor(frameBytesMax: number): WebSocketServer {
+  const known = upgraders.get(frameBytesMax)
+  if (known !== undefined) return known
+  const made = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    maxPayload: frameBytesMax,
+    handleProtocols: names => (names.has(subprotocol) ? subprotocol : false),
+  })
+  upgraders.set(frameBytesMax, made)
+  return made
+}
+
+/** Ends connections on which no whole request comes. */
+const timesOf = (ms: number): ServerOptions => ({
+  headersTimeout: ms,
+  requestTimeout: ms,
+  connectionsCheckingInterval: Math.ceil(ms / 4),
+})
+
+/** Whoever does not ask for a WebSocket is told that there is nothing else. */
+function askForUpgrade(_: IncomingMessage, response: ServerResponse): void {
+  response.writeHead(426, { Connection: 'close' }).end()
+}
+
+function untilListening(server: Server): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', reject)
+    server.once('listening', () => {
+      server.off('error', reject)
+      // A later error of the listening socket concerns single connections.
+      server.on('error', () => {})
+      resolve()
+    })
+  })
+}
+
+/** Connections on which nothing was asked for would keep the server from closing. */
+function closed(server: Server): Promise<void> {
+  return new Promise(resolve => {
+    server.close(() => resolve())
+    server.closeAllConnections()
+  })
+}
+
+function acceptClient(
+  socket: WebSocket,
+  request: IncomingMessage,
+  label: string,
+  host: TransportHost,
+  { bufferedBytesMax = 8 * 1024 * 1024 }: WebSocketServerOptions,
+  clients: Set<Client>,
+): void {
+  let handlers: ConnectionHandlers | undefined
+  let isOver = false
+  const { remoteAddress: address = 'unknown', remotePort } = request.socket
+  const from = `${address}:${remotePort}`
+  const isStranger = (): boolean => handlers?.isAccepted?.() === false
+  const client: Client = { address, isStranger, end }
+
+  function end(reason: string, number = closeNumbers.ended): void {
+    if (isOver) return
+    isOver = true
+    clients.delete(client)
+    socket.close(codeOf(number) && number, closeReason(reason))
+    // A peer that does not answer the closing would stay for half a minute.
+    setTimeout(() => socket.terminate(), 1000).unref()
+    handlers?.closed(reason, codeOf(number))
+  }
+
+  clients.add(client)
+  limitStranger(request.socket, isStranger, reason => {
+    end(reason)
+    socket.terminate()
+  })
+  socket.on('message', (data: RawData, isBinary: boolean) => {
+    if (isOver) return
+    // A copy: what comes from the socket keeps the whole buffer alive that it was read into.
+    if (isBinary) handlers?.frame(new Uint8Array(data as Buffer))
+    else end('expected binary messages, got text')
+  })
+  socket.on('close', (number, reason) => end(escapeControls(reason.toString()) || 'the connection was lost', number))
+  socket.on('error', error => end(error.message))
+  handlers = host.connected({
+    label: `${label} ${from}`,
+    info: { address: from, url: request.url, headers: request.headers },
+    isIncoming: true,
+    send(frame) {
+      if (isOver) return
+      if (frame.length <= shortBytes && socket.readyState === socket.OPEN) request.socket.write(binaryMessage(frame))
+      else socket.send(frame)
+      if (request.socket.writableLength > bufferedBytesMax)
+        queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
+    },
+    bufferedBytes: () => request.socket.writableLength,
+    close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
+    setReading: isReading => (isReading ? socket.resume() : socket.pause()),
+  })
+}
+
+/** Longer messages are not copied. */
+const shortBytes = 1024
+
+/**
+ * A whole WebSocket message as a server sends it (RFC 6455, section 5.2), to be written to the socket in one piece. The package ws writes its
+ * head and its body apart, which takes as long again.
+ */
+function binaryMessage(body: Uint8Array): Buffer {
+  const headBytes = body.length < 126 ? 2 : 4
+  const bytes = Buffer.allocUnsafe(headBytes + body.length)
+  bytes[0] = 0x82
+  if (headBytes === 2) bytes[1] = body.length
+  else {
+    bytes[1] = 126
+    bytes.writeUInt16BE(body.length, 2)
+  }
+  bytes.set(body, headBytes)
+  return bytes
+}

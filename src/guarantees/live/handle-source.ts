@@ -1,0 +1,94 @@
+/**
+ * Where a subscriber learns that strong or quorum data may have changed: from the members, or from an engine.
+ *
+ * Silence proves nothing, so a source that has been quiet is asked. If it does not answer, the value is stale within ten seconds.
+ */
+
+import { votersOf } from '../../node/members'
+import type { StoreContext } from '../../store/context'
+import type { Field } from '../../store/plan'
+import { repeating } from '../../store/timers'
+import type { EngineStrong } from '../strong/engine'
+import { isWatching, type LiveRequest, type WithLive } from './part'
+
+/** A source of notices. After each one, the store's watchers are told. */
+export interface Source {
+  /** Changes with each notice. */
+  readonly mark: () => string
+  /** Why changes would go unnoticed now; undefined if they would not. */
+  readonly problem: () => string | undefined
+  readonly stop: () => void
+}
+
+/** How long a source may be quiet before it is asked, and how long its answer may take. */
+export const answerMs = 4000
+const checkMs = answerMs / 2
+
+export function sourceOf(context: StoreContext, field: Field): Source {
+  const { strong } = context
+  return strong && field.datum.guarantee === 'strong'
+    ? engineSource(context, strong, field)
+    : memberSource(context, field)
+}
+
+function memberSource(context: StoreContext, { key, name: field }: Field): Source {
+  let silent: readonly string[] = []
+  context.take<LiveRequest>({ kind: 'watch', key, field })
+  const stopChecks = repeating(context.clock, checkMs, () => {
+    const node = context.currentNode()
+    const nowMs = context.clock.monotonicMs()
+    const quietFor = (ms: number): readonly string[] =>
+      votersOf(context.state().members).filter(name => nowMs - (node.heardMs(name) ?? nowMs) >= ms)
+    for (const name of quietFor(answerMs)) node.ping(name)
+    const before = silent
+    silent = quietFor(2 * answerMs)
+    if (silent.join() !== before.join()) context.watchers.tell()
+  })
+  return {
+    mark() {
+      const { life, live } = context.state<WithLive>()
+      return `${life} ${live.get(key)?.notices} ${silent.join()}`
+    },
+    problem: () =>
+      isWatching(context.state<WithLive>(), key) ? undefined : 'No server that reports changes is connected.',
+    stop() {
+      stopChecks()
+      if (!context.isClosed) context.take<LiveRequest>({ kind: 'unwatch', key, field })
+    },
+  }
+}
+
+function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, { key }: Field): Source {
+  const keys = [strong.nameOf(key)]
+  let revision: string | undefined
+  let problem: string | undefined = `The engine ${strong.engine.label} has not answered yet.`
+  let heardMs = Number.NEGATIVE_INFINITY
+  let isAsking = false
+
+  function heard(now: string | undefined, reason?: string): void {
+    ;[revision, problem, heardMs] = [now, reason, clock.monotonicMs()]
+    watchers.tell()
+  }
+
+  async function check(): Promise<void> {
+    if (isAsking || (problem === undefined && clock.monotonicMs() - heardMs < answerMs)) return
+    isAsking = true
+    const outcome = await strong.engine.read(keys, { deadlineMs: answerMs })
+    isAsking = false
+    if (outcome.kind === 'ok') heard(outcome.value[0]?.revision)
+    else heard(undefined, outcome.reason)
+  }
+
+  const watching = strong.engine.watch(keys, entry => heard(entry.revision))
+  void watching.then(check)
+  const stopChecks = repeating(clock, checkMs, () => void check())
+  return {
+    // The engine may report an update of this store later than it answers it.
+    mark: () => `${strong.updates(key)} ${revision}`,
+    problem: () => problem,
+    stop() {
+      stopChecks()
+      void watching.then(unwatch => unwatch())
+    },
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The live value of a strong or quorum field: it is read again after each sign that it may be outdated.
+ *
+ * Left out: where such signs come from (`handle-source.ts`).
+ */
+
+import { failed, type Outcome } from '../../core/base/outcome'
+import type { StoreContext } from '../../store/context'
+import type { Field } from '../../store/plan'
+import type { AskOptions } from '../../store/receipt'
+import type { Subscribe } from '../../store/watchers'
+import { answerMs, sourceOf } from './handle-source'
+
+/** What a subscriber knows about a strong or quorum field. Show `value` as up to date only if `kind` is `current`. */
+export type LiveValue<V> =
+  /** Nothing was read yet. `reason` says why the last read failed. */
+  | { readonly kind: 'pending'; readonly value?: undefined; readonly reason?: string }
+  | { readonly kind: 'current'; readonly value: V; readonly reason?: undefined }
+  /** It may have changed. Without a `reason`, a read is under way. */
+  | { readonly kind: 'stale'; readonly value: V; readonly reason?: string }
+
+/** A strong or quorum field that can be followed. */
+export interface LiveHandle<V> {
+  /** The latest value that was read for subscribers, and whether it is still current. The same reference until that changes. */
+  readonly value: LiveValue<V>
+  /** Calls `listener` with each newly agreed value, and when the last one becomes stale. Returns an unsubscribe function. */
+  readonly subscribe: Subscribe<LiveValue<V>>
+}
+
+/** A handle without its live value. */
+export type Methods<Handle> = Omit<Handle, keyof LiveHandle<unknown>>
+
+type Read<V> = (options: AskOptions) => Promise<Outcome<V>>
+
+const firstNoticeMs = 1000
+/** The pause between two reads while changes keep coming. It doubles with each failure. */
+const pauseMs = 50
+const pauseMsMax = 5000
+
+const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending' })
+
+/** Adds `value` and `subscribe` to the methods of a handle. */
+export function withLive<V>(context: StoreContext, field: Field, methods: { readonly read: Read<V> }): LiveHandle<V> {
+  let follower: Follower<V> | undefined
+  let shown: LiveValue<V> = pending
+  let count = 0
+  const value = (): LiveValue<V> => {
+    const next = follower?.value() ?? staleCopy(shown, 'Nobody subscribes to it.')
+    if (next.kind !== shown.kind || next.reason !== shown.reason || next.value !== shown.value)
+      shown = Object.freeze(next)
+    return shown
+  }
+  const watched = context.watchers.watch(value)
+  return {
+    ...methods,
+    get value() {
+      return value()
+    },
+    subscribe(listener, options) {
+      if (count++ === 0 && !context.isClosed) follower = follow(context, field, methods.read, shown)
+      let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
+      return () => {
+        unsubscribe?.()
+        if (unsubscribe !== undefined && --count === 0) {
+          follower?.stop()
+          follower = undefined
+        }
+        unsubscribe = undefined
+      }
+    },
+  }
+}
+
+function staleCopy<V>(last: LiveValue<V>, reason: string): LiveValue<V> {
+  return last.kind === 'pending' ? last : { kind: 'stale', value: last.value, reason }
+}
+
+interface Follower<V> {
+  readonly value: () => LiveValue<V>
+  readonly stop: () => void
+}
+
+/** Keeps a value up to date. `first` is shown as stale until the first read. */
+function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: LiveValue<V>): Follower<V> {
+  const { clock, watchers } = context
+  const source = sourceOf(context, field)
+  let last = first.kind === 'pending' ? undefined : { value: first.value }
+  /** The mark at which the last read began, if it has succeeded. */
+  let readAt: string | undefined
+  let failure: string | undefined
+  let [pageEvents, failures, endedMs] = [0, 0, Number.NEGATIVE_INFINITY]
+  let isReading = false
+  let cancel = (): void => {}
+  const mark = (): string => `${context.isClosed} ${pageEvents} ${source.mark()}`
+
+  function readAfter(ms: number): void {
+    cancel()
+    cancel = clock.after(Math.max(0, ms), () => void refresh(), false)
+  }
+
+  async function refresh(): Promise<void> {
+    const at = mark()
+    isReading = true
+    const outcome = await read({ deadline: answerMs }).catch((error: Error) => failed(error.message))
+    isReading = false
+    if (ends.length === 0) return
+    endedMs = clock.monotonicMs()
+    if (outcome.kind === 'ok') [last, readAt, failure, failures] = [{ value: outcome.value }, at, undefined, 0]
+    else [readAt, failure, failures] = [undefined, outcome.reason, failures + 1]
+    if (mark() !== at) readAfter(pauseMs)
+    else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))
+    watchers.tell()
+  }
+
+  function stop(): void {
+    cancel()
+    for (const end of ends.splice(0)) end()
+  }
+
+  const ends = [
+    source.stop,
+    watchers.watch(mark).subscribe(() => {
+      if (context.isClosed) stop()
+      else if (!isReading) readAfter(endedMs + pauseMs - clock.monotonicMs())
+    }),
+    context.page.subscribe(() => {
+      pageEvents++
+      watchers.tell()
+    }),
+  ]
+  // A read before the first notice would have to be repeated.
+  readAfter(source.problem() === undefined ? 0 : firstNoticeMs)
+  return {
+    stop,
+    value() {
+      if (last === undefined) return failure === undefined ? pending : { kind: 'pending', reason: failure }
+      const reason = context.isClosed ? 'The store is closed.' : (source.problem() ?? failure)
+      if (reason !== undefined) return { kind: 'stale', value: last.value, reason }
+      return readAt === mark() ? { kind: 'current', value: last.value } : { kind: 'stale', value: last.value }
+    },
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Tells subscribers that strong or quorum data may have changed. They then read it again: a member knows what it has stored, but not
+ * what is agreed on.
+ *
+ * A subscriber watches a key at all members that it reaches. A member that is watched by a client watches the other members, and passes
+ * their notices on. Every finished write is stored by a member of each read quorum, so a subscriber whose reads succeed misses none.
+ */
+
+import { ok } from '../../core/base/outcome'
+import { reply, send } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { NodeState } from '../../node/node-state'
+import type { MessageCodec, Part, StepContext } from '../../node/part'
+import { type Groups, hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
+import { readText, writeText } from '../../node/wire/blobs'
+
+const kinds = ['watch', 'unwatch', 'changed'] as const
+
+/** `changed` also answers `watch`. */
+export interface LiveMessage {
+  readonly to: 'live'
+  readonly kind: (typeof kinds)[number]
+  readonly key: string
+}
+
+/** A field of this node gets its first subscriber, or loses its last. */
+export interface LiveRequest {
+  readonly kind: 'watch' | 'unwatch'
+  readonly key: string
+  readonly field: string
+}
+
+/** What a node knows about a key that it or a peer watches. */
+export interface Watch {
+  /** The fields under this key that have subscribers here. */
+  readonly fields: readonly string[]
+  /** The peers that are sent notices. */
+  readonly peers: readonly string[]
+  /** The connected members that send notices to this node. */
+  readonly sources: readonly string[]
+  /** Counts the notices. A value that was read at a smaller count may be outdated. */
+  readonly notices: number
+}
+
+/** What the part adds to the state of a node. */
+export interface WithLive {
+  live: ReadonlyMap<string, Watch>
+}
+
+type Context = StepContext & WithLive
+
+/** Members with other schemas may watch keys that this one only stores. */
+const keysMax = 2048
+const unwatched: Watch = { fields: [], peers: [], sources: [], notices: 0 }
+
+const codec: MessageCodec<LiveMessage> = {
+  write(to, { kind, key }) {
+    to.head.uint(kinds.indexOf(kind))
+    writeText(to, key)
+  },
+  read(from) {
+    const number = from.head.uint()
+    const kind = kinds[number] ?? from.head.refuse('a kind of message', number, 'upgrade')
+    return { to: 'live', kind, key: readText(from) }
+  },
+}
+
+/** Makes the part for the keys of strong and quorum fields. */
+export function livePart(keys: readonly string[], groups: Groups): Part<WithLive, LiveMessage, LiveRequest> {
+  const mayWatch = (context: Context, from: string, key: string): boolean =>
+    !holdsHidden(groups, key, hiddenFor(context, from)) &&
+    (keys.includes(key) || (isMember(context, from) && context.live.size < keysMax))
+  return {
+    name: 'live',
+    requests: ['watch', 'unwatch'],
+    initial: { live: new Map() },
+    codec,
+    request(context, { operation, request: { kind, key, field } }) {
+      const watch = context.live.get(key) ?? unwatched
+      update(context, key, { ...watch, fields: listed(watch.fields, field, kind === 'watch') })
+      reply(context, operation, ok({ kind: 'changed', operation: undefined }))
+    },
+    message(context, from, { kind, key }) {
+      const watch = context.live.get(key) ?? unwatched
+      if (kind === 'unwatch') update(context, key, { ...watch, peers: listed(watch.peers, from, false) })
+      else if (kind === 'watch' && mayWatch(context, from, key)) {
+        update(context, key, { ...watch, peers: listed(watch.peers, from, true) })
+        tell(context, [from], 'changed', key)
+      } else if (kind === 'changed' && isMember(context, from) && hasReaders(context, watch))
+        notify(context, key, { ...watch, sources: listed(watch.sources, from, true) })
+    },
+    connected(context, { peer }) {
+      for (const [key, watch] of context.live)
+        if (isMember(context, peer) && hasReaders(context, watch)) tell(context, [peer], 'watch', key)
+    },
+    disconnected(context, peer) {
+      for (const [key, watch] of context.live) {
+        const left = { ...watch, peers: listed(watch.peers, peer, false), sources: listed(watch.sources, peer, false) }
+        // The members that are left may be too few for a read.
+        if (watch.sources.includes(peer)) notify(context, key, left)
+        else update(context, key, left)
+      }
+    },
+    membersChanged(context) {
+      for (const [key, watch] of context.live) {
+        if (hasReaders(context, watch)) tell(context, votersOf(context.members), 'watch', key)
+        notify(context, key, { ...watch, sources: [] })
+      }
+    },
+    afterEvent(context, before) {
+      for (const [key, watch] of context.live)
+        if (context.parts.some(part => part.hasChanged?.(before, context, key)))
+          notify(context, key, watch, watch.peers)
+    },
+    resume: ({ live }) =>
+      [...live].flatMap(([key, { fields }]) => fields.map(field => ({ kind: 'watch', key, field }) as const)),
+  }
+}
+
+/** Returns true if this node learns of changes of a key: it is a member, or one sends it notices. */
+export function isWatching(node: NodeState & WithLive, key: string): boolean {
+  return isMember(node, node.self) || (node.live.get(key)?.sources.length ?? 0) > 0
+}
+
+const isMember = ({ members }: Pick<NodeState, 'members'>, name: string): boolean => votersOf(members).includes(name)
+
+function listed(names: readonly string[], name: string, isIn: boolean): readonly string[] {
+  if (names.includes(name) === isIn) return names
+  return isIn ? [...names, name] : names.filter(other => other !== name)
+}
+
+function tell(context: Context, peers: readonly string[], kind: LiveMessage['kind'], key: string): void {
+  for (const peer of peers) if (peer !== context.self) send<LiveMessage>(context, peer, { to: 'live', kind, key })
+}
+
+/** Returns true if this node needs the notices of all members. A member that watches it gets these itself. */
+function hasReaders(context: Context, { fields, peers }: Watch): boolean {
+  return fields.length > 0 || peers.some(name => !isMember(context, name))
+}
+
+/** Stores a watch. This node watches the members while it has readers. */
+function update(context: Context, key: string, watch: Watch): void {
+  const isRead = hasReaders(context, watch)
+  if (isRead !== hasReaders(context, context.live.get(key) ?? unwatched))
+    tell(context, votersOf(context.members), isRead ? 'watch' : 'unwatch', key)
+  const live = new Map(context.live)
+  if (watch.fields.length + watch.peers.length === 0) live.delete(key)
+  else live.set(key, isRead ? watch : { ...watch, sources: [] })
+  context.live = live
+}
+
+/** Counts a notice and passes it on. Members get only notices about what this one has stored, or notices would circle. */
+function notify(
+  context: Context,
+  key: string,
+  watch: Watch,
+  to: readonly string[] = watch.peers.filter(name => !isMember(context, name)),
+): void {
+  update(context, key, { ...watch, notices: watch.notices + 1 })
+  tell(context, to, 'changed', key)
+}

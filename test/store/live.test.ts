@@ -1,0 +1,176 @@
+// Subscribing to strong and quorum data: newly agreed values arrive, and an outdated one is never called current.
+
+import { memoryEngine } from 'meldkit/engine/memory'
+import type { LiveHandle, LiveValue } from 'meldkit/store'
+import { describe, expect, test, vi } from 'vitest'
+import { below, random as seeded } from '../../bench/random'
+import { fakePage } from './support'
+import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
+
+function follow<V>(handle: LiveHandle<V>) {
+  const seen: LiveValue<V>[] = []
+  const stop = handle.subscribe(value => void seen.push(value))
+  return { seen, stop, current: () => seen.flatMap(({ kind, value }) => (kind === 'current' ? [value] : [])) }
+}
+
+const current = (value: unknown) => ({ kind: 'current', value })
+
+const fields = {
+  stock: (store: FullStore, value: number) => store.stock.update(() => value, { deadline: '2s' }),
+  motd: (store: FullStore, value: number) => store.motd.write(value, { deadline: '2s' }),
+}
+
+describe.each(['stock', 'motd'] as const)('%s', field => {
+  const set = (stores: Stores, store: FullStore, value: number) => stores.wait(fields[field](store, value))
+
+  test(
+    'reaches members and clients, and is silent while nothing changes',
+    withStores(async stores => {
+      const [a, b] = await stores.openMembers()
+      // Bounded fields cause messages too, so a client without a subscriber is the measure.
+      const [transferred, usual] = [vi.fn(), vi.fn()]
+      const page = await stores.open('page', { observer: { transferred } })
+      await stores.open('idle', { observer: { transferred: usual } })
+      stores.hub.cut('page', 'idle')
+      const extraDuring = async (work: () => Promise<unknown>) => {
+        for (const counter of [transferred, usual]) counter.mockClear()
+        await work()
+        return transferred.mock.calls.length - usual.mock.calls.length
+      }
+      expect(page[field].value).toEqual({ kind: 'pending' })
+      const followers = [follow(a[field]), follow(page[field])]
+      await stores.pass(2000)
+      for (const value of [1, 2]) {
+        await set(stores, b, value)
+        await stores.pass(1000)
+      }
+      for (const each of followers) expect([...new Set(each.current())]).toEqual([0, 1, 2])
+      const last = page[field].value
+      await stores.pass(2000)
+      expect(await extraDuring(() => stores.pass(60_000))).toBe(0)
+      expect(page[field].value).toBe(last)
+
+      followers[1]?.stop()
+      expect(page[field].value).toMatchObject({ kind: 'stale', value: 2 })
+      await stores.pass(100)
+      expect(await extraDuring(() => set(stores, b, 3).then(() => stores.pass(1000)))).toBe(0)
+    }),
+  )
+
+  test.each([
+    ['cut', 10],
+    ['stall', 10_100],
+  ] as const)('is stale after a %s, and is read again on reconnecting', (fault, ms) =>
+    withStores(async stores => {
+      const server = await stores.open('a', { members: ['a'] })
+      const page = await stores.open('page')
+      follow(page[field])
+      await stores.pass(2000)
+      expect(page[field].value).toEqual(current(0))
+      stores.hub[fault]('a', 'page')
+      await set(stores, server, 5)
+      await stores.pass(ms)
+      expect(page[field].value).toMatchObject({ kind: 'stale', value: 0 })
+      await stores.pass(60_000)
+      expect(page[field].value).toMatchObject({ kind: 'stale', reason: expect.any(String) })
+      stores.hub.heal('a', 'page')
+      await stores.pass(15_000)
+      expect(page[field].value).toEqual(current(5))
+    })(),
+  )
+
+  test(
+    'is read again when the page gets the focus',
+    withStores(async stores => {
+      const { page, say } = fakePage()
+      const { seen } = follow((await stores.open('a', { members: ['a'], page }))[field])
+      for (const event of ['focus', 'visible', 'online'] as const) {
+        await stores.pass(1000)
+        seen.length = 0
+        say(event)
+        await stores.pass(1000)
+        expect(seen).toEqual([{ kind: 'stale', value: 0 }, current(0)])
+      }
+    }),
+  )
+
+  test(
+    'is stale once its store is closed, and not shown to who may not read it',
+    withStores(async stores => {
+      const server = await stores.open('a', { members: ['a'], authorize: () => ({ read: ['cart'] }) })
+      const page = await stores.open('page')
+      const [own, hidden] = [follow(server[field]), follow(page[field])]
+      await set(stores, server, 5)
+      await stores.pass(3000)
+      expect(hidden.seen.at(-1)).toMatchObject({ kind: 'pending', reason: expect.stringContaining('read') })
+      await stores.wait(server.close())
+      expect(own.seen.at(-1)).toEqual({ kind: 'stale', value: 5, reason: 'The store is closed.' })
+    }),
+  )
+
+  // The law: once the network is quiet, a value that is called current is the last one that was acknowledged.
+  test.each([1, 2, 3])('is never current and outdated, whichever connections are cut (%i)', seed =>
+    withStores(async stores => {
+      const all = await stores.openMembers()
+      const pages = [await stores.open('p'), await stores.open('q')]
+      const readers = [...all, ...pages]
+      const stops = readers.map(reader => follow(reader[field]).stop)
+      const next = seeded(seed)
+      const random = (count: number) => below(next, count)
+      const names = [...members, 'p', 'q']
+      let [acknowledged, checked] = [0, 0]
+      for (let value = 1; value <= 25; value++) {
+        for (const one of members)
+          for (const other of names)
+            if (one < other && random(3) === 0) stores.hub[random(2) ? 'cut' : 'heal'](one, other)
+        await stores.pass(random(2000))
+        if ((await set(stores, all[random(3)] as FullStore, value)).kind === 'ok') acknowledged = value
+        await stores.pass(10)
+        for (const reader of readers) {
+          const live = reader[field].value
+          if (live.kind === 'current') expect(live.value).toBeGreaterThanOrEqual(acknowledged)
+        }
+        await stores.pass(500)
+        checked += readers.filter(reader => reader[field].value.kind === 'current').length
+      }
+      expect(checked).toBeGreaterThan(25)
+      for (const stop of stops) stop()
+    })(),
+  )
+})
+
+test(
+  'fields that are no registers are followed too',
+  withStores(async stores => {
+    const [a, b] = await stores.openMembers()
+    follow(a.seats)
+    follow(a.votes)
+    await stores.wait(
+      Promise.all([b.seats.change(seats => seats.add('7a')), b.votes.change(votes => votes.increment())]),
+    )
+    await stores.pass(1000)
+    expect([[...(a.seats.value.value ?? [])], a.votes.value]).toEqual([['7a'], current(1)])
+  }),
+)
+
+test(
+  'strong data in an engine is followed, and stale while the engine is away',
+  withStores(async stores => {
+    const engine = memoryEngine({ delayMs: 2 })
+    const [a, b] = [await stores.open('a', onEngine(engine)), await stores.open('b', onEngine(engine))]
+    const followed = follow(a.stock)
+    await stores.pass(2000)
+    await stores.wait(b.stock.update(() => 1))
+    await stores.pass(200)
+    await stores.wait(a.stock.update(() => 2))
+    expect(a.stock.value).not.toEqual(current(1))
+    await stores.pass(20_000)
+    expect(followed.current()).toEqual([0, 1, 2])
+    engine.stall()
+    await stores.pass(10_100)
+    expect(a.stock.value).toMatchObject({ kind: 'stale', value: 2, reason: expect.any(String) })
+    engine.heal()
+    await stores.pass(15_000)
+    expect(a.stock.value).toEqual(current(2))
+  }),
+)
