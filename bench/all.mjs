@@ -15,6 +15,7 @@ const parts = {
   store: ['store'],
   engines: ['engines'],
   load: ['load'],
+  rooms: ['rooms'],
   growth: ['growth'],
 }
 

@@ -25,6 +25,7 @@ export const entries = {
   'meldkit/planner': 'src/entries/planner.ts',
   'meldkit/quorum': 'src/entries/quorum.ts',
   'meldkit/react': 'src/react/index.ts',
+  'meldkit/rooms': 'src/rooms/index.ts',
   'meldkit/schema': 'src/entries/schema.ts',
   'meldkit/simulate': 'src/lab/simulate/index.ts',
   'meldkit/storage/abstract-level': 'src/adapters/storage/abstract-level.ts',

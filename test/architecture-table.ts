@@ -108,7 +108,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   'adapters/transport': {
     holds: 'adapters to networks',
     mayImport: [...toCodec, 'store/adapter', 'store/platform'],
-    packages: { ws: 'adapters/transport/websocket-server' },
+    packages: { ws: 'adapters/transport/websocket-listener' },
     impure: true,
   },
   'adapters/storage': {
@@ -153,6 +153,13 @@ export const folders: Readonly<Record<string, Folder>> = {
     },
     impure: true,
   },
+  rooms: {
+    holds: 'a server that opens a store for each document',
+    mayImport: [...toGuarantees, 'store', 'adapters/transport', 'edit'],
+    packages: { ws: 'rooms/forward' },
+    impure: true,
+    classes: ['registry', 'room', 'saved-storage', 'visit'],
+  },
   react: {
     holds: 'hooks',
     mayImport: ['core/base', 'core/codec/value', 'store', 'edit', 'edit/bindings'],
@@ -181,7 +188,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
-    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'store', 'telemetry'].map(name => [
+    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'store', 'telemetry'].map(name => [
       `${name}/index.ts`,
       folders[name]?.mayImport ?? [],
     ]),

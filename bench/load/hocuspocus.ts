@@ -16,7 +16,10 @@ export const serve: LoadLibrary['serve'] = async (server, names, content) => {
   for (const name of names) await hocuspocus.openDirectConnection(name)
 }
 
-export const connect: LoadLibrary['connect'] = async (url, name) => {
+export const connect: LoadLibrary['connect'] = async (url, name) => clientOf(connectDoc(url, name).document)
+
+/** A document that is connected without awareness. */
+export function connectDoc(url: string, name: string) {
   const document = new Y.Doc()
   // Without awareness a client hears nothing at rest, and would connect again every 30 s.
   const messageReconnectTimeout = 1e9
@@ -25,6 +28,7 @@ export const connect: LoadLibrary['connect'] = async (url, name) => {
     WebSocketPolyfill: WebSocket,
     messageReconnectTimeout,
   })
-  new HocuspocusProvider({ websocketProvider, name, document, awareness: null }).attach()
-  return clientOf(document)
+  const provider = new HocuspocusProvider({ websocketProvider, name, document, awareness: null })
+  provider.attach()
+  return { document, provider, websocketProvider }
 }

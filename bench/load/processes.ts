@@ -5,7 +5,7 @@ import type { clientActions } from './clients'
 import type { Content } from './peer'
 import type { registerClientActions, registerServerActions } from './register'
 import type { relayServerActions } from './relay-server'
-import type { serverActions, Usage } from './server'
+import type { serverActions, Usage, usageActions } from './server'
 
 /** What a process can be, see `side.ts`. */
 interface Roles {
@@ -38,7 +38,10 @@ export function withRoles<const All extends readonly Role[], R>(
 }
 
 /** What the server uses in the meantime. */
-export async function during(server: Server, work: () => Promise<unknown>) {
+export async function during(
+  server: Pick<Child<ReturnType<typeof usageActions>>, 'call'>,
+  work: () => Promise<unknown>,
+) {
   const before: Usage = await server.call('usage')
   await work()
   const after = await server.call('usage')

@@ -1,0 +1,123 @@
+/** `npm run bench -- rooms`: thousands of documents with one client each, beside other servers. Called by run.mjs. */
+import { parseArgs } from 'node:util'
+import { during, restMs } from '../load/processes'
+import { random } from '../random'
+import { attempt, inRounds } from '../store/attempts'
+import { type Child, startChild, withStarted } from '../store/children'
+import { chosen } from '../store/chosen'
+import { pause } from '../store/clock'
+import { figure, median } from '../store/figures'
+import type { Figures } from '../store/jobs'
+import { machineLoad } from '../store/machine-load'
+import { writeSection } from '../store/section'
+import { markdown } from '../store/tables'
+import { versionsOf } from '../versions'
+import type { clientActions, serverActions } from './actions'
+import { roomPeers } from './peer'
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    side: { type: 'string' },
+    write: { type: 'boolean', default: false },
+    scale: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '3' },
+    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+    peer: { type: 'string', multiple: true },
+  },
+})
+const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
+
+type Server = Child<ReturnType<typeof serverActions>>
+type Clients = Child<ReturnType<typeof clientActions>>
+
+async function measure(server: Server, clients: Clients, count: number): Promise<Figures> {
+  const url = `ws://127.0.0.1:${await server.call('serve')}`
+  const empty = await server.call('heapBytes')
+  const heap = async () => ((await server.call('heapBytes')) - empty) / count / 1024
+  const unload = async () => {
+    await clients.call('close')
+    if ((await server.call('untilUnloaded')) !== count) throw new Error('Not all documents were saved.')
+  }
+  const cold = await clients.call('open', url, count)
+  await pause(2 * restMs)
+  const open = await heap()
+  await pause(restMs)
+  const idle = await during(server, () => pause(30_000 * scale))
+  await unload()
+  await pause(2 * restMs)
+  const closed = await heap()
+  const reopened: number[] = []
+  for (let i = 0; i < 31; i++) {
+    reopened.push(await clients.call('open', url, 1))
+    await unload()
+  }
+  const warm = await clients.call('open', url, count)
+  return {
+    cold,
+    warm,
+    open,
+    closed,
+    cpu: (idle.cpuMs / idle.ms) * 100,
+    bytes: (idle.bytes / idle.ms / count) * 1000,
+    reopen: median(reopened),
+  }
+}
+
+const counts = ['1000', '5000', '10000']
+const offered = { of: 'rooms', jobs: counts, peers: roomPeers, kind: 'servers' }
+const { isWanted, peers } = chosen<(typeof roomPeers)[number]>(offered, positionals.slice(1), options)
+const order = random(seed)
+const started = performance.now()
+const measured: ReadonlyMap<string, Figures>[] = []
+for (const count of counts.filter(isWanted)) {
+  const run = (name: string) =>
+    withStarted(
+      ['server', 'clients'].map(role =>
+        startChild(options.side as string, [name, role], ['--expose-gc', '--max-old-space-size=6000']),
+      ),
+      (server, clients) => measure(server as never, clients as never, Math.ceil(Number(count) * scale)),
+    )
+  measured.push(await inRounds(rounds, peers, order, ({ name }) => attempt(`${count} ${name}`, () => run(name))))
+}
+
+const lines = [
+  ['all open, new documents in a new process, ms', 'cold', '1,500 / 5,000'],
+  ['all open again from their saved bytes, ms', 'warm', ''],
+  ['heap per open document, KB', 'open', '12'],
+  ['heap per closed document, KB', 'closed', ''],
+  ['idle, % of a core', 'cpu', '1'],
+  ['idle, bytes/s per client', 'bytes', ''],
+  ['close and reopen one, ms', 'reopen', '6'],
+] as const
+const table = markdown(
+  [
+    `${counts
+      .filter(isWanted)
+      .map(count => Number(count).toLocaleString('en'))
+      .join(' / ')} documents`,
+    ...peers.map(({ title }) => title),
+    'target',
+  ],
+  lines.map(([title, id, target]) => [
+    title,
+    ...peers.map(({ name }) => measured.map(all => figure(all.get(name)?.[id])).join(' / ')),
+    target,
+  ]),
+)
+console.log(table)
+if (options.write) {
+  const versions = [...versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])].map(each => each.join(' '))
+  const text = `## Rooms
+
+${machineLoad()}
+
+\`npm run bench -- rooms\`, about ${Math.ceil((performance.now() - started) / 60_000)} minutes; \`--seed ${seed}\` for the order of this run. Versions: ${versions.join(', ')}. Medians of ${rounds} runs.
+
+Each document has one client and one map entry. The server loads it on demand, saves it into a map in its own memory, and unloads it after its client.
+All clients are one other process, and connect 50 at a time over loopback. A document counts as open when its client has the entry.
+The heap is the server's, with connections and saved bytes. Idle time is 30 s. Reopening is the median of 31 times, from a new client to its content.
+
+${table}`
+  writeSection('rooms', text, scale)
+}

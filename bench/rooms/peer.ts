@@ -1,0 +1,34 @@
+/** What each server does in this benchmark: it loads a document when a client asks for it, and saves and unloads it after the last. */
+import type { Server } from 'node:http'
+
+export interface RoomClient {
+  /** The number of entries in its map. */
+  readonly size: () => number
+  readonly close: () => unknown
+}
+
+export interface RoomLibrary {
+  /**
+   * Serves documents at `/<name>`. A new one gets one entry in its map. `saved` stands for a database.
+   * Resolves to a function that counts the documents in memory.
+   */
+  readonly serve: (server: Server, saved: Map<string, Uint8Array>) => Promise<() => number>
+  /** Resolves when the client exists; it may still be connecting. */
+  readonly connect: (url: string, name: string) => Promise<RoomClient>
+}
+
+export const roomPeers = [
+  { name: 'meldkit', title: 'Meldkit', packages: [], load: (): Promise<RoomLibrary> => import('./meldkit') },
+  {
+    name: 'y-websocket',
+    title: 'y-websocket',
+    packages: ['yjs', 'y-websocket', '@y/websocket-server'],
+    load: (): Promise<RoomLibrary> => import('./y-websocket'),
+  },
+  {
+    name: 'hocuspocus',
+    title: 'Hocuspocus',
+    packages: ['@hocuspocus/server', '@hocuspocus/provider'],
+    load: (): Promise<RoomLibrary> => import('./hocuspocus'),
+  },
+] as const

@@ -1,0 +1,56 @@
+/**
+ * Asks the application about a client, and checks its answer.
+ */
+
+import { invariant, show } from '../core/base/error'
+import { isPlainObject, valuesEqual } from '../core/codec/value'
+import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
+import { features } from '../store/features'
+import type { Plan } from '../store/plan'
+import type { RoomPermissions, RoomRequest, RoomsOptions } from './options'
+
+/** What a client may do, and until when. */
+export interface Ticket {
+  readonly permissions: Permissions
+  /** Milliseconds since 1970; undefined if it does not expire. */
+  readonly untilMs?: number | undefined
+}
+
+/** The members of a room never change, so no client has that permission. */
+const fullAccess: Ticket = { permissions: { write: true, strong: true } }
+
+/** Earlier times are seconds by mistake, such as `exp` of a token. */
+const year2001 = 1e12
+
+/** Rejects with what `authorize` throws, and with an `InvariantError` for an answer that makes no sense. */
+export async function admit(
+  authorize: RoomsOptions['authorize'],
+  request: RoomRequest,
+  plan: Plan,
+): Promise<Ticket | Refusal> {
+  const answer = authorize === undefined || (await authorize(request))
+  if (answer === true) return fullAccess
+  if (answer === false || typeof answer === 'string') return { refuse: answer || 'not authorized' }
+  const { checkedGrant, checkedRefusal } = features.rules.get()
+  if (isRefusal(answer)) return checkedRefusal(answer)
+  // Throws for everything but a plain object.
+  if (typeof answer !== 'object' || answer === null || !isPlainObject(answer))
+    checkedGrant(answer, 'authorize returned', plan)
+  const { until, ...permissions }: RoomPermissions = answer
+  const { user, members } = checkedGrant(permissions, 'authorize returned', plan)
+  invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Leave members out.')
+  const untilMs = until instanceof Date ? until.getTime() : until
+  invariant(untilMs === undefined || (typeof untilMs === 'number' && untilMs >= year2001), 'argument', () => {
+    return `Permissions: until must be a date or milliseconds since 1970, got ${show(until)}. Multiply seconds by 1000.`
+  })
+  return { permissions: user === undefined ? permissions : { ...permissions, user }, untilMs }
+}
+
+/** Returns true if a user equals a pattern, or has all its properties. */
+export function matchesUser(user: unknown, pattern: unknown): boolean {
+  if (!isRecord(pattern) || !isRecord(user)) return valuesEqual(user, pattern)
+  return Object.keys(pattern).every(key => matchesUser(user[key], pattern[key]))
+}
+
+const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && isPlainObject(value)

@@ -1,0 +1,18 @@
+/**
+ * A server for many documents on Node: one store for each room, opened on demand.
+ *
+ * @packageDocumentation
+ */
+
+export type { TextDifference, VersionDifference } from './compare'
+export type {
+  ClientFilter,
+  RoomAdmission,
+  RoomChange,
+  RoomEvent,
+  RoomPermissions,
+  RoomRequest,
+  RoomsOptions,
+} from './options'
+export { type RoomServer, rooms } from './rooms'
+export type { RoomVersion, RoomVersions } from './versions'

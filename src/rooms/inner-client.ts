@@ -1,0 +1,107 @@
+/**
+ * What `open(room)` returns in a cluster: a store that is a trusted client of the room, wherever that is and moves to.
+ */
+
+import { operationId } from '../core/base/operation-id'
+import { highestOf } from '../core/clock/causal-context'
+import { classes } from '../node/node-message'
+import {
+  type CloseCode,
+  type Connection,
+  type ConnectionHandlers,
+  StorageError,
+  type Transport,
+} from '../store/adapter'
+import { type Opened, openWithParts } from '../store/open'
+import { afterTurn } from '../store/platform'
+import type { Store } from '../store/store'
+import type { Ticket } from './admission'
+import { type RoomKind, sharedStore } from './room'
+import { type Lobby, visit } from './visit'
+
+/** `forward` exempts its changes from the rules. */
+const trusted: Ticket = { permissions: { write: true, strong: true, forward: true } }
+const retryMs = 200
+/** How long opening may take, and saving at the end. */
+const deadline = 15_000
+
+/** Resolves once the store has the room's content. Its `close` waits until its changes are in the engine. */
+export async function openInnerClient<S>(lobby: Lobby, kind: RoomKind, room: string): Promise<Store<S>> {
+  // Errors of the engine are thrown here, not only reported.
+  const held = await lobby.registry.hold(room)
+  const { replica: _, members: __, rules: ___, ...options } = kind.options
+  const opened = await openWithParts(kind.schema, {
+    ...options,
+    peers: [innerTransport(lobby, room)],
+    onError: error => kind.onError(error, room),
+    onRefused() {},
+  }).finally(() => held.release())
+  const synced = await opened.store.synced({ deadline })
+  if (synced.kind !== 'ok') {
+    await opened.store.close()
+    throw new StorageError('failed', `rooms: the room ${room} cannot be opened. ${synced.reason}`)
+  }
+  let closing: Promise<void> | undefined
+  const close = async (): Promise<void> => {
+    if (!(await isSaved(opened)))
+      kind.onError(
+        new StorageError('failed', `rooms: a store of ${room} was closed before its changes were saved.`),
+        room,
+      )
+    await opened.store.close()
+  }
+  return sharedStore(opened, () => (closing ??= close()))
+}
+
+async function isSaved({ store, context }: Opened): Promise<boolean> {
+  const outcomes = classes.flatMap(of => {
+    const { id, seen } = context.state()[of].sync.replica
+    const last = highestOf(seen, id)
+    return last === 0 ? [] : store.receipt(operationId(id, last)).reached('majority', { deadline })
+  })
+  return (await Promise.all(outcomes)).every(({ kind }) => kind === 'ok')
+}
+
+/** Keeps one connection to the lobby of this process. */
+function innerTransport(lobby: Lobby, room: string): Transport {
+  return {
+    label: `room ${room}`,
+    async start(host) {
+      let cancelRetry = (): void => {}
+      let isStopped = false
+      const connect = (): void =>
+        connectionPair(
+          `room ${room}`,
+          connection => host.connected(connection),
+          connection => visit(lobby, connection, room, trusted),
+          () => {
+            if (!isStopped) cancelRetry = lobby.clock.after(retryMs, connect, false)
+          },
+        )
+      connect()
+      return async () => {
+        isStopped = true
+        cancelRetry()
+      }
+    },
+  }
+}
+
+type Accept = (connection: Connection) => ConnectionHandlers
+
+/** Connects a client and a server in this process. */
+function connectionPair(label: string, client: Accept, server: Accept, ended: () => void): void {
+  const handlers: ConnectionHandlers[] = []
+  let isOver = false
+  const close = (reason: string, code: CloseCode = 'ended'): void =>
+    afterTurn(() => {
+      if (isOver) return
+      isOver = true
+      for (const each of handlers) each.closed(reason, code)
+      ended()
+    })
+  for (const [side, accept] of [server, client].entries()) {
+    const send = (frame: Uint8Array): void => afterTurn(() => void (isOver || handlers[1 - side]?.frame(frame)))
+    handlers.push(accept({ label, info: {}, isIncoming: side === 0, send, bufferedBytes: () => 0, close }))
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The records of a storage as bytes.
+ *
+ * Format: a checksum (4 bytes); then, as in `node/wire/blobs.ts`, the count, and for each record its key, whether it has a value, and the
+ * value. What `save` receives starts with `MR` and the version 1 before that.
+ */
+
+import { DecodeError } from '../core/codec/decode-error'
+import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../node/wire/blobs'
+import type { RecordChange } from '../store/adapter'
+
+/** The records of a room, by key. */
+export type Records = Map<string, Uint8Array>
+
+/** A room may be larger than a message. */
+export const unlimited = { sizeMax: Number.MAX_SAFE_INTEGER }
+
+export function writeChanges(to: BlobWriter, changes: readonly RecordChange[]): void {
+  to.head.uint(changes.length)
+  for (const { key, value } of changes) {
+    writeText(to, key)
+    to.head.uint(value === undefined ? 0 : 1)
+    if (value !== undefined) to.blob(value)
+  }
+}
+
+export function readChanges(from: BlobReader): readonly RecordChange[] {
+  const changes: RecordChange[] = []
+  for (let left = from.head.uint(); left > 0; left--)
+    changes.push({ key: readText(from), value: readFlag(from) ? new Uint8Array(from.blob()) : undefined })
+  return changes
+}
+
+export const changesOf = (records: Records): readonly RecordChange[] =>
+  Array.from(records, ([key, value]) => ({ key, value }))
+
+/** Returns `records` with the changes applied. */
+export function applyChanges(records: Records, changes: readonly RecordChange[]): Records {
+  for (const { key, value } of changes) {
+    if (value === undefined) records.delete(key)
+    else records.set(key, value)
+  }
+  return records
+}
+
+const header = [0x4d, 0x52, 1]
+const mark = 0x4d52
+
+export function encodeRoom(records: Records): Uint8Array {
+  const body = checked(mark, to => writeChanges(to, changesOf(records)))
+  const bytes = new Uint8Array(header.length + body.length)
+  bytes.set(header)
+  bytes.set(body, header.length)
+  return bytes
+}
+
+/** @throws DecodeError for anything that `encodeRoom` has not written. */
+export function decodeRoom(bytes: Uint8Array): Records {
+  if (bytes[0] !== header[0] || bytes[1] !== header[1])
+    throw new DecodeError(
+      'malformed',
+      0,
+      'the bytes that save received, or an export of a store',
+      `${bytes.length} other bytes`,
+    )
+  if (bytes[2] !== header[2]) throw new DecodeError('version', 2, `version ${header[2]} of a saved room`, bytes[2])
+  return applyChanges(new Map(), opened(bytes.subarray(header.length), mark, readChanges, unlimited))
+}
+
+/** Returns true for the bytes of `store.export()`. */
+export const isExport = (bytes: Uint8Array): boolean => bytes[0] === 0x4d && bytes[1] === 0x58

@@ -1,0 +1,179 @@
+/**
+ * Named versions of a room. Each is a compressed export, kept in a second room that is opened only for them.
+ */
+
+import { randomUUID } from 'node:crypto'
+import { promisify } from 'node:util'
+import { deflateRaw, inflateRaw } from 'node:zlib'
+import { invariant, named, show } from '../core/base/error'
+import { classScope } from '../edit/field'
+import { eventual } from '../guarantees/eventual/declaration'
+import type { Schema } from '../guarantees/schema'
+import { classes, type DataClass } from '../node/node-message'
+import { reconcileIn } from '../replica/reconcile'
+import type { StoreContext } from '../store/context'
+import { openWithParts } from '../store/open'
+import type { StoreOptions } from '../store/options'
+import { type LocalField, type Plan, shownFields } from '../store/plan'
+import type { Clock } from '../store/platform'
+import type { LocalNames, Store, StoreValue } from '../store/store'
+import { lwwMap } from '../types/lww-map'
+import { partScope } from '../types/product'
+import { compareValues, type VersionDifference } from './compare'
+import { versionsSuffix } from './options'
+import { contextOf } from './room'
+
+/** A saved version of a room. */
+export interface RoomVersion {
+  readonly id: string
+  readonly name: string
+  /** Milliseconds since 1970. */
+  readonly savedAt: number
+  /** The bytes that it takes. */
+  readonly size: number
+}
+
+/** The versions of one room. They hold its eventual and causal fields. An unknown id rejects with an `InvariantError`. */
+export interface RoomVersions<S> {
+  /** Saves the room as it is now: `await versions.save('Before the review')`. */
+  readonly save: (name: string) => Promise<RoomVersion>
+  /** Resolves to all versions, the oldest first. */
+  readonly list: () => Promise<readonly RoomVersion[]>
+  /** Resolves to the values of a version, by field. */
+  readonly at: (id: string) => Promise<StoreValue<S>>
+  /** Resolves to what has changed from one version to another, or to the current room. */
+  readonly compare: (from: string, to?: string) => Promise<readonly VersionDifference[]>
+  /** Sets all fields, or the named ones, to their values in a version. Clients receive it as an ordinary change. */
+  readonly restore: (id: string, fields?: readonly LocalNames<S>[]) => Promise<void>
+  readonly remove: (id: string) => Promise<void>
+}
+
+type Saved = { readonly name: string; readonly savedAt: number; readonly number: number; readonly bytes: Uint8Array }
+
+/** The schema of the room that holds the versions of another. */
+export const versionsSchema = () => ({ saved: eventual(lwwMap<Saved>()) })
+type Shelf = Store<ReturnType<typeof versionsSchema>>
+
+/** What versions need of their server. */
+export interface VersionsHost {
+  readonly schema: Schema
+  readonly plan: Plan
+  readonly options: Pick<StoreOptions, 'limits'>
+  readonly clock: Clock
+  readonly open: <S>(room: string) => Promise<Store<S>>
+}
+
+export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<S> {
+  async function using<Schema, R>(name: string, work: (store: Store<Schema>) => R | Promise<R>): Promise<R> {
+    const store = await host.open<Schema>(name)
+    try {
+      return await work(store)
+    } finally {
+      await store.close()
+    }
+  }
+  const inRoom = <R>(work: (store: Store<S>) => R): Promise<R> => using(room, work)
+  const onShelf = <R>(work: (shelf: Shelf) => R | Promise<R>): Promise<R> => using(room + versionsSuffix, work)
+
+  function find({ saved }: Shelf, id: string): Saved {
+    const found = typeof id === 'string' ? saved.value.get(id) : undefined
+    invariant(
+      found !== undefined,
+      'argument',
+      () => `Versions: the room ${room} has no version ${show(id)}. list() has the ids.`,
+    )
+    return found
+  }
+
+  /** A store reads the export, so that migrations apply as they do to the room. */
+  async function at(id: string): Promise<StoreValue<S>> {
+    const bytes = await promisify(inflateRaw)(await onShelf(shelf => find(shelf, id).bytes))
+    const { store } = await openWithParts(host.schema, host.options.limits ? { limits: host.options.limits } : {})
+    try {
+      store.import(new Uint8Array(bytes))
+      return store.value as StoreValue<S>
+    } finally {
+      await store.close()
+    }
+  }
+
+  return {
+    at,
+    async save(name) {
+      invariant(
+        typeof name === 'string',
+        'argument',
+        () => `Versions: the name of a version must be text, got ${show(name)}.`,
+      )
+      const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
+      const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
+      return onShelf(async ({ saved }) => {
+        const number = [...saved.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1
+        const outcome = await saved
+          .change(all => all.set(id, { name, savedAt, number, bytes }))
+          .reached('majority', { deadline: '30s' })
+        if (outcome.kind !== 'ok')
+          throw new Error(`Versions: ${show(name)} of the room ${room} is not saved yet. ${outcome.reason}`)
+        return { id, name, savedAt, size: bytes.length }
+      })
+    },
+    list: () =>
+      onShelf(({ saved }) =>
+        [...saved.value]
+          .sort(([, a], [, b]) => a.number - b.number)
+          .map(([id, { name, savedAt, bytes }]) => ({ id, name, savedAt, size: bytes.length })),
+      ),
+    compare: async (from, to) =>
+      compareValues(await at(from), await (to === undefined ? inRoom(store => store.value) : at(to))),
+    async restore(id, names) {
+      const fields = fieldsNamed(host.plan, names)
+      const past = await at(id)
+      await inRoom(store => restoreFields(contextOf(store), fields, past))
+    },
+    remove: id =>
+      onShelf(shelf => {
+        find(shelf, id)
+        shelf.saved.change(all => all.delete(id))
+      }),
+  }
+}
+
+function fieldsNamed(plan: Plan, names: readonly unknown[] | undefined): readonly LocalField[] {
+  const fields = shownFields(plan.local)
+  const isValid =
+    names === undefined || (Array.isArray(names) && names.every(name => fields.some(({ label }) => label === name)))
+  invariant(isValid, 'argument', () => {
+    return `Versions: restore takes a list of eventual and causal fields (${fields.map(({ label }) => label).join(', ')}), got ${show(names)}.`
+  })
+  return fields.filter(({ label }) => names?.includes(label) ?? true)
+}
+
+/** Ends a trial of a change. */
+const tried = Symbol('tried')
+
+/** Makes one change for each class of data. Both are tried first, so that nothing changes if a type cannot go back. */
+function restoreFields(
+  context: StoreContext,
+  fields: readonly LocalField[],
+  past: Readonly<Record<string, unknown>>,
+): void {
+  const recipe = (of: DataClass, edit: object): void => {
+    const { bottom } = context.plan[of]
+    for (const { label, type, at } of fields.filter(field => field.of === of))
+      named(
+        () => `Versions: ${label} cannot be restored; name the other fields`,
+        () => reconcileIn(type, partScope(classScope(edit), bottom, at), past[label], {}),
+      )
+  }
+  for (const of of classes) {
+    try {
+      context.change(of, (edit: object) => {
+        recipe(of, edit)
+        throw tried
+      })
+    } catch (error) {
+      if (error !== tried) throw error
+    }
+  }
+  for (const of of classes) context.change(of, (edit: object) => recipe(of, edit))
+}

@@ -1,0 +1,117 @@
+// Named versions of a room: saved, compared and restored.
+
+import fc from 'fast-check'
+import * as meldkit from 'meldkit'
+import { rooms } from 'meldkit/rooms'
+import { expect, onTestFinished, test } from 'vitest'
+import { compareValues, type TextDifference } from '../../src/rooms/compare'
+import { deadline, items, serve, table, until } from './support'
+
+test('a version is saved, listed, read, compared, restored and removed, also after a restart', async () => {
+  const { hooks } = table()
+  const first = await serve(hooks)
+  const room = await first.server.open('a')
+  room.note.change(note => note.insert(0, 'green tea with milk'))
+  room.cart.change(cart => cart.add('tea'))
+  const draft = await first.server.versions('a').save('Draft')
+  room.note.change(note => note.replace(0, 5, 'black'))
+  room.cart.change(cart => [cart.remove('tea'), cart.add('jam')])
+  const final = await first.server.versions('a').save('Final')
+  await first.server.close()
+
+  const { server, join } = await serve(hooks)
+  const versions = server.versions('a')
+  expect(await versions.list()).toEqual([draft, final])
+  expect([await server.versions('b').list(), server.openRooms()]).toEqual([[], []])
+  expect((await versions.at(draft.id)).note).toBe('green tea with milk')
+  expect(await versions.compare(draft.id, final.id)).toEqual([
+    { kind: 'set', path: ['cart', 'tea'], before: 'tea', after: undefined },
+    { kind: 'set', path: ['cart', 'jam'], before: undefined, after: 'jam' },
+    { kind: 'text', path: ['note'], index: 0, before: 'green', after: 'black' },
+  ])
+  const ann = await join('a')
+  await versions.restore(draft.id, ['cart'])
+  await until(() => items(ann).join() === 'tea')
+  expect(await versions.compare(draft.id)).toMatchObject([{ path: ['note'] }])
+  await versions.remove(final.id)
+  expect(await versions.list()).toEqual([draft])
+  for (const call of [versions.at, versions.restore, versions.remove, versions.compare])
+    await expect(call(final.id)).rejects.toThrow('has no version')
+  await expect(versions.restore(draft.id, ['stock'] as never)).rejects.toThrow(
+    'eventual and causal fields (cart, note)',
+  )
+})
+
+test('a restore is an ordinary change: a concurrent edit survives it', async () => {
+  const { server, join } = await serve()
+  const ann = await join('a')
+  await ann.note.change(note => note.insert(0, 'one two')).reached('accepted', deadline)
+  const { id } = await server.versions('a').save('')
+  await ann.note.change(note => note.replace(0, 3, 'ONE')).reached('accepted', deadline)
+  const offline = await join('a', { peers: [] })
+  offline.import(ann.export())
+  offline.note.change(note => note.insert(7, ' three'))
+  await server.versions('a').restore(id)
+  ann.import(offline.export())
+  await until(() => ann.note.value === 'one two three')
+})
+
+const { causal, eventual, struct, text, lwwRegister } = meldkit
+const row = () => struct({ title: lwwRegister(''), body: text() })
+
+async function roomOf<const S extends object>(schema: S) {
+  const server = await rooms(schema as never, { port: 0, host: '127.0.0.1' })
+  onTestFinished(() => server.close())
+  // biome-ignore lint/suspicious/noExplicitAny: each type has other mutators.
+  return { room: (await server.open('a')) as any, versions: server.versions('a') }
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: each type has other mutators.
+type Step = (edit: any, n: number) => unknown
+const kinds: [string, meldkit.AnyCrdt, Step][] = [
+  ['pnCounter', meldkit.pnCounter(), (counter, n) => counter.increment(n)],
+  ['mvRegister', meldkit.mvRegister(), (register, n) => register.set(n)],
+  ['lwwMap', meldkit.lwwMap(), (map, n) => [map.delete(`k${n - 1}`), map.set(`k${n}`, { n })]],
+  ['orMap', meldkit.orMap(row()), (map, n) => [map.delete(`k${n - 1}`), map.at(`k${n}`).body.insert(0, `${n}`)]],
+  ['list', meldkit.list(), (list, n) => list.insert(0, n)],
+  ['movableList', meldkit.movableList(), (list, n) => [list.insert(0, n), n > 1 && list.move(0, 1)]],
+  [
+    'richText',
+    meldkit.richText({ bold: {} }),
+    (rich, n) => [rich.insert(0, `word ${n} `), rich.mark(n, 7, 'bold', n % 2 === 1 || null)],
+  ],
+]
+
+test.each(kinds)('a %s is restored', async (_, type, step) => {
+  const { room, versions } = await roomOf({ field: causal(type) })
+  room.field.change((edit: unknown) => step(edit, 1))
+  const { id } = await versions.save('one')
+  for (const n of [2, 3]) room.field.change((edit: unknown) => step(edit, n))
+  expect(await versions.compare(id)).not.toEqual([])
+  await versions.restore(id)
+  expect(await versions.compare(id)).toEqual([])
+})
+
+test('nothing is restored if one type cannot go back', async () => {
+  const { room, versions } = await roomOf({ note: eventual(text()), visits: causal(meldkit.gCounter()) })
+  const { id } = await versions.save('empty')
+  room.note.change((note: meldkit.TextEdit) => note.insert(0, 'tea'))
+  room.visits.change((visits: { increment: () => void }) => visits.increment())
+  await expect(versions.restore(id)).rejects.toThrow('visits cannot be restored')
+  expect(room.note.value).toBe('tea')
+})
+
+test('the differences of a text lead from the one to the other', () => {
+  const words = fc.array(fc.constantFrom('a', 'tea', ' ', '\n', '😀'), { maxLength: 30 }).map(all => all.join(''))
+  const apply = (shown: string, { index, before, after }: TextDifference) => {
+    expect(shown.slice(index, index + before.length)).toBe(before)
+    return shown.slice(0, index) + after + shown.slice(index + before.length)
+  }
+  fc.assert(
+    fc.property(
+      words,
+      words,
+      (a, b) => (compareValues({ text: a }, { text: b }) as TextDifference[]).reduce(apply, a) === b,
+    ),
+  )
+})
