@@ -6,9 +6,7 @@
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto'
-import type { AddressInfo } from 'node:net'
-import { networkInterfaces } from 'node:os'
-import { invariant, show } from '../core/base/error'
+import { show } from '../core/base/error'
 import type { Storage } from '../store/adapter'
 import type { RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'
@@ -37,7 +35,7 @@ export interface ClusterHost {
   readonly path: string
   /** Where other processes reach this one. */
   readonly address: () => string
-  readonly registry: () => Registry<Room>
+  readonly registry: Registry<Room>
   readonly openHere: (name: string, storage: Storage, key: string) => Promise<Room>
   readonly reauthorizeHere: (filter: ClientFilter) => void
   readonly onError: (error: unknown, room?: string) => void
@@ -58,9 +56,9 @@ export function cluster(host: ClusterHost): Cluster {
     if (notice.kind === 'reauthorize' && notice.from !== self) host.reauthorizeHere(notice.filter)
     else if (notice.kind === 'missed') {
       host.reauthorizeHere({})
-      for (const [, held] of host.registry().all()) void held.evict()
+      for (const [, held] of host.registry.all()) void held.evict()
     } else if (notice.kind === 'moved') {
-      const held = await host.registry().find(notice.room)
+      const held = await host.registry.find(notice.room)
       if (held?.room.key !== notice.key) return
       if (keys.get(notice.room) === notice.key) reportLoss(notice.room)
       await held.evict()
@@ -90,10 +88,7 @@ export function cluster(host: ClusterHost): Cluster {
     })
     if ('key' in won) {
       keys.delete(name)
-      return remoteRoom(name, won, clock, () => {
-        dead.set(name, won.key)
-        evict()
-      })
+      return remoteRoom(name, won, clock, () => dead.set(name, won.key))
     }
     // An owner without writes would go on serving its clients.
     if (replaces !== '')
@@ -127,16 +122,4 @@ export function cluster(host: ClusterHost): Cluster {
       return engine.close()
     },
   }
-}
-
-/** Returns the address at which other machines most likely reach a server. */
-export function addressOf(listening: Pick<AddressInfo, 'address' | 'port'> | string | null | undefined): string {
-  invariant(typeof listening === 'object' && listening !== null, 'argument', () => {
-    return 'rooms: the server does not listen on a port yet, so other processes cannot find it. Call listen first, or pass address.'
-  })
-  const isAnywhere = listening.address === '::' || listening.address === '0.0.0.0'
-  const interfaces = isAnywhere ? Object.values(networkInterfaces()).flat() : []
-  const outer = interfaces.find(each => each?.family === 'IPv4' && !each.internal)
-  const ip = isAnywhere ? (outer?.address ?? '127.0.0.1') : listening.address
-  return `ws://${ip.includes(':') ? `[${ip}]` : ip}:${listening.port}`
 }

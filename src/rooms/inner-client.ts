@@ -14,19 +14,18 @@ import {
 } from '../store/adapter'
 import { type Opened, openWithParts } from '../store/open'
 import { afterTurn } from '../store/platform'
-import type { Store } from '../store/store'
 import type { Ticket } from './admission'
-import { type RoomKind, sharedStore } from './room'
+import type { RoomKind } from './room'
 import { type Lobby, visit } from './visit'
 
 /** `forward` exempts its changes from the rules. */
 const trusted: Ticket = { permissions: { write: true, strong: true, forward: true } }
 const retryMs = 200
-/** How long opening may take, and saving at the end. */
+/** How long opening may take. */
 const deadline = 15_000
 
-/** Resolves once the store has the room's content. Its `close` waits until its changes are in the engine. */
-export async function openInnerClient<S>(lobby: Lobby, kind: RoomKind, room: string): Promise<Store<S>> {
+/** Resolves once the store has the room's content. */
+export async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string): Promise<Opened> {
   // Errors of the engine are thrown here, not only reported.
   const held = await lobby.registry.hold(room)
   const { replica: _, members: __, rules: ___, ...options } = kind.options
@@ -41,23 +40,15 @@ export async function openInnerClient<S>(lobby: Lobby, kind: RoomKind, room: str
     await opened.store.close()
     throw new StorageError('failed', `rooms: the room ${room} cannot be opened. ${synced.reason}`)
   }
-  let closing: Promise<void> | undefined
-  const close = async (): Promise<void> => {
-    if (!(await isSaved(opened)))
-      kind.onError(
-        new StorageError('failed', `rooms: a store of ${room} was closed before its changes were saved.`),
-        room,
-      )
-    await opened.store.close()
-  }
-  return sharedStore(opened, () => (closing ??= close()))
+  return opened
 }
 
-async function isSaved({ store, context }: Opened): Promise<boolean> {
+/** Resolves to true once its changes are in the engine, and to false when it is closed before. */
+export async function hasSaved({ store, context }: Opened): Promise<boolean> {
   const outcomes = classes.flatMap(of => {
     const { id, seen } = context.state()[of].sync.replica
     const last = highestOf(seen, id)
-    return last === 0 ? [] : store.receipt(operationId(id, last)).reached('majority', { deadline })
+    return last === 0 ? [] : store.receipt(operationId(id, last)).reached('majority')
   })
   return (await Promise.all(outcomes)).every(({ kind }) => kind === 'ok')
 }

@@ -6,6 +6,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
 import { type Duration, duration } from '../core/base/duration'
 import { invariant, show } from '../core/base/error'
+import { checkValue } from '../core/codec/check-value'
 import type { Storage } from '../store/adapter'
 import type { Permissions, Refusal } from '../store/connections/grant'
 import type { RelayEngine } from '../store/engine-adapter'
@@ -37,7 +38,7 @@ export interface RoomPermissions<User = unknown> extends Omit<Permissions, 'memb
 /** What `authorize` returns: `true` allows all changes; `false`, a reason or a `Refusal` refuses the client. */
 export type RoomAdmission<User = unknown> = boolean | string | Refusal | RoomPermissions<User>
 
-/** What a hook receives. Its store stays open until the room closes. */
+/** What a hook receives. The server closes its store with the room. */
 export interface RoomEvent<S> {
   readonly room: string
   readonly store: Store<S>
@@ -168,6 +169,19 @@ export function isRoomName(name: unknown): boolean {
 /** @throws InvariantError `argument` */
 export function checkRoomName(name: unknown): void {
   invariant(isRoomName(name), 'argument', () => `${roomNameForm}, got ${show(name)}.`)
+}
+
+/** Returns a filter as plain data. @throws InvariantError `argument` */
+export function checkedFilter(given: ClientFilter): ClientFilter {
+  const keys = typeof given === 'object' && given !== null ? Object.keys(given) : ['']
+  invariant(
+    keys.every(key => key === 'room' || key === 'user'),
+    'argument',
+    () => {
+      return `reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ${show(given)}.`
+    },
+  )
+  return checkValue(given)
 }
 
 /** Ends the name of the room that holds the versions of another. No client can name it. */

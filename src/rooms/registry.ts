@@ -31,6 +31,7 @@ export interface Registry<Room> {
   readonly all: () => readonly (readonly [name: string, held: Held<Room>])[]
   /** Returns a room once its opening has ended; undefined if it is not open. */
   readonly find: (name: string) => Promise<Held<Room> | undefined>
+  readonly isClosed: () => boolean
   readonly close: () => Promise<void>
 }
 
@@ -62,6 +63,7 @@ export function registry<Room extends Closable>(options: RegistryOptions<Room>):
       await entry?.opening?.catch(() => {})
       return entry?.room === undefined ? undefined : entry
     },
+    isClosed: () => isClosed,
     async close() {
       isClosed = true
       await Promise.all(Array.from(entries.values(), entry => entry.evict()))

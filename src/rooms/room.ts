@@ -9,7 +9,6 @@ import type { NodeState } from '../node/node-state'
 import type { Connection, ConnectionHandlers, Transport, TransportHost } from '../store/adapter'
 import type { Permissions } from '../store/connections/grant'
 import type { StoreContext } from '../store/context'
-import { propertiesOf } from '../store/made-when-read'
 import { saved } from '../store/node-instance'
 import { type Opened, openWithParts } from '../store/open'
 import type { StoreOptions } from '../store/options'
@@ -31,7 +30,7 @@ export interface Room extends Closable {
   readonly opened?: Opened | undefined
   /** With an engine: identifies the claim of the process that has it. */
   readonly key: string | undefined
-  /** Connects a client whose hello is still to come. Resolves to undefined if the room is not where it was. */
+  /** Connects a client whose hello is still to come. Resolves to undefined if the room has to be opened again. */
   readonly connect: (connection: Admitted) => Promise<ConnectionHandlers | undefined>
 }
 
@@ -49,27 +48,12 @@ export async function openRoom(kind: RoomKind, name: string, storage: RoomStorag
   return room
 }
 
-/** Returns the same store with another `close`. */
-export function sharedStore<S>({ store, context }: Opened, close: () => Promise<void>): Store<S> {
-  const properties = { ...propertiesOf(store), close: { value: close, enumerable: true } }
-  const shared: Store<S> = Object.freeze(Object.create(Object.prototype, properties))
-  contexts.set(shared, context)
-  return shared
-}
-
-const contexts = /* @__PURE__ */ new WeakMap<object, StoreContext>()
-
-/** Returns the inside of a store that `sharedStore` has made. */
-export const contextOf = (store: object): StoreContext => contexts.get(store) as StoreContext
-
 const authorize = (connection: Connection): Permissions => (connection as Admitted).permissions
 
 class LocalRoom implements Room, Transport {
   readonly label = 'room'
   opened = undefined as unknown as Opened
   private host: TransportHost | undefined = undefined
-  /** What hooks receive. */
-  private shared: Store<unknown> | undefined = undefined
 
   constructor(
     private readonly kind: RoomKind,
@@ -92,7 +76,7 @@ class LocalRoom implements Room, Transport {
     try {
       storage.importInto?.(this.opened.store)
       if (onChange !== undefined) followChanges(this.opened.context, fields => this.call(onChange, { fields }))
-      await onOpen?.({ room: name, store: this.store() })
+      await onOpen?.({ room: name, store: this.opened.store as Store<unknown> })
     } catch (error) {
       await this.closeStore()
       throw error
@@ -105,7 +89,7 @@ class LocalRoom implements Room, Transport {
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
-    return this.host?.connected(connection)
+    return this.opened.context.isClosed ? undefined : this.host?.connected(connection)
   }
 
   async save(): Promise<boolean> {
@@ -115,7 +99,6 @@ class LocalRoom implements Room, Transport {
   }
 
   async close(): Promise<void> {
-    this.host = undefined
     await this.closeStore()
     if (this.kind.onClose !== undefined) this.call(this.kind.onClose, {})
   }
@@ -128,13 +111,8 @@ class LocalRoom implements Room, Transport {
     return this.storage.rush?.(work) ?? work()
   }
 
-  private store(): Store<unknown> {
-    this.shared ??= sharedStore(this.opened, stopped)
-    return this.shared
-  }
-
   private call(hook: (event: never) => unknown, details: object): void {
-    const event = { room: this.name, store: this.store(), ...details }
+    const event = { room: this.name, store: this.opened.store, ...details }
     new Promise(resolve => resolve(hook(event as never))).catch(error => this.kind.onError(error, this.name))
   }
 }

@@ -1,42 +1,37 @@
 /**
- * Assembles a server of rooms: one listener, the lobby, the registry, and with an engine the cluster.
+ * Assembles a server of rooms: the entrance, the lobby, the registry, and with an engine the cluster.
  */
 
-import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
-import { subprotocol } from '../adapters/transport/websocket'
-import { type WebSocketServerTransport, webSocketListener } from '../adapters/transport/websocket-listener'
+import type { WebSocketServerTransport } from '../adapters/transport/websocket-listener'
 import { duration } from '../core/base/duration'
-import { invariant, show } from '../core/base/error'
 import { escapeControls } from '../core/base/escape'
-import { checkValue } from '../core/codec/check-value'
 import type { Schema } from '../guarantees/schema'
-import type { Connection, ConnectionHandlers } from '../store/adapter'
 import type { CheckedSchema } from '../store/checked-schema'
 import { linkLimits } from '../store/connections/link-limits'
 import { strangers } from '../store/connections/pending-peers'
 import { features } from '../store/features'
-import { type Opened, openWithParts } from '../store/open'
-import { quietly, reportError, systemClock, systemRandom } from '../store/platform'
+import { openWithParts } from '../store/open'
+import type { Plan } from '../store/plan'
+import { quietly, reportError, systemClock } from '../store/platform'
 import type { Store } from '../store/store'
 import { admit } from './admission'
-import { addressOf, type Cluster, cluster } from './cluster'
-import { keyIn, permissionsIn } from './forward'
-import { openInnerClient } from './inner-client'
+import { type Cluster, cluster } from './cluster'
+import { openEntrance } from './entrance'
 import {
   type ClientFilter,
+  checkedFilter,
   checkRoomName,
   checkRoomsOptions,
-  isRoomName,
   type RoomsOptions,
-  roomNameForm,
   storeOptionsOf,
   versionsSuffix,
 } from './options'
 import { type Registry, registry } from './registry'
-import { openRoom, type Room, type RoomKind, sharedStore } from './room'
+import { openRoom, type Room, type RoomKind } from './room'
+import { serverStores } from './server-stores'
 import { storagesOf } from './storages'
 import { type RoomVersions, roomVersions, versionsSchema } from './versions'
-import { type Lobby, visit } from './visit'
+import type { Lobby } from './visit'
 
 /** A running server of rooms. */
 export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'> {
@@ -80,24 +75,16 @@ export async function rooms<const S, User = unknown>(
 
 async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServer<S>> {
   const { engine, exists, clock = systemClock, replica = 'server', connectionsMax = 10_000 } = options
-  const path = options.path?.replace(/\/+$/, '') ?? ''
+  const plan = await prepare(schema, replica)
   const limits = { ...linkLimits, connectionsMax, ...options.connections }
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
-  const common = { ...storeOptionsOf(options), replica, members: [replica], connections: limits }
-  const { rules: _, ...withoutRules } = common
-  const documents: RoomKind = { ...options, schema, options: common, onError }
-  const shelves: RoomKind = { schema: versionsSchema(), options: withoutRules, onError }
+  const { rules, ...common } = { ...storeOptionsOf(options), replica, members: [replica], connections: limits }
+  const documents: RoomKind = { ...options, schema, options: { ...common, ...(rules && { rules }) }, onError }
+  const shelves: RoomKind = { schema: versionsSchema(), options: common, onError }
   const kindOf = (name: string): RoomKind => (name.endsWith(versionsSuffix) ? shelves : documents)
 
-  // A mistake in the schema shows now, and the first client does not wait for code.
-  const [{ store: trial, context }] = await Promise.all([
-    openWithParts(schema, { replica }),
-    features.rules.load(),
-    features.broadcast.load(),
-  ])
-  await trial.close()
-
+  let processes: Cluster | undefined
   const storageOf = storagesOf(options, clock, onError)
   const open: Registry<Room> = registry({
     clock,
@@ -107,7 +94,7 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
   const lobby: Lobby = {
     ...{ clock, limits, onError, registry: open, visits: new Set(), strangers: strangers(limits.handshakesMax) },
     exists: async room => exists === undefined || Boolean(await exists(room)),
-    admit: request => admit(options.authorize, request, context.plan),
+    admit: request => admit(options.authorize, request, plan),
     refused(room, reason) {
       try {
         options.onRefused?.({ room: escapeControls(room), reason: escapeControls(reason) })
@@ -119,79 +106,45 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
   const reauthorizeHere = (filter: ClientFilter): void => {
     for (const each of [...lobby.visits]) each.reauthorize(filter)
   }
-  const roomIn = (url = ''): string => (url.split('?', 1)[0] as string).slice(path.length + 1)
-
-  function screen({ url, headers }: IncomingMessage): number | 'trusted' | undefined {
-    const key = keyIn(headers)
-    if (key !== undefined) return processes?.owns(roomIn(url), key) ? 'trusted' : 410
-    // A browser hides the status of an upgrade, so our clients get the reason over the connection.
-    return isRoomName(roomIn(url)) || headers['sec-websocket-protocol']?.includes(subprotocol) ? undefined : 404
-  }
-
-  function connected(connection: Connection): ConnectionHandlers {
-    const { url, headers } = connection.info as { url: string; headers: IncomingHttpHeaders }
-    const room = roomIn(url)
-    if (keyIn(headers) !== undefined) return visit(lobby, connection, room, { permissions: permissionsIn(headers) })
-    if (isRoomName(room)) return visit(lobby, connection, room)
-    lobby.refused(room.slice(0, 200), roomNameForm)
-    connection.close(roomNameForm, 'final')
-    return { frame() {}, closed() {} }
-  }
-
-  const { path: __, ...listening } = options
-  const listener = webSocketListener({ ...listening, ...(path && { path }), connectionsMax }, { screen })
-  const address = (): string => {
-    const own = listener.address()
-    const found = own ? { address: own.host, port: own.port } : (options.server as Server | undefined)?.address?.()
-    return options.address?.replace(/\/$/, '') ?? addressOf(found)
-  }
-  const stop = await listener.start({
-    ...limits,
-    connected,
-    onError,
-    isGuarded: !!options.authorize,
-    random: systemRandom(),
-  })
-  const processes: Cluster | undefined =
-    engine &&
-    cluster({
-      ...{ engine, clock, path, address, reauthorizeHere, onError },
-      registry: () => open,
+  const entrance = await openEntrance(options, lobby, (room, key) => processes?.owns(room, key) ?? false)
+  if (engine !== undefined)
+    processes = cluster({
+      ...{ engine, clock, reauthorizeHere, onError, path: entrance.path, address: entrance.url, registry: open },
       openHere: (name, storage, key) => openRoom(kindOf(name), name, storage, key),
     })
-
-  async function openStore<Schema>(name: string): Promise<Store<Schema>> {
-    if (processes !== undefined) return openInnerClient(lobby, kindOf(name), name)
-    const held = await open.hold(name)
-    let closing: Promise<void> | undefined
-    return sharedStore(held.room.opened as Opened, () => (closing ??= held.room.save().then(() => held.release())))
-  }
+  const stores = serverStores(lobby, kindOf, engine !== undefined)
 
   let closing: Promise<void> | undefined
+  async function close(): Promise<void> {
+    await stores.close()
+    await Promise.all([open.close(), entrance.stop()])
+    await processes?.close()
+  }
   return Object.freeze<RoomServer<S>>({
-    address: listener.address,
+    address: entrance.address,
     async open(room) {
       checkRoomName(room)
-      return openStore(room)
+      return stores.open(room)
     },
     versions(room) {
       checkRoomName(room)
-      return roomVersions({ schema, plan: context.plan, options, clock, open: openStore }, room)
+      return roomVersions({ schema, plan, options, clock, open: stores.open }, room)
     },
     async reauthorize(given = {}) {
-      invariant(
-        typeof given === 'object' && Object.keys(given ?? [0]).every(key => key === 'room' || key === 'user'),
-        'argument',
-        () => {
-          return `reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ${show(given)}.`
-        },
-      )
-      const filter = checkValue(given) as ClientFilter
+      const filter = checkedFilter(given)
       reauthorizeHere(filter)
       await processes?.reauthorize(filter)
     },
     openRooms: () =>
       open.all().flatMap(([name, { room }]) => (room.opened && kindOf(name) === documents ? [name] : [])),
-    close: () => (closing ??= Promise.all([open.close(), stop()]).then(() => processes?.close())),
+    close: () => (closing ??= close()),
   })
+}
+
+/** Opens a store on trial: a mistake in the schema shows at the start, and the first client does not wait for code. */
+async function prepare(schema: Schema, replica: string): Promise<Plan> {
+  await Promise.all([features.rules.load(), features.broadcast.load()])
+  const { store, context } = await openWithParts(schema, { replica, members: [replica] })
+  await store.close()
+  return context.plan
 }

@@ -6,6 +6,9 @@
 
 import { InvariantError, show } from '../core/base/error'
 import { isBytes } from '../core/codec/byte-values'
+import { decodeAcceptor } from '../guarantees/strong/codec'
+import { isSameState } from '../guarantees/strong/round'
+import { emptyCasState } from '../quorum/cas-state'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
 import { isVote } from '../store/disk'
 import type { Clock } from '../store/platform'
@@ -64,6 +67,16 @@ export function savedStorage(room: string, loaded: unknown, saving: Saving): Roo
   return new SavedRecords(decodeRoom(loaded), room, saving, undefined)
 }
 
+/**
+ * Returns true if a write only renews the ballots of a strong register, as each read does. Ballots order competing proposers. A room has
+ * one, whose proposals end with it, so they need not survive a crash.
+ */
+function isOnlyBallot(records: Records, { key, value }: RecordChange): boolean {
+  if (!key.startsWith('strong/') || value === undefined) return false
+  const stateIn = (bytes: Uint8Array | undefined) => (bytes && decodeAcceptor(bytes).value) ?? emptyCasState<never>()
+  return isSameState(stateIn(records.get(key)), stateIn(value))
+}
+
 /** The writes that the next call of `save` will hold. */
 interface Batch {
   readonly saved: Promise<void>
@@ -88,9 +101,10 @@ class SavedRecords extends KeptRecords {
   }
 
   override write(changes: readonly RecordChange[]): Promise<void> {
+    const isNeeded = !changes.every(change => isOnlyBallot(this.records, change))
     applyChanges(this.records, changes)
     // A save before the import would replace the export by an empty room.
-    if (this.exported !== undefined) return Promise.resolve()
+    if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
     this.next ??= this.newBatch()
     if (this.rushing > 0 || changes.some(({ key }) => isVote(key))) this.hurry()
     return this.next.saved

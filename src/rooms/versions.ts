@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto'
 import { promisify } from 'node:util'
 import { deflateRaw, inflateRaw } from 'node:zlib'
 import { invariant, named, show } from '../core/base/error'
-import { classScope } from '../edit/field'
+import { classScope, partAt } from '../edit/field'
 import { eventual } from '../guarantees/eventual/declaration'
 import type { Schema } from '../guarantees/schema'
 import { classes, type DataClass } from '../node/node-message'
@@ -21,7 +21,7 @@ import { lwwMap } from '../types/lww-map'
 import { partScope } from '../types/product'
 import { compareValues, type VersionDifference } from './compare'
 import { versionsSuffix } from './options'
-import { contextOf } from './room'
+import { contextOf } from './server-stores'
 
 /** A saved version of a room. */
 export interface RoomVersion {
@@ -159,10 +159,17 @@ function restoreFields(
 ): void {
   const recipe = (of: DataClass, edit: object): void => {
     const { bottom } = context.plan[of]
-    for (const { label, type, at } of fields.filter(field => field.of === of))
+    const scope = classScope(edit)
+    for (const place of fields.filter(field => field.of === of))
       named(
-        () => `Versions: ${label} cannot be restored; name the other fields`,
-        () => reconcileIn(type, partScope(classScope(edit), bottom, at), past[label], {}),
+        () => `Versions: ${place.label} cannot be restored; name the other fields`,
+        () =>
+          reconcileIn(
+            partAt({ context, place }, scope.read(), [])[0],
+            partScope(scope, bottom, place.at),
+            past[place.label],
+            {},
+          ),
       )
   }
   for (const of of classes) {

@@ -136,7 +136,11 @@ class RoomVisit implements Visit {
     this.stranger = undefined
     this.cancelTimer?.()
     this.expireAt(this.ticket.untilMs)
-    const admitted = Object.assign(this.connection, { storeName: hello.store, permissions: this.ticket.permissions })
+    const admitted = Object.assign(this.connection, {
+      storeName: hello.store,
+      permissions: this.ticket.permissions,
+      info: noInfo,
+    })
     for (let attempt = 0; attempt < attemptsMax && !this.isOver; attempt++) {
       const held = await this.lobby.registry.hold(this.room)
       const handlers = this.isOver ? undefined : await held.room.connect(admitted)
@@ -146,6 +150,7 @@ class RoomVisit implements Visit {
         handlers.frame(frame)
         return
       }
+      if (!this.isOver) void held.evict()
       handlers?.closed('the connection was lost', 'ended')
       held.release()
     }
@@ -197,7 +202,8 @@ class RoomVisit implements Visit {
 
   /** The client learns nothing about the error, and tries again. */
   private fail(error: unknown, reason: string): void {
-    if ((error as { readonly code?: unknown } | undefined)?.code !== 'closed') this.lobby.onError(error, this.room)
+    if (this.lobby.registry.isClosed()) this.end('the server closes')
+    else this.lobby.onError(error, this.room)
     this.end(reason, 'refused')
   }
 
@@ -208,4 +214,6 @@ class RoomVisit implements Visit {
   }
 }
 
+/** Frees the headers, which only `authorize` needs. */
+const noInfo = {}
 const expired = 'the credentials have expired'

@@ -46,95 +46,121 @@ export interface DiskHost {
 
 /** Writes to an open storage. */
 export function openDisk(session: StorageSession, host: DiskHost): Disk {
-  let changes = new Map<string, Uint8Array | undefined>()
-  let token: number | undefined
-  let writing: Promise<void> | undefined
+  return new StorageDisk(session, host)
+}
+
+type Changes = Map<string, Uint8Array | undefined>
+
+class StorageDisk implements Disk, UndoRecords {
+  declare collect?: NonNullable<UndoRecords['collect']>
+  private changes: Changes | undefined = undefined
+  private token: number | undefined = undefined
+  private writing: Promise<void> | undefined = undefined
   /** What is in the write under way, and up to which token. */
-  let under: { readonly changes: typeof changes; readonly upTo: number } | undefined
+  private under: { readonly changes: Changes; readonly upTo: number } | undefined = undefined
   /** What the last write will have, once it is being prepared. */
-  let last: typeof changes | undefined
-  let isClosed = false
-  let problem: string | undefined
-  let latest = 0
-  let isReleased = false
-  const undo: UndoRecords = {
-    found: session,
-    write() {
-      if (problem !== undefined || isClosed || isReleased) return
-      undo.collect?.(changes, latest)
-      if (changes.size > 0) token = latest
-      flush()
-    },
+  private last: Changes | undefined = undefined
+  private isClosed = false
+  private failure: string | undefined = undefined
+  private latest = 0
+  private isReleased = false
+
+  constructor(
+    readonly found: StorageSession,
+    private readonly host: DiskHost,
+  ) {}
+
+  get undo(): UndoRecords {
+    return this
   }
 
-  async function write(upTo: number): Promise<void> {
-    under = { changes, upTo }
-    const writes = changesOf(changes)
-    changes = new Map()
-    token = undefined
-    try {
-      await session.write(writes)
-    } catch (error) {
-      problem = error instanceof Error ? error.message : String(error)
-    }
-    writing = undefined
-    under = undefined
-    if (problem === undefined) {
-      host.saved(upTo)
-      flush()
-    } else {
-      changes = new Map()
-      token = undefined
-      host.failed()
-    }
+  put(key: string, value: Uint8Array | undefined, token: number): void {
+    if (this.failure !== undefined || this.isClosed) return
+    this.gathered().set(key, value)
+    this.token = this.latest = token
+    if (isVote(key)) this.found.hurry?.()
   }
 
-  function flush(): void {
+  write(): void {
+    if (this.failure !== undefined || this.isClosed || this.isReleased) return
+    this.collect?.(this.gathered(), this.latest)
+    if (this.gathered().size > 0) this.token = this.latest
+    this.flush()
+  }
+
+  flush(): void {
+    const { token, last } = this
     if (token === undefined) return
-    undo.collect?.(changes, token)
-    if (last !== undefined) take(last, token)
-    else if (writing === undefined) writing = write(token)
+    this.collect?.(this.gathered(), token)
+    if (last === undefined) {
+      this.writing ??= this.writeUpTo(token)
+      return
+    }
+    // It is left to the last write, which counts as done: a page that returns writes all that is not on the disk.
+    for (const [key, value] of this.take()) last.set(key, value)
+    this.host.saved(token)
   }
 
-  /** Leaves it to the last write, and goes on as if that were done: who returns writes all that is not on the disk. */
-  function take(into: typeof changes, upTo: number): void {
-    for (const [key, value] of changes) into.set(key, value)
-    changes = new Map()
-    token = undefined
-    host.saved(upTo)
+  problem(): string | undefined {
+    return this.failure
   }
 
-  return {
-    put(key, value, of) {
-      if (problem !== undefined || isClosed) return
-      changes.set(key, value)
-      token = latest = of
-      if (isVote(key)) session.hurry?.()
-    },
-    undo,
-    flush,
-    problem: () => problem,
-    isIdle: () => writing === undefined && token === undefined,
-    written: async () => writing,
-    close() {
-      isReleased = true
-      return session.close()
-    },
-    closeNow(gather) {
-      if (problem !== undefined || isClosed) return
-      if (session.closeNow === undefined) {
-        gather()
-        return
-      }
-      // Also what is under way: so this write is whole, whatever becomes of that one.
-      last = new Map(under?.changes)
-      if (under !== undefined) host.saved(under.upTo)
+  isIdle(): boolean {
+    return this.writing === undefined && this.token === undefined
+  }
+
+  async written(): Promise<void> {
+    return this.writing
+  }
+
+  close(): Promise<void> {
+    this.isReleased = true
+    return this.found.close()
+  }
+
+  closeNow(gather: () => void): void {
+    const { found: session, under } = this
+    if (this.failure !== undefined || this.isClosed) return
+    if (session.closeNow === undefined) {
       gather()
-      flush()
-      isClosed = true
-      session.closeNow(changesOf(last))
-      last = undefined
-    },
+      return
+    }
+    // Also what is under way: so this write is whole, whatever becomes of that one.
+    this.last = new Map(under?.changes)
+    if (under !== undefined) this.host.saved(under.upTo)
+    gather()
+    this.flush()
+    this.isClosed = true
+    session.closeNow(changesOf(this.last))
+    this.last = undefined
+  }
+
+  private gathered(): Changes {
+    this.changes ??= new Map()
+    return this.changes
+  }
+
+  private take(): Changes {
+    const changes = this.gathered()
+    this.changes = this.token = undefined
+    return changes
+  }
+
+  private async writeUpTo(upTo: number): Promise<void> {
+    this.under = { changes: this.take(), upTo }
+    try {
+      await this.found.write(changesOf(this.under.changes))
+    } catch (error) {
+      this.failure = error instanceof Error ? error.message : String(error)
+    }
+    this.writing = this.under = undefined
+    if (this.failure === undefined) {
+      this.host.saved(upTo)
+      this.flush()
+    } else {
+      this.take()
+      this.host.failed()
+    }
   }
 }
 

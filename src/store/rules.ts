@@ -222,8 +222,8 @@ export function checkedRefusal(given: Refusal): Refusal {
 }
 
 const known = ['read', 'write', 'strong', 'members', 'forward', 'user']
-/** A user travels in the handshake. */
-const userLengthMax = 4096
+/** A user travels in the handshake, and in a header between the processes of a cluster. */
+const userBytesMax = 4096
 
 /**
  * Permissions with nothing left out.
@@ -270,8 +270,8 @@ function checkedUser(user: unknown): unknown {
     () => 'Permissions: user',
     () => checkValue(user),
   )
-  invariant(JSON.stringify(checked).length <= userLengthMax, 'argument', () => {
-    return `Permissions: user has more than ${userLengthMax} characters as JSON. Return only what rules need, such as an id and a role.`
+  invariant(new TextEncoder().encode(JSON.stringify(checked)).length <= userBytesMax, 'argument', () => {
+    return `Permissions: user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`
   })
   return checked
 }

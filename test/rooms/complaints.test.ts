@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { editable } from 'meldkit/edit'
 import { expect, test, vi } from 'vitest'
-import { contextOf } from '../../src/rooms/room'
+import { contextOf } from '../../src/rooms/server-stores'
 import { type Client, connect, deadline, items, pause, refusalOf, serve, socketTo, table, until } from './support'
 
 // https://github.com/ueberdosis/hocuspocus/issues/752
@@ -52,11 +52,14 @@ test('rooms without clients do not stay in memory', async () => {
     ...table().hooks,
     idle: 0,
     authorize: () => ({ write: true, until: Date.now() + 3_600_000 }),
-    onOpen: ({ store }) => insides.push(new WeakRef(contextOf(store))),
     onChange() {},
   })
   for (const room of ['a', 'b', 'c']) {
     const client = await join(room)
+    await server.open(room).then(store => {
+      insides.push(new WeakRef(contextOf(store)))
+      return store.close()
+    })
     client.stock.subscribe(() => {})
     client.here.change(here => here.set('Ann'))
     await client.note.change(note => note.insert(0, 'tea')).reached('accepted', deadline)

@@ -115,6 +115,14 @@ describe('a room', () => {
     ])
   })
 
+  test('opens again when a hook has closed its store', async () => {
+    const onChange = vi.fn().mockImplementationOnce(({ store }) => store.close())
+    const { join, server } = await serve({ onChange })
+    const ann = await join('a')
+    for (const item of ['milk', 'tea']) await ann.cart.change(cart => cart.add(item)).reached('majority', deadline)
+    expect(items(await server.open('a'))).toEqual(['milk', 'tea'])
+  })
+
   test('survives hooks that fail', async () => {
     const { join, errors } = await serve({ onChange: () => Promise.reject(new Error('index is down')) })
     const ann = await join('a')
@@ -186,6 +194,24 @@ describe('load and save', () => {
     await server.close()
     const copy = await serve({ load: () => save.mock.lastCall?.[1], save() {} })
     expect((await copy.server.open('a')).note.value).toBe('fedcba')
+  })
+
+  test('reading saves nothing, and a sale is saved once, before it is confirmed', async () => {
+    const { hooks, rows } = table()
+    await (await (await serve(hooks)).server.open('a')).close()
+    const save = vi.fn(hooks.save)
+    const { join, server } = await serve({ load: hooks.load, save, saveAfter: '1h' })
+    const ann = await join('a')
+    ann.stock.subscribe(() => {})
+    await until(() => ann.stock.value.kind === 'current')
+    expect(save).not.toHaveBeenCalled()
+    await ann.stock.update(sellOne, deadline)
+    const copy = await serve({ load: () => rows.get('a'), save() {} })
+    expect(await (await copy.server.open('a')).stock.update(sellOne)).toMatchObject({ value: 8 })
+    await until(() => ann.stock.value.value === 9)
+    await ann.close()
+    await server.close()
+    expect(save).toHaveBeenCalledTimes(1)
   })
 
   test('a room can start from an export', async () => {

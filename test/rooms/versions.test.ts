@@ -3,6 +3,7 @@
 import fc from 'fast-check'
 import * as meldkit from 'meldkit'
 import { rooms } from 'meldkit/rooms'
+import { evolve, mapped, renamed } from 'meldkit/schema'
 import { expect, onTestFinished, test } from 'vitest'
 import { compareValues, type TextDifference } from '../../src/rooms/compare'
 import { deadline, items, serve, table, until } from './support'
@@ -78,8 +79,14 @@ const kinds: [string, meldkit.AnyCrdt, Step][] = [
   [
     'richText',
     meldkit.richText({ bold: {} }),
-    (rich, n) => [rich.insert(0, `word ${n} `), rich.mark(n, 7, 'bold', n % 2 === 1 || null)],
+    (rich, n) => [rich.insert(0, `word ${n} `), rich.mark(n, 7, 'bold', true), n > 1 && rich.unmark(10, 14, 'bold')],
   ],
+  [
+    'richDocument',
+    meldkit.richDocument(),
+    (rich, n) => [rich.insert(0, `word ${n}\n`), rich.mark(0, 7 * n, 'color', `#${n}`)],
+  ],
+  ['tree', meldkit.tree(lwwRegister('')), (tree, n) => tree.at(tree.create(null)).set(`${n}`)],
 ]
 
 test.each(kinds)('a %s is restored', async (_, type, step) => {
@@ -90,6 +97,25 @@ test.each(kinds)('a %s is restored', async (_, type, step) => {
   expect(await versions.compare(id)).not.toEqual([])
   await versions.restore(id)
   expect(await versions.compare(id)).toEqual([])
+})
+
+test('a version of an earlier schema is read and restored through its migrations', async () => {
+  const may = { name: eventual(text()), euros: eventual(lwwRegister(0)) }
+  const june = evolve(may, {
+    title: renamed('name'),
+    cents: mapped('euros', { to: euros => euros * 100, back: cents => cents / 100 }),
+  })
+  const where = { port: 0, host: '127.0.0.1', ...table().hooks }
+  const old = await rooms(may, where)
+  ;(await old.open('a')).transaction('eventual', all => [all.name.insert(0, 'Tea'), all.euros.set(4)])
+  const { id } = await old.versions('a').save('May')
+  await old.close()
+  const server = await rooms(june, where)
+  onTestFinished(server.close)
+  const room = await server.open('a')
+  room.transaction('eventual', all => [all.title.insert(0, 'Green '), all.cents.set(500)])
+  await server.versions('a').restore(id, ['title', 'cents'])
+  expect([await server.versions('a').at(id), room.value]).toEqual(Array(2).fill({ title: 'Tea', cents: 400 }))
 })
 
 test('nothing is restored if one type cannot go back', async () => {

@@ -7,6 +7,7 @@
  */
 import type { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
@@ -170,7 +171,10 @@ function acceptClient(
 ): void {
   let handlers: ConnectionHandlers | undefined
   let isOver = false
-  const { remoteAddress: address = 'unknown', remotePort } = request.socket
+  // No closure holds the request: a server has thousands of connections.
+  const { socket: tcp, url, headers } = request
+  const { remoteAddress: address = 'unknown', remotePort } = tcp
+  let greetings = greetingFrames
   const from = `${address}:${remotePort}`
   const isStranger = (): boolean => handlers?.isAccepted?.() === false
   const client: Client = { address, isStranger, end }
@@ -186,7 +190,7 @@ function acceptClient(
   }
 
   clients.add(client)
-  limitStranger(request.socket, isStranger, reason => {
+  limitStranger(tcp, isStranger, reason => {
     end(reason)
     socket.terminate()
   })
@@ -200,20 +204,27 @@ function acceptClient(
   socket.on('error', error => end(error.message))
   handlers = host.connected({
     label: `${label} ${from}`,
-    info: { address: from, url: request.url, headers: request.headers },
+    info: { address: from, url, headers },
     isIncoming: true,
     send(frame) {
       if (isOver) return
-      if (frame.length <= shortBytes && socket.readyState === socket.OPEN) request.socket.write(binaryMessage(frame))
+      if (greetings > 0 && greetings-- && tcp.writableCorked === 0) {
+        tcp.cork()
+        process.nextTick(uncork, tcp)
+      }
+      if (frame.length <= shortBytes && socket.readyState === socket.OPEN) tcp.write(binaryMessage(frame))
       else socket.send(frame)
-      if (request.socket.writableLength > bufferedBytesMax)
-        queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
+      if (tcp.writableLength > bufferedBytesMax) queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
     },
-    bufferedBytes: () => request.socket.writableLength,
+    bufferedBytes: () => tcp.writableLength,
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
     setReading: isReading => (isReading ? socket.resume() : socket.pause()),
   })
 }
+
+/** The first frames of a connection come in bursts, and each burst is one system call. Later ones mostly come alone. */
+const greetingFrames = 10
+const uncork = (tcp: Socket): void => tcp.uncork()
 
 /** Longer messages are not copied. */
 const shortBytes = 1024

@@ -57,7 +57,8 @@ export function withLive<V>(context: StoreContext, field: Field, methods: { read
       return value()
     },
     subscribe(listener, options) {
-      if (count++ === 0 && !context.isClosed) follower = follow(context, field, methods.read, shown)
+      if (count === 0 && !context.isClosed) follower = follow(context, field, methods.read, shown)
+      count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {
         unsubscribe?.()

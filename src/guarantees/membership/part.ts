@@ -41,11 +41,12 @@ export function membershipPart(
         partFor(context, 'strong')?.timer?.(context, ['strong', 'move'])
       keepLooking(context)
     },
-    connected(context, { peer }) {
+    connected(context, { peer, role }) {
       // Answers from an earlier connection may show what the peer cannot read any more.
       if (hiddenFor(context, peer).length > 0)
         context.voting = votingWith(context.voting, { held: context.voting.held.filter(({ to }) => to !== peer) })
-      askFor(context, peer)
+      // One question brings both up to date, and a client asks first.
+      if (role !== 'client' || !isReliable) askFor(context, peer)
     },
     followUp(context) {
       if (!context.isMembersNew) return false
