@@ -32,7 +32,9 @@ export default {
   intentionallyNotExported: [
     'SequenceState',
     'Items',
-    'CheckedSchema',
+    'Verdict',
+    'Accepted',
+    'Corrections',
     'ConnectionCodec',
     'EvolvedFields',
     'Entries',

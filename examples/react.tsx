@@ -69,6 +69,13 @@ function UndoButton({ shop }: { shop: Shop }) {
 }
 // #endregion
 
+// #region live
+function LiveStock({ shop }: { shop: Shop }) {
+  const stock = useDatum(shop.stock)
+  return <b>{stock.kind === 'current' ? `${stock.value} left` : 'Checking'}</b>
+}
+// #endregion
+
 // #region outcome
 function Stock({ shop }: { shop: Shop }) {
   const [asked, askAgain] = useReducer((times: number) => times + 1, 0)
@@ -108,6 +115,7 @@ const page = (
 // #endregion
 
 if (renderToString(page) !== html) throw new Error('The browser begins with another page than the server has sent.')
+if (renderToString(<LiveStock shop={shop} />) !== '<b>Checking</b>') throw new Error('A server knows no stock.')
 if (renderToString(<Stock shop={shop} />) !== '<button type="button">One moment</button>')
   throw new Error('Not asked yet.')
 if (renderToString(<Fields shop={shop} />) !== '<input value="Shopping"/><textarea></textarea>')

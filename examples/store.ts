@@ -69,6 +69,17 @@ const seen = await other.stock.read({ deadline: '5s' })
 seen.kind === 'ok' && seen.value // => 9
 // #endregion
 
+// #region live
+const label = await new Promise<string>(resolve => {
+  const stop = other.stock.subscribe(stock => {
+    if (stock.kind !== 'current') return
+    resolve(`${stock.value} left`)
+    stop()
+  })
+})
+label // => '9 left'
+// #endregion
+
 // #region resume
 hub.cut('till-1', 'till-2')
 hub.cut('till-1', 'till-3')
@@ -116,9 +127,4 @@ restored.visits.value // => 4
 await Promise.all([shop, other, third, late, copy, restored].map(each => each.close()))
 // #endregion
 
-// #region compile
-// @ts-expect-error: the value of strong data says first whether it is current
-shop.stock.value > 0
-// #endregion
-
-void [told, names]
+void [told, names, label]

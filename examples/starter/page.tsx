@@ -68,7 +68,7 @@ function App() {
       </form>
       <textarea aria-label="Note" rows={6} ref={useTextarea(store.note, { readOnly: !session })} />
       <fieldset disabled={isGuest}>
-        {[...list].map(item => (
+        {[...list].sort().map(item => (
           <div key={item}>
             {item} <input type="button" value="Done" onClick={() => store.list.change(list => list.remove(item))} />
           </div>

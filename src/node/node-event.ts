@@ -97,6 +97,8 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */
   | { readonly kind: 'save' }
   | { readonly kind: 'flush' }
+  /** Replaces the records of eventual data by one, which frees what was deleted. Does nothing during a write. Not answered. */
+  | { readonly kind: 'rewrite' }
 
 /** What a node answers when it went well. */
 export type NodeReply =

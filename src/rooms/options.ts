@@ -73,7 +73,7 @@ export interface RoomsOptions<S = unknown, User = unknown>
   /** Decides about each client before its room is opened. Without it, every client may change everything. */
   readonly authorize?: (request: RoomRequest) => RoomAdmission<User> | Promise<RoomAdmission<User>>
   /** Rules about content, from `rulesOf`. They apply to clients, not to the server's own changes. */
-  readonly rules?: Rules<NoInfer<User>>
+  readonly rules?: Rules<User>
   /** Returns the storage of a room. Without `storage`, `save` and `engine`, rooms last until the process ends. */
   readonly storage?: (room: string) => Storage
   /** Returns what `save` received last, or an export of a store. Undefined or null starts an empty room. */

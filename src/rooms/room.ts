@@ -39,6 +39,8 @@ export interface RoomKind extends Pick<RoomsOptions, 'onOpen' | 'onChange' | 'on
   readonly schema: Schema
   readonly options: StoreOptions
   readonly onError: (error: unknown, room?: string) => void
+  /** Called with the inside of each room that has opened. */
+  readonly watch?: (opened: Opened) => void
 }
 
 /** Opens the store of a room. Rejects with what its storage or `onOpen` throws. */
@@ -76,6 +78,7 @@ class LocalRoom implements Room, Transport {
     try {
       storage.importInto?.(this.opened.store)
       if (onChange !== undefined) followChanges(this.opened.context, fields => this.call(onChange, { fields }))
+      kind.watch?.(this.opened)
       await onOpen?.({ room: name, store: this.opened.store as Store<unknown> })
     } catch (error) {
       await this.closeStore()

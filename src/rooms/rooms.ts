@@ -30,7 +30,7 @@ import { type Registry, registry } from './registry'
 import { openRoom, type Room, type RoomKind } from './room'
 import { serverStores } from './server-stores'
 import { storagesOf } from './storages'
-import { type RoomVersions, roomVersions, versionsSchema } from './versions'
+import { freeRemoved, type RoomVersions, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
 
 /** A running server of rooms. */
@@ -81,7 +81,7 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
   const { rules, ...common } = { ...storeOptionsOf(options), replica, members: [replica], connections: limits }
   const documents: RoomKind = { ...options, schema, options: { ...common, ...(rules && { rules }) }, onError }
-  const shelves: RoomKind = { schema: versionsSchema(), options: common, onError }
+  const shelves: RoomKind = { schema: versionsSchema(), options: common, onError, watch: freeRemoved }
   const kindOf = (name: string): RoomKind => (name.endsWith(versionsSuffix) ? shelves : documents)
 
   let processes: Cluster | undefined

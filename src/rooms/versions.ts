@@ -12,7 +12,8 @@ import type { Schema } from '../guarantees/schema'
 import { classes, type DataClass } from '../node/node-message'
 import { reconcileIn } from '../replica/reconcile'
 import type { StoreContext } from '../store/context'
-import { openWithParts } from '../store/open'
+import { saved } from '../store/node-instance'
+import { type Opened, openWithParts } from '../store/open'
 import type { StoreOptions } from '../store/options'
 import { type LocalField, type Plan, shownFields } from '../store/plan'
 import type { Clock } from '../store/platform'
@@ -51,8 +52,21 @@ export interface RoomVersions<S> {
 type Saved = { readonly name: string; readonly savedAt: number; readonly number: number; readonly bytes: Uint8Array }
 
 /** The schema of the room that holds the versions of another. */
-export const versionsSchema = () => ({ saved: eventual(lwwMap<Saved>()) })
+export const versionsSchema = () => ({ versions: eventual(lwwMap<Saved>()) })
 type Shelf = Store<ReturnType<typeof versionsSchema>>
+
+/** Rewrites the storage of versions after a removal: its earlier records still hold the bytes. */
+export function freeRemoved({ store, context, supervisor }: Opened): void {
+  const handle = (store as unknown as Shelf).versions
+  let before = handle.value
+  handle.subscribe(async now => {
+    const isRemoval = [...before.keys()].some(id => !now.has(id))
+    before = now
+    if (!isRemoval) return
+    await saved(supervisor.current())
+    if (!context.isClosed) supervisor.current().shell.request({ kind: 'rewrite' })
+  })
+}
 
 /** What versions need of their server. */
 export interface VersionsHost {
@@ -75,8 +89,8 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
   const inRoom = <R>(work: (store: Store<S>) => R): Promise<R> => using(room, work)
   const onShelf = <R>(work: (shelf: Shelf) => R | Promise<R>): Promise<R> => using(room + versionsSuffix, work)
 
-  function find({ saved }: Shelf, id: string): Saved {
-    const found = typeof id === 'string' ? saved.value.get(id) : undefined
+  function find({ versions }: Shelf, id: string): Saved {
+    const found = typeof id === 'string' ? versions.value.get(id) : undefined
     invariant(
       found !== undefined,
       'argument',
@@ -107,9 +121,9 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       )
       const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
       const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
-      return onShelf(async ({ saved }) => {
-        const number = [...saved.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1
-        const outcome = await saved
+      return onShelf(async ({ versions }) => {
+        const number = [...versions.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1
+        const outcome = await versions
           .change(all => all.set(id, { name, savedAt, number, bytes }))
           .reached('majority', { deadline: '30s' })
         if (outcome.kind !== 'ok')
@@ -118,8 +132,8 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       })
     },
     list: () =>
-      onShelf(({ saved }) =>
-        [...saved.value]
+      onShelf(({ versions }) =>
+        [...versions.value]
           .sort(([, a], [, b]) => a.number - b.number)
           .map(([id, { name, savedAt, bytes }]) => ({ id, name, savedAt, size: bytes.length })),
       ),
@@ -133,7 +147,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
     remove: id =>
       onShelf(shelf => {
         find(shelf, id)
-        shelf.saved.change(all => all.delete(id))
+        shelf.versions.change(all => all.delete(id))
       }),
   }
 }

@@ -34,6 +34,7 @@ export {
   type TransportHost,
   type WaitingForLock,
 } from './adapter'
+export type { CheckedSchema } from './checked-schema'
 export type { FrameLimits } from './connections/frame'
 // What is said between nodes before they sync
 export type { Grant, Permissions, Refusal } from './connections/grant'

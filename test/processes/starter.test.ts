@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { build } from 'esbuild'
 import { chromium as engine, type Page } from 'playwright'
@@ -90,7 +90,6 @@ test.skipIf(isMissing || process.platform === 'win32')(
     await says(guest, 'item 9')
     await bob.click('text=Buy one')
     await says(guest, 'Stock: 4')
-    if (process.env.MELDKIT_SCREENSHOT) writeFileSync(process.env.MELDKIT_SCREENSHOT, await bob.screenshot())
 
     server.kill('SIGTERM')
     await once(server, 'exit')

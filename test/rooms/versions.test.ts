@@ -5,6 +5,7 @@ import * as meldkit from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { evolve, mapped, renamed } from 'meldkit/schema'
 import { expect, onTestFinished, test } from 'vitest'
+import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/compare'
 import { deadline, items, serve, table, until } from './support'
 
@@ -41,6 +42,21 @@ test('a version is saved, listed, read, compared, restored and removed, also aft
   await expect(versions.restore(draft.id, ['stock'] as never)).rejects.toThrow(
     'eventual and causal fields (cart, note)',
   )
+})
+
+test('each version costs its size, and removing it frees that', async () => {
+  const { hooks, rows } = table()
+  const { server } = await serve(hooks)
+  const next = random(1)
+  ;(await server.open('a')).note.change(note => note.insert(0, Array.from({ length: 3000 }, next).join('')))
+  const versions = server.versions('a')
+  const all = [await versions.save('1'), await versions.save('2'), await versions.save('3'), await versions.save('4')]
+  const copies = () => (rows.get('a~versions')?.length ?? 0) / all[0]!.size
+  expect(copies()).toBeCloseTo(4, 0)
+  for (const { id } of all.slice(1)) await versions.remove(id)
+  await server.close()
+  expect(copies()).toBeCloseTo(1, 0)
+  expect(await (await serve(hooks)).server.versions('a').compare(all[0]!.id)).toEqual([])
 })
 
 test('a restore is an ordinary change: a concurrent edit survives it', async () => {

@@ -34,7 +34,7 @@ export interface WebSocketServerOptions {
   readonly path?: string
   /** The sites whose pages can connect, such as `['https://app.example']`. If left out, pages of all sites can. */
   readonly allowedOrigins?: readonly string[]
-  /** In place of `allowedOrigins`: {@link sameOrigin}, or a function of your own. Only `true` lets a request in. */
+  /** In place of `allowedOrigins`: `sameOrigin`, or a function of your own. Only `true` lets a request in. */
   readonly isOriginAllowed?: OriginCheck
   /** A client that is slower than this many waiting bytes is closed. Default 8 MiB. */
   readonly bufferedBytesMax?: number

@@ -313,6 +313,15 @@ function changed(id: ReplicaId, before: CausalContext, after: CausalContext): No
   return { kind: 'changed', operation: last === highestOf(before, id) ? undefined : operationId(id, last) }
 }
 
+/** Writes the whole state in place of all records, unless a write is under way. */
+export function rewrite(context: StepContext, settings: ClassSettings): void {
+  const { of } = settings
+  const { sync, disk } = context[of]
+  if (disk.writing !== undefined) return
+  context[of] = classWith(context[of], sync, rewritten(disk, sync.replica))
+  write(context, settings)
+}
+
 /** Writes what has gathered, unless a write is under way. */
 export function write(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
   const { sync, disk } = context[of]

@@ -22,7 +22,7 @@ import { versionOfPeer } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
 import type { MachineName } from './class-data'
-import { changeClass, hear, joinClass, offerAgain, saved, startClass, tell, write } from './class-data'
+import { changeClass, hear, joinClass, offerAgain, rewrite, saved, startClass, tell, write } from './class-data'
 import { compactClass, followGrowth } from './compaction'
 import { askAboutAside, joinsOf, loadAside, setAside, takeAside } from './deferred-merge'
 import { followFirst, isApart, meetEqual, setApart, tellFor } from './edition-handshake'
@@ -45,7 +45,7 @@ export function replicatedPart(
   return {
     name: 'replicated',
     addresses: [...classes, 'partial', 'withheld', 'retired'],
-    requests: ['change', 'join', 'offer', 'attest', 'save', 'flush', 'leave'],
+    requests: ['change', 'join', 'offer', 'attest', 'save', 'flush', 'leave', 'rewrite'],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
     message: (context, from, message) => receive(context, settings, from, message),
@@ -102,6 +102,7 @@ function request(
   if (asked.kind === 'join') join(context, settings, operation, asked)
   else if (asked.kind === 'leave') leaveWriters(context, settings)
   else if (asked.kind === 'save') for (const of of classes) write(context, settings[of])
+  else if (asked.kind === 'rewrite') rewrite(context, settings.eventual)
   else if (asked.kind === 'flush')
     for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
   else if (isRetry === true) {

@@ -1,0 +1,120 @@
+// The code of docs/rooms.md.
+
+import { strict as assert } from 'node:assert'
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { memoryEngine } from 'meldkit/engine/memory'
+import { levelStorage } from 'meldkit/storage/abstract-level'
+import { checkToken, issueToken } from 'meldkit/store'
+import { MemoryLevel } from 'memory-level'
+import { WebSocket } from 'ws'
+
+Object.assign(globalThis, { WebSocket })
+const secret = 'a secret of 32 random characters'
+const db = new MemoryLevel()
+const banned = new Set<unknown>()
+const fetchToken = () => issueToken(secret, { name: 'ann:phone', expiresIn: '1h', claims: { id: 'ann' } })
+const until = async (holds: () => boolean) => {
+  for (let i = 0; i < 2000 && !holds(); i++) await new Promise(resolve => setTimeout(resolve, 5))
+  assert(holds())
+}
+
+// #region schema
+import { addWinsSet, causal, eventual, register, strong, text } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+
+const schema = { note: causal(text()), cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
+// #endregion
+
+// #region rules
+const rules = rulesOf<typeof schema, { id: string }>(schema, {
+  cart: ({ after }) => after.size <= 50 || 'The cart is full',
+  stock: ({ user, before, after }) => after === before - 1 || user.id === 'owner' || 'Buy one at a time',
+})
+
+// #endregion
+
+// #region server
+import { createServer } from 'node:http'
+import { rooms } from 'meldkit/rooms'
+
+const http = createServer().listen(0, '127.0.0.1')
+const server = await rooms(schema, {
+  server: http,
+  path: '/rooms',
+  storage: room => levelStorage(db.sublevel(room)), // db is a ClassicLevel
+  exists: room => room.startsWith('board-'),
+  authorize: request =>
+    checkToken(secret, request, ({ id, exp }) => {
+      if (banned.has(id)) return { refuse: 'You were removed', retry: false }
+      return { user: { id: String(id) }, until: exp * 1000, write: ['note', 'cart'], strong: ['stock'] }
+    }),
+  rules,
+})
+// #endregion
+if (!http.listening) await once(http, 'listening')
+const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}`
+
+// #region client
+import { open } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
+
+const board = await open(schema, {
+  replica: 'ann:phone',
+  peers: [webSocket(`${url}/rooms/board-7`)],
+  credentials: () => fetchToken(),
+  rules,
+  onRefused: (_, reason) => console.log(reason),
+})
+// #endregion
+
+// #region accepted
+const receipt = board.note.change(note => note.insert(0, 'green tea'))
+const outcome = await receipt.reached('accepted', { deadline: '5s' })
+outcome.kind // => 'ok'
+// #endregion
+
+// #region open
+const room = await server.open('board-7')
+room.note.value // => 'green tea'
+room.cart.change(cart => cart.add('milk'))
+await room.close()
+// #endregion
+
+// #region versions
+const versions = server.versions('board-7')
+const draft = await versions.save('Before the review')
+await board.note.change(note => note.replace(0, 5, 'black')).reached('accepted')
+await versions.compare(draft.id) // => [{ kind: 'text', path: ['note'], index: 0, before: 'green', after: 'black' }]
+await versions.restore(draft.id, ['note'])
+// #endregion
+await until(() => board.note.value === 'green tea')
+
+// #region reauthorize
+banned.add('ann')
+await server.reauthorize({ user: { id: 'ann' } })
+// #endregion
+await until(() => board.status().isRefusedForGood)
+await Promise.all([board.close(), server.close()])
+http.close()
+
+const bucket = new Map<string, Uint8Array>()
+// #region save
+const saving = await rooms(schema, {
+  port: 0,
+  host: '127.0.0.1',
+  load: room => bucket.get(room), // SELECT bytes FROM rooms WHERE name = $1
+  save: (room, bytes) => bucket.set(room, bytes), // INSERT … ON CONFLICT (name) DO UPDATE
+})
+// #endregion
+await (await saving.open('board-7')).close()
+assert(bucket.has('board-7'))
+await saving.close()
+
+const engine = memoryEngine().relay()
+// #region cluster
+// In each process. The engine is redisRelay(url), natsRelay({ servers }) or postgresRelay(pool).
+const member = await rooms(schema, { port: 0, host: '127.0.0.1', engine })
+// #endregion
+await (await member.open('board-7')).close()
+await member.close()
