@@ -155,6 +155,9 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
       try {
         const operation = context.change(of, edit => revert(context, edit, edits, restored, direction))
         if (operation) operations[of] = operation
+      } catch (error) {
+        if (context.preview?.report(error)) return
+        throw error
       } finally {
         recorder.commit = undefined
       }

@@ -7,10 +7,10 @@
 
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { show } from '../core/base/error'
-import type { Storage } from '../store/adapter'
+import type { Storage, StorageError } from '../store/adapter'
 import type { RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'
-import { remoteRoom } from './forward'
+import { type Pulse, remoteRoom } from './forward'
 import { claimRoom } from './log-storage'
 import { type Notice, notices } from './notices'
 import type { ClientFilter } from './options'
@@ -41,6 +41,9 @@ export interface ClusterHost {
   readonly onError: (error: unknown, room?: string) => void
 }
 
+/** Many connections may wait for one process, and share a question. */
+const askMs = 500
+
 const newKey = (): string => randomBytes(16).toString('hex')
 
 export function cluster(host: ClusterHost): Cluster {
@@ -50,10 +53,16 @@ export function cluster(host: ClusterHost): Cluster {
   const keys = new Map<string, string>()
   /** The key of each owner that did not answer, until the room is opened again. */
   const dead = new Map<string, string>()
+  /** Where others reach this process; known from its first claim on. */
+  let address: string | undefined
+  /** By address. */
+  const pulses = new Map<string, Pulse>()
   const others = notices(engine, `rooms${path}/~notices`, clock, notice => void receive(notice))
 
   async function receive(notice: Notice): Promise<void> {
     if (notice.kind === 'reauthorize' && notice.from !== self) host.reauthorizeHere(notice.filter)
+    else if (notice.kind === 'alive') pulseOf(notice.address).count++
+    else if (notice.kind === 'ask' && notice.address === address) tell('alive', address)
     else if (notice.kind === 'missed') {
       host.reauthorizeHere({})
       for (const [, held] of host.registry.all()) void held.evict()
@@ -65,11 +74,32 @@ export function cluster(host: ClusterHost): Cluster {
     }
   }
 
-  function reportLoss(room: string): void {
+  /** A notice that is lost counts as silence. */
+  function tell(kind: 'ask' | 'alive', address: string): void {
+    others.send({ kind, address }).catch(() => {})
+  }
+
+  function pulseOf(address: string): Pulse {
+    let askedMs = Number.NEGATIVE_INFINITY
+    const ask = (): void => {
+      if (clock.monotonicMs() - askedMs < askMs) return
+      askedMs = clock.monotonicMs()
+      tell('ask', address)
+    }
+    const pulse = pulses.get(address) ?? { count: 0, ask }
+    pulses.set(address, pulse)
+    return pulse
+  }
+
+  /** @param why is left out if another process has said that it has the room. */
+  function reportLoss(room: string, why?: Error): void {
     if (!keys.delete(room)) return
-    const advice = `If this process is healthy, check that the others can reach it at ${host.address()}, or set the option address.`
+    const reason =
+      why === undefined || (why as StorageError).code === 'locked'
+        ? `Another process took it over. If this one is healthy, check that others reach it at ${host.address()}, or set address.`
+        : why.message
     onError(
-      new Error(`rooms: this process has lost the room ${show(room)}, and its clients reconnect. ${advice}`),
+      new Error(`rooms: this process has lost the room ${show(room)}, and its clients reconnect. ${reason}`),
       room,
     )
   }
@@ -77,18 +107,19 @@ export function cluster(host: ClusterHost): Cluster {
   async function claim(name: string, key: string, evict: () => void): Promise<Room> {
     const replaces = dead.get(name) ?? ''
     dead.delete(name)
+    address ??= `${host.address()}${path}`
     const won = await claimRoom({
       ...{ engine, clock, replaces, stream: `rooms${path}/${name}` },
-      self: { key, address: `${host.address()}${path}` },
+      self: { key, address },
       onError: error => onError(error, name),
-      lost() {
-        reportLoss(name)
+      lost(why) {
+        reportLoss(name, why)
         evict()
       },
     })
     if ('key' in won) {
       keys.delete(name)
-      return remoteRoom(name, won, clock, () => dead.set(name, won.key))
+      return remoteRoom(name, { ...won, pulse: pulseOf(won.address), gone: () => dead.set(name, won.key) }, clock)
     }
     // An owner without writes would go on serving its clients.
     if (replaces !== '')
@@ -97,6 +128,7 @@ export function cluster(host: ClusterHost): Cluster {
     return {
       key,
       opened: room.opened,
+      isGone: () => room.isGone(),
       connect: connection => room.connect(connection),
       save: () => room.save(),
       close: () => room.close().finally(() => keys.delete(name)),

@@ -17,8 +17,8 @@ import type { Owner } from './room-log'
 
 const keyHeader = 'meldkit-room-key'
 const permissionsHeader = 'meldkit-permissions'
-/** After this time without an answer, an owner counts as dead. */
-const answerMs = 3000
+/** An owner counts as dead after 5 s of silence. A busy one is awaited for 20 s. */
+const [tickMs, askTicks, silentTicksMax, ticksMax] = [500, 2, 10, 40]
 /** Reading from one side stops while the other has this much to send. */
 const bufferedBytesMax = 1024 * 1024
 const drainMs = 20
@@ -31,32 +31,39 @@ export function permissionsIn(headers: IncomingHttpHeaders): Permissions {
   return decodeGrant(Buffer.from(String(headers[permissionsHeader]), 'base64')) ?? {}
 }
 
-/** @param unreachable is called when the owner does not answer, or no longer has the room. */
-export function remoteRoom(name: string, { key, address }: Owner, clock: Clock, unreachable: () => void): Room {
+/** The signs of life of one process. */
+export interface Pulse {
+  /** Counts its answers, on all connections and through the engine. */
+  count: number
+  /** Asks it through the engine, which works while new connections wait in its queue. */
+  readonly ask: () => void
+}
+
+/** An owner, and what is known about its process. */
+export interface Remote extends Owner {
+  readonly pulse: Pulse
+  /** Called when it is dead, or no longer has the room. */
+  readonly gone: () => void
+}
+
+export function remoteRoom(name: string, owner: Remote, clock: Clock): Room {
   const sockets = new Set<WebSocket>()
+  let isGone = false
   return {
-    key,
-    connect: connection =>
-      new Promise((resolve, reject) => {
-        const permissions = Buffer.from(encodeGrant(grantOf(connection.permissions))).toString('base64')
-        const socket = new WebSocket(`${address}/${name}`, [subprotocol], {
-          headers: { [keyHeader]: key, [permissionsHeader]: permissions },
-          handshakeTimeout: answerMs,
-          perMessageDeflate: false,
-        })
-        const failed = (error: Error): void => {
-          // A full server is alive, and a lack of local resources says nothing about it.
-          if (/ 503$|EMFILE|ENFILE/.test(error.message)) reject(error)
-          else resolve(void unreachable())
-        }
-        socket.on('error', failed)
-        socket.once('open', () => {
-          sockets.add(socket)
-          socket.off('error', failed).on('error', () => {})
-          socket.once('close', () => sockets.delete(socket))
-          resolve(pipe(connection, socket, clock))
-        })
-      }),
+    key: owner.key,
+    isGone: () => isGone,
+    async connect(connection) {
+      const permissions = Buffer.from(encodeGrant(grantOf(connection.permissions))).toString('base64')
+      const headers = { [keyHeader]: owner.key, [permissionsHeader]: permissions }
+      const socket = new WebSocket(`${owner.address}/${name}`, [subprotocol], { headers, perMessageDeflate: false })
+      sockets.add(socket)
+      socket.once('close', () => sockets.delete(socket))
+      const answer = await answerOf(socket, owner.pulse, clock)
+      if (answer === 'open') return pipe(connection, socket, owner.pulse, clock)
+      isGone ||= answer === 'gone'
+      if (answer === 'gone') owner.gone()
+      return undefined
+    },
     save: async () => true,
     async close() {
       for (const socket of sockets) socket.terminate()
@@ -64,7 +71,41 @@ export function remoteRoom(name: string, { key, address }: Owner, clock: Clock, 
   }
 }
 
-function pipe(client: Admitted, owner: WebSocket, clock: Clock): ConnectionHandlers {
+/**
+ * Waits for the answer of an owner. It is gone if it refuses, or if its process gives no sign of life: a takeover would only add
+ * to the load of a busy one. Silence is counted in ticks, so a pause of this process does not count.
+ */
+function answerOf(socket: WebSocket, pulse: Pulse, clock: Clock): Promise<'open' | 'gone' | 'later'> {
+  let cancel = (): void => {}
+  return new Promise<'open' | 'gone' | 'later'>((resolve, reject) => {
+    function wait(ticks: number, silent: number, heard: number): void {
+      if (silent === askTicks) pulse.ask()
+      if (silent < silentTicksMax && ticks < ticksMax) {
+        cancel = clock.after(tickMs, () => wait(ticks + 1, pulse.count === heard ? silent + 1 : 0, pulse.count), false)
+        return
+      }
+      if (silent < silentTicksMax)
+        reject(
+          new Error(
+            `rooms: the process at ${socket.url} is alive, but does not take connections. Check its load, and its address.`,
+          ),
+        )
+      else resolve('gone')
+      socket.terminate()
+    }
+    wait(0, 0, pulse.count)
+    socket.once('open', () => {
+      pulse.count++
+      resolve('open')
+    })
+    // A full server is alive. Nor do a lack of files here, or an attempt that was ended here, say anything about it.
+    socket.on('error', ({ message }) =>
+      resolve(/ 503$|EMFILE|ENFILE|was closed before/.test(message) ? 'later' : 'gone'),
+    )
+  }).finally(() => cancel())
+}
+
+function pipe(client: Admitted, owner: WebSocket, pulse: Pulse, clock: Clock): ConnectionHandlers {
   const throttle = (buffered: () => number, setReading: (isReading: boolean) => void): (() => void) => {
     let isPaused = false
     const check = (): void => {
@@ -81,6 +122,7 @@ function pipe(client: Admitted, owner: WebSocket, clock: Clock): ConnectionHandl
     isReading => client.setReading?.(isReading),
   )
   owner.on('message', (data: Buffer) => {
+    pulse.count++
     client.send(data)
     sentDown()
   })

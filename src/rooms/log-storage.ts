@@ -31,7 +31,7 @@ export interface Claim {
   /** The key of an owner that could not be reached, or empty. */
   readonly replaces: string
   /** Called when this process finds that it no longer has the room. */
-  readonly lost: () => void
+  readonly lost: (why: Error) => void
   readonly onError: (error: unknown) => void
 }
 
@@ -109,7 +109,7 @@ function logReader(
     log.stop()
     log.problem = problem
     look()
-    if (wasOwner) lost()
+    if (wasOwner) lost(problem)
   }
 
   function read(message: Uint8Array, at: EnginePosition): void {

@@ -1,5 +1,5 @@
 /**
- * The one stream that all processes of a cluster follow: it tells of rooms that were taken over, and of permissions that have changed.
+ * The one stream that all processes of a cluster follow: it carries takeovers, changed permissions and signs of life.
  */
 
 import { byteReader } from '../core/codec/byte-reader'
@@ -11,10 +11,11 @@ import type { RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'
 import type { ClientFilter } from './options'
 
-/** `moved`: the claim with this key has been replaced. `missed`: notices may have been lost; it is never sent. */
+/** `moved`: the claim with this key has been replaced. `ask`: is the process at this address `alive`? `missed`: notices may have been lost; it is never sent. */
 export type Notice =
   | { readonly kind: 'moved'; readonly room: string; readonly key: string }
   | { readonly kind: 'reauthorize'; readonly filter: ClientFilter; readonly from: string }
+  | { readonly kind: 'ask' | 'alive'; readonly address: string }
   | { readonly kind: 'missed' }
 
 export interface Notices {

@@ -30,7 +30,9 @@ export interface Room extends Closable {
   readonly opened?: Opened | undefined
   /** With an engine: identifies the claim of the process that has it. */
   readonly key: string | undefined
-  /** Connects a client whose hello is still to come. Resolves to undefined if the room has to be opened again. */
+  /** Returns true if it has to be opened again: its store is closed, or its owner is gone. */
+  readonly isGone: () => boolean
+  /** Connects a client whose hello is still to come. Resolves to undefined if that has failed. */
   readonly connect: (connection: Admitted) => Promise<ConnectionHandlers | undefined>
 }
 
@@ -92,7 +94,11 @@ class LocalRoom implements Room, Transport {
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
-    return this.opened.context.isClosed ? undefined : this.host?.connected(connection)
+    return this.isGone() ? undefined : this.host?.connected(connection)
+  }
+
+  isGone(): boolean {
+    return this.opened.context.isClosed
   }
 
   async save(): Promise<boolean> {

@@ -40,7 +40,7 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
   async function lendOwn(room: string): Promise<Lent> {
     let held = await lobby.registry.hold(room)
     // A hook has closed its store.
-    if (held.room.opened?.context.isClosed) held = await held.evict().then(() => lobby.registry.hold(room))
+    if (held.room.isGone()) held = await held.evict().then(() => lobby.registry.hold(room))
     return { opened: held.room.opened as Opened, save: () => held.room.save(), release: () => held.release() }
   }
 

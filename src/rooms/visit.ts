@@ -45,7 +45,7 @@ export function visit(lobby: Lobby, connection: Connection, room: string, ticket
   return made
 }
 
-/** How often a room is looked for when it has moved. */
+/** How often a room is looked for when it has moved, or does not answer. */
 const attemptsMax = 3
 /** Timers take no longer times. */
 const dayMs = 86_400_000
@@ -150,11 +150,11 @@ class RoomVisit implements Visit {
         handlers.frame(frame)
         return
       }
-      if (!this.isOver) void held.evict()
+      if (held.room.isGone()) void held.evict()
       handlers?.closed('the connection was lost', 'ended')
       held.release()
     }
-    this.end('the room is moving')
+    this.end('the server of the room does not answer')
   }
 
   private helloIn(frame: Uint8Array): Hello | undefined {

@@ -1,24 +1,32 @@
 // Several servers share rooms through an engine. `test/servers/rooms.test.ts` does it with real engines, and kills processes.
 
 import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { createServer, type IncomingMessage } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
 import { failed } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
-import { type RelayEngine, rulesOf } from 'meldkit/store'
+import { type Clock, type RelayEngine, rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { below, random } from '../../bench/random'
-import { deadline, items, join, type Options, schema, sellOne, serve, until } from './support'
+import { systemClock } from '../../src/store/platform'
+import { connect, deadline, items, join, type Options, schema, sellOne, serve, until } from './support'
 
 /** A server whose port can be cut off, and that can be kept from hearing notices. */
 async function member(engine: MemoryEngine, options: Options = {}) {
   const http = createServer()
-  const faults = { refusesOthers: false, isDeaf: false, doublesWrites: false }
+  const faults = { refusesOthers: false, isDeaf: false, doublesWrites: false, ignored: '' }
   http.prependListener(
     'upgrade',
     ({ headers }, socket) => faults.refusesOthers && headers['meldkit-room-key'] && socket.destroy(),
   )
+  const emit = http.emit.bind(http) as (...args: unknown[]) => boolean
+  http.emit = (event: string, ...args: unknown[]) => {
+    const { url, headers } = (args[0] ?? {}) as IncomingMessage
+    if (event !== 'upgrade' || url !== faults.ignored || !headers['meldkit-room-key']) return emit(event, ...args)
+    ;(args[1] as Socket).on('error', () => {}).resume()
+    return true
+  }
   await once(http.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void http.close())
   const client = engine.relay()
@@ -126,6 +134,26 @@ test.each([false, true])('a server that was taken for dead sells nothing twice (
   expect(await ann.stock.update(sellOne, deadline).catch(() => failed('sold out'))).not.toMatchObject({ kind: 'ok' })
   await until(() => bob.cart.value.has('milk'))
   expect(one.errors.splice(0).join()).toContain('has lost the room "a"')
+})
+
+test('a busy server keeps its rooms, and a silent one loses them', async () => {
+  const clock: Clock = {
+    ...systemClock,
+    monotonicMs: () => 50 * systemClock.monotonicMs(),
+    after: (ms, ...rest) => systemClock.after(ms === 500 ? 10 : ms, ...rest),
+  }
+  const [one, other] = await two({ clock })
+  await one.join('a')
+  one.faults.ignored = '/rooms/a'
+  const bob = await connect(`${other.url}/a`)
+  await until(() => other.errors.length > 0)
+  expect(other.errors[0]).toMatchObject({ message: expect.stringContaining('is alive, but does not take connections') })
+  expect([other.server.openRooms(), one.errors]).toEqual([[], []])
+  one.faults.isDeaf = true
+  expect(await bob.synced(deadline)).toMatchObject({ kind: 'ok' })
+  expect(other.server.openRooms()).toEqual(['a'])
+  await one.server.close()
+  one.errors.length = other.errors.length = 0
 })
 
 test('long writes, repeated messages and snapshots load again', async () => {

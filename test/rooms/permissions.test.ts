@@ -1,6 +1,6 @@
 // Who enters a room, until when, and what its rules allow.
 
-import { editable } from 'meldkit/edit'
+import { editable, undoOf } from 'meldkit/edit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { checkToken, issueToken, open, type Rejection, rulesOf } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
@@ -22,7 +22,9 @@ import {
 describe('authorize', () => {
   test('receives room and credentials, and decides about each field in each room', async () => {
     const authorize = vi.fn<NonNullable<Options['authorize']>>(({ room, credentials: id }) =>
-      room === 'own' ? { user: { id }, write: true } : { user: { id }, read: ['cart', 'here'], write: ['here'] },
+      room === 'own'
+        ? { user: { id }, read: ['cart', 'stock', 'motd'], write: true }
+        : { user: { id }, read: ['cart', 'here'], write: ['here'] },
     )
     const { join, server } = await serve({ authorize })
     ;(await server.open('other')).note.change(note => note.insert(0, 'hidden'))
@@ -31,7 +33,8 @@ describe('authorize', () => {
     expect(authorize.mock.calls[0]).toMatchObject([
       { room: 'own', credentials: 'ann', name: 'phone', headers: { upgrade: 'websocket' } },
     ])
-    expect(own.status()).toMatchObject({ user: { id: 'ann' }, readOnly: ['stock', 'motd'] })
+    expect(own.status()).toMatchObject({ user: { id: 'ann' }, readOnly: expect.arrayContaining(['stock', 'motd']) })
+    expect(await own.cart.change(cart => cart.add('a')).reached('accepted', deadline)).toMatchObject({ kind: 'ok' })
     expect([other.note.value, other.status().readOnly.includes('cart')]).toEqual(['', true])
   })
 
@@ -169,6 +172,22 @@ describe('rules', () => {
     editor.pull()
     expect(onRejected.mock.calls).toMatchObject([[{ data: ['note'], reason: 'Not this note' }]])
     expect(show.mock.lastCall?.[0].changes).toEqual([{ insert: 'tea' }, { delete: 9 }])
+  })
+
+  test('stop an undo that would break them, which can be tried again later', async () => {
+    const { join, server } = await ruled()
+    const onRejected = vi.fn()
+    const [ann, room] = [await join('a', { rules, onRejected }), await server.open('a')]
+    const history = undoOf(ann, ['cart'], { groupMs: 0 })
+    ann.cart.change(cart => cart.add('a'))
+    history.undo()
+    room.cart.change(cart => [cart.add('b'), cart.add('c')])
+    await until(() => items(ann).join() === 'b,c')
+    expect([history.redo().kind, onRejected.mock.calls.length]).toEqual(['nothing', 1])
+    room.cart.change(cart => cart.remove('b'))
+    await until(() => items(ann).join() === 'c')
+    history.redo()
+    expect(items(ann)).toEqual(['a', 'c'])
   })
 
   test('are enforced without a preview: the author learns which change and why, and all converge', async () => {

@@ -1,9 +1,11 @@
 // Subscribing to strong and quorum data: newly agreed values arrive, and an outdated one is never called current.
 
 import { memoryEngine } from 'meldkit/engine/memory'
-import type { LiveHandle, LiveValue } from 'meldkit/store'
-import { describe, expect, test, vi } from 'vitest'
-import { below, random as seeded } from '../../bench/random'
+import type { LiveHandle, LiveValue, StoreOptions } from 'meldkit/store'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { below, random } from '../../bench/random'
+import { livePart } from '../../src/guarantees/live/part'
+import { runtimes } from '../../src/guarantees/runtimes'
 import { fakePage } from './support'
 import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
 
@@ -108,36 +110,49 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
     }),
   )
 
-  // The law: once the network is quiet, a value that is called current is the last one that was acknowledged.
   test.each([1, 2, 3])('is never current and outdated, whichever connections are cut (%i)', seed =>
-    withStores(async stores => {
-      const all = await stores.openMembers()
-      const pages = [await stores.open('p'), await stores.open('q')]
-      const readers = [...all, ...pages]
-      const stops = readers.map(reader => follow(reader[field]).stop)
-      const next = seeded(seed)
-      const random = (count: number) => below(next, count)
-      const names = [...members, 'p', 'q']
-      let [acknowledged, checked] = [0, 0]
-      for (let value = 1; value <= 25; value++) {
-        for (const one of members)
-          for (const other of names)
-            if (one < other && random(3) === 0) stores.hub[random(2) ? 'cut' : 'heal'](one, other)
-        await stores.pass(random(2000))
-        if ((await set(stores, all[random(3)] as FullStore, value)).kind === 'ok') acknowledged = value
-        await stores.pass(10)
-        for (const reader of readers) {
-          const live = reader[field].value
-          if (live.kind === 'current') expect(live.value).toBeGreaterThanOrEqual(acknowledged)
-        }
-        await stores.pass(500)
-        checked += readers.filter(reader => reader[field].value.kind === 'current').length
-      }
-      expect(checked).toBeGreaterThan(25)
-      for (const stop of stops) stop()
-    })(),
+    withStores(async stores => expect(await outdatedReads(stores, field, seed)).toBe(0))(),
   )
 })
+
+/** The law: once the network is quiet, a value that is called current is the last acknowledged one, or newer. Counts the others. */
+async function outdatedReads(stores: Stores, field: keyof typeof fields, seed: number, options: StoreOptions = {}) {
+  const all = await stores.openMembers(() => options)
+  const readers = [...all, await stores.open('p', options), await stores.open('q', options)]
+  const stops = readers.map(reader => follow(reader[field]).stop)
+  const next = random(seed)
+  const current = () => readers.flatMap(({ [field]: { value: live } }) => (live.kind === 'current' ? [live.value] : []))
+  let [acknowledged, checked, outdated] = [0, 0, 0]
+  for (let value = 1; value <= 25; value++) {
+    for (const one of members)
+      for (const other of [...members, 'p', 'q'])
+        if (one < other && below(next, 3) === 0) stores.hub[below(next, 2) ? 'cut' : 'heal'](one, other)
+    await stores.pass(below(next, 2000))
+    if ((await stores.wait(fields[field](all[below(next, 3)] as FullStore, value))).kind === 'ok') acknowledged = value
+    await stores.pass(10)
+    outdated += current().filter(shown => shown < acknowledged).length
+    await stores.pass(500)
+    checked += current().length
+  }
+  expect(checked).toBeGreaterThan(25)
+  for (const stop of stops) stop()
+  return outdated
+}
+
+test.each(['disconnected', 'afterEvent'] as const)('the law notices a part without %s', hook =>
+  withStores(async stores => {
+    const mutant = (...args: Parameters<typeof livePart>) => ({ ...livePart(...args), [hook]: undefined })
+    const spies = await Promise.all(
+      [runtimes.strong, runtimes.quorum].map(async ({ code }) => {
+        await code.load()
+        return vi.spyOn(code.get().runtime, 'livePart').mockImplementation(mutant)
+      }),
+    )
+    onTestFinished(() => spies.forEach(spy => spy.mockRestore()))
+    // Stores with other options do not share their parts.
+    expect(await outdatedReads(stores, 'stock', 1, { sync: { outboxMax: 1000 + hook.length } })).toBeGreaterThan(0)
+  })(),
+)
 
 test(
   'fields that are no registers are followed too',

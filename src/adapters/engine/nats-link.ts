@@ -210,11 +210,17 @@ export function streamOf(
   let done: Ok<StreamFound> | undefined
   let doneAt = 0
   const add = async ({ manager }: NatsClient): Promise<StreamFound> => {
-    const known = await manager.streams.info(config.name).catch(error => {
-      if (error instanceof JetStreamApiError && error.status === 404) return undefined
-      throw error
-    })
-    return known ?? manager.streams.add({ ...config, num_replicas: replicas })
+    const find = () =>
+      manager.streams.info(config.name).catch(error => {
+        if (error instanceof JetStreamApiError && error.status === 404) return undefined
+        throw error
+      })
+    // Of two clients that create a stream at once, one may be told that its subjects are taken.
+    const create = () =>
+      manager.streams
+        .add({ ...config, num_replicas: replicas })
+        .catch(async error => (await find()) ?? Promise.reject(error))
+    return (await find()) ?? create()
   }
   return {
     async ensure(deadline) {
