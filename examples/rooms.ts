@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { levelStorage } from 'meldkit/storage/abstract-level'
-import { checkToken, issueToken } from 'meldkit/store'
+import { issueToken } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { WebSocket } from 'ws'
 
@@ -19,14 +19,28 @@ const until = async (holds: () => boolean) => {
   assert(holds())
 }
 
-// #region schema
+// #region first-server
 import { addWinsSet, causal, eventual, register, strong, text } from 'meldkit'
-import { rulesOf } from 'meldkit/store'
+import { rooms } from 'meldkit/rooms'
 
 const schema = { note: causal(text()), cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
+const first = await rooms(schema, { port: 0, host: '127.0.0.1' }) // 0 takes a free port
+
 // #endregion
 
+// #region first-client
+import { open } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
+
+const page = await open(schema, { peers: [webSocket(`ws://127.0.0.1:${first.address()?.port}/board-7`)] })
+await page.synced()
+first.openRooms() // => ['board-7']
+// #endregion
+await Promise.all([page.close(), first.close()])
+
 // #region rules
+import { rulesOf } from 'meldkit/store'
+
 const rules = rulesOf<typeof schema, { id: string }>(schema, {
   cart: ({ after }) => after.size <= 50 || 'The cart is full',
   stock: ({ user, before, after }) => after === before - 1 || user.id === 'owner' || 'Buy one at a time',
@@ -36,7 +50,7 @@ const rules = rulesOf<typeof schema, { id: string }>(schema, {
 
 // #region server
 import { createServer } from 'node:http'
-import { rooms } from 'meldkit/rooms'
+import { checkToken } from 'meldkit/store'
 
 const http = createServer().listen(0, '127.0.0.1')
 const server = await rooms(schema, {
@@ -56,9 +70,6 @@ if (!http.listening) await once(http, 'listening')
 const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}`
 
 // #region client
-import { open } from 'meldkit/store'
-import { webSocket } from 'meldkit/transport/websocket'
-
 const board = await open(schema, {
   replica: 'ann:phone',
   peers: [webSocket(`${url}/rooms/board-7`)],

@@ -11,6 +11,7 @@ import { eventual } from '../guarantees/eventual/declaration'
 import type { Schema } from '../guarantees/schema'
 import { classes, type DataClass } from '../node/node-message'
 import { reconcileIn } from '../replica/reconcile'
+import { StorageError } from '../store/adapter'
 import type { StoreContext } from '../store/context'
 import { saved } from '../store/node-instance'
 import { type Opened, openWithParts } from '../store/open'
@@ -121,15 +122,17 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       )
       const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
       const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
-      return onShelf(async ({ versions }) => {
+      const receipt = await onShelf(({ versions }) => {
         const number = [...versions.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1
-        const outcome = await versions
-          .change(all => all.set(id, { name, savedAt, number, bytes }))
-          .reached('majority', { deadline: '30s' })
-        if (outcome.kind !== 'ok')
-          throw new Error(`Versions: ${show(name)} of the room ${room} is not saved yet. ${outcome.reason}`)
-        return { id, name, savedAt, size: bytes.length }
+        return versions.change(all => all.set(id, { name, savedAt, number, bytes }))
       })
+      // Closing the store has waited for the storage.
+      if (receipt.state().by.length === 0)
+        throw new StorageError(
+          'failed',
+          `Versions: ${show(name)} of the room ${room} is not saved. onError has received why.`,
+        )
+      return { id, name, savedAt, size: bytes.length }
     },
     list: () =>
       onShelf(({ versions }) =>

@@ -17,7 +17,7 @@ import type { Clock } from '../store/platform'
 import { matchesUser, type Ticket } from './admission'
 import type { ClientFilter, RoomRequest } from './options'
 import type { Held, Registry } from './registry'
-import type { Room } from './room'
+import type { Admitted, Room } from './room'
 
 /** What all visits of a server share. */
 export interface Lobby {
@@ -142,19 +142,25 @@ class RoomVisit implements Visit {
       info: noInfo,
     })
     for (let attempt = 0; attempt < attemptsMax && !this.isOver; attempt++) {
-      const held = await this.lobby.registry.hold(this.room)
-      const handlers = this.isOver ? undefined : await held.room.connect(admitted)
-      if (handlers !== undefined && !this.isOver) {
-        this.held = held
-        this.handlers = handlers
-        handlers.frame(frame)
-        return
-      }
-      if (held.room.isGone()) void held.evict()
-      handlers?.closed('the connection was lost', 'ended')
-      held.release()
+      await this.connect(admitted)
+      this.handlers?.frame(frame)
+      if (this.handlers !== undefined) return
     }
     this.end('the server of the room does not answer')
+  }
+
+  /** Keeps the room only if it takes the connection. */
+  private async connect(connection: Admitted): Promise<void> {
+    const held = await this.lobby.registry.hold(this.room)
+    try {
+      const handlers = this.isOver ? undefined : await held.room.connect(connection)
+      if (this.isOver) handlers?.closed('the connection was lost', 'ended')
+      else this.handlers = handlers
+    } finally {
+      if (this.handlers !== undefined) this.held = held
+      else if (held.room.isGone()) void held.evict()
+      else held.release()
+    }
   }
 
   private helloIn(frame: Uint8Array): Hello | undefined {

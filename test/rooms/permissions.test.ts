@@ -181,6 +181,7 @@ describe('rules', () => {
     const history = undoOf(ann, ['cart'], { groupMs: 0 })
     ann.cart.change(cart => cart.add('a'))
     history.undo()
+    await ann.synced(deadline)
     room.cart.change(cart => [cart.add('b'), cart.add('c')])
     await until(() => items(ann).join() === 'b,c')
     expect([history.redo().kind, onRejected.mock.calls.length]).toEqual(['nothing', 1])

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import * as meldkit from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { evolve, mapped, renamed } from 'meldkit/schema'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/compare'
@@ -57,6 +58,16 @@ test('each version costs its size, and removing it frees that', async () => {
   await server.close()
   expect(copies()).toBeCloseTo(1, 0)
   expect(await (await serve(hooks)).server.versions('a').compare(all[0]!.id)).toEqual([])
+})
+
+test('a version that cannot be stored is an error', async () => {
+  const full = memoryStorage()
+  const { server, errors } = await serve({ storage: room => (room === 'a' ? memoryStorage() : full) })
+  await server.versions('a').save('1')
+  full.failWith(new Error('disk full'))
+  await expect(server.versions('a').save('2')).rejects.toThrow('is not saved')
+  await server.close()
+  expect(errors.splice(0).join()).toContain('disk full')
 })
 
 test('a restore is an ordinary change: a concurrent edit survives it', async () => {
