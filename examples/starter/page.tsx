@@ -77,7 +77,7 @@ function App() {
           <input name="item" placeholder="Add to the list" required />
         </form>
         <p>Stock: {stock.kind === 'current' ? stock.value : 'checking…'}</p>
-        <input type="button" value="Buy one" disabled={stock.kind !== 'current' || stock.value === 0} onClick={buy} />
+        <input type="button" value="Buy one" disabled={!stock.value} onClick={buy} />
       </fieldset>
       <output>{message}</output>
     </>

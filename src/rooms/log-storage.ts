@@ -164,6 +164,8 @@ function logReader(
         look()
       }),
     trim() {
+      // A snapshot names this process as the owner, and holds no parts of a write.
+      if (log.problem !== undefined || state.parts.length > 0) return
       if (position === undefined || (messages < snapshotMessages && bytes < Math.max(snapshotBytes, lastSize))) return
       const next = { bytes: encodeSnapshot(state, self), upTo: position }
       ;[messages, bytes, lastSize] = [0, 0, next.bytes.length]
