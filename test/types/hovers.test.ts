@@ -24,7 +24,7 @@ const sure = assume(() => cart.value)
 const read = me.read()
 const sold = stock.update(n => n - 1)
 const receipt = cart.change(cart => cart.add('milk'))
-useDatum(stock)
+useDatum(me)
 `
 
 /** What the compiler looks at. */
@@ -90,7 +90,9 @@ describe('a name', () => {
 
 test('what does not compile says why, and nothing else is wrong', () => {
   expect(errorsOf(example)).toEqual([
-    expect.stringContaining(`Type 'StrongRegisterHandle<number>' is missing the following properties from type 'Live<`),
+    expect.stringContaining(
+      `Type 'SessionHandle<LwwRegister<string>>' is missing the following properties from type 'Live<`,
+    ),
   ])
 })
 

@@ -96,7 +96,8 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
 
   function readAfter(ms: number): void {
     cancel()
-    cancel = clock.after(Math.max(0, ms), () => void refresh(), false)
+    // A script gets the value that is due, but is not kept alive by retries.
+    cancel = clock.after(Math.max(0, ms), () => void refresh(), failures === 0)
   }
 
   async function refresh(): Promise<void> {
