@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util'
 import { random } from '../random'
 import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
+import { flags } from '../store/flags'
 import type { Figures } from '../store/jobs'
 import { folderOf, writeSection } from '../store/section'
 import { versionsOf } from '../versions'
@@ -20,11 +21,7 @@ import { growthSection, type Measured, tablesOf } from './tables'
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    side: { type: 'string' },
-    write: { type: 'boolean', default: false },
-    scale: { type: 'string', default: '1' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
-    peer: { type: 'string', multiple: true },
+    ...flags,
     sizes: { type: 'string', default: '200,2000,20000,200000' },
     limit: { type: 'string', default: '60' },
     real: { type: 'boolean', default: false },

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util'
 import { random } from '../random'
 import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
+import { flagsWithRounds } from '../store/flags'
 import type { Figures, Run } from '../store/jobs'
 import { writeSection } from '../store/section'
 import { versionsOf } from '../versions'
@@ -17,17 +18,7 @@ import { loadPeers } from './peers'
 import { loadSection, type Measured, tablesOf } from './tables'
 import { typing } from './typing'
 
-const { values: options, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    side: { type: 'string' },
-    write: { type: 'boolean', default: false },
-    scale: { type: 'string', default: '1' },
-    rounds: { type: 'string', default: '3' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
-    peer: { type: 'string', multiple: true },
-  },
-})
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
 
 interface Job {

@@ -7,6 +7,7 @@ import { type Child, startChild, withStarted } from '../store/children'
 import { chosen } from '../store/chosen'
 import { pause } from '../store/clock'
 import { figure, median } from '../store/figures'
+import { flagsWithRounds } from '../store/flags'
 import type { Figures } from '../store/jobs'
 import { machineLoad } from '../store/machine-load'
 import { writeSection } from '../store/section'
@@ -15,17 +16,7 @@ import { versionsOf } from '../versions'
 import type { clientActions, serverActions } from './actions'
 import { roomPeers } from './peer'
 
-const { values: options, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    side: { type: 'string' },
-    write: { type: 'boolean', default: false },
-    scale: { type: 'string', default: '1' },
-    rounds: { type: 'string', default: '3' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
-    peer: { type: 'string', multiple: true },
-  },
-})
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
 
 type Server = Child<ReturnType<typeof serverActions>>

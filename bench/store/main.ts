@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'
 import { versionsOf } from '../versions'
 import { attempt, inRounds } from './attempts'
+import { flagsWithRounds } from './flags'
 import { convergence, type Figures, firstSync, load, local, type Run, reconnect, replicate, restart } from './jobs'
 import { loadSvg } from './load-svg'
 import type { StorePeer } from './peer'
@@ -14,17 +15,7 @@ import { storePeers } from './peers'
 import { folderOf, writeSection } from './section'
 import { type LoadCurves, loadTable, type Measured, storeSection, tableOf } from './tables'
 
-const { values: options, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    side: { type: 'string' },
-    write: { type: 'boolean', default: false },
-    scale: { type: 'string', default: '1' },
-    rounds: { type: 'string', default: '3' },
-    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
-    peer: { type: 'string', multiple: true },
-  },
-})
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
 
 /** Changes a second, each a point of the curve; a store that does not carry one is not asked for more. */
 const offers = [1_000, 5_000, 20_000, 50_000, 100_000, 200_000]
