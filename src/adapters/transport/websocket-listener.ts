@@ -136,7 +136,7 @@ const timesOf = (ms: number): ServerOptions => ({
   connectionsCheckingInterval: Math.ceil(ms / 4),
 })
 
-/** Whoever does not ask for a WebSocket is told that there is nothing else. */
+/** Answers a plain HTTP request: this server accepts only WebSocket connections. */
 function askForUpgrade(_: IncomingMessage, response: ServerResponse): void {
   response.writeHead(426, { Connection: 'close' }).end()
 }

@@ -11,7 +11,7 @@ import { repeating } from '../../store/timers'
 import type { EngineStrong } from '../strong/engine'
 import { isWatching, type LiveRequest, type WithLive } from './part'
 
-/** A source of notices. After each one, the store's watchers are told. */
+/** A source of notices. The store notifies its subscribers after each one. */
 export interface Source {
   /** Changes with each notice. */
   readonly mark: () => string
