@@ -128,7 +128,7 @@ export interface WaitingForLock {
 }
 
 /** Why a storage does not serve, as a literal that programs may compare. */
-export type StorageErrorCode = 'closed' | 'failed' | 'locked'
+export type StorageErrorCode = 'closed' | 'damaged' | 'failed' | 'locked'
 
 /** What `open` and `write` of a storage reject with: what happened, to which storage, and what to do. */
 export class StorageError extends Error {

@@ -122,7 +122,8 @@ async function readAll(level: LevelLike) {
 
 const sumBytes = 4
 
-function operationOf({ key, value }: RecordChange): LevelOperation {
+/** Adds the checksum to a record. */
+export function operationOf({ key, value }: RecordChange): LevelOperation {
   if (value === undefined) return { type: 'del', key }
   const bytes = new Uint8Array(sumBytes + value.length)
   bytes.set(value, sumBytes)
@@ -131,7 +132,7 @@ function operationOf({ key, value }: RecordChange): LevelOperation {
 }
 
 /** The value of a record; undefined when it is not what was written. A copy: the database may reuse its buffers. */
-function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined {
+export function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < sumBytes) return undefined
   const sum = new DataView(bytes.buffer, bytes.byteOffset, sumBytes).getUint32(0)
   return sum === sumOf(key, bytes) ? new Uint8Array(bytes.subarray(sumBytes)) : undefined
@@ -139,9 +140,13 @@ function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined {
 
 /** Of the key, too: a value that was found under another one is no less wrong. */
 function sumOf(key: string, bytes: Uint8Array): number {
+  return checksum(bytes, sumBytes, bytes.length, keySeed(key))
+}
+
+export function keySeed(key: string): number {
   let seed = key.length
   for (let i = 0; i < key.length; i++) seed = Math.imul(seed ^ key.charCodeAt(i), 0x01000193)
-  return checksum(bytes, sumBytes, bytes.length, seed)
+  return seed
 }
 
 /** What an error says, with the reason that it gives. */

@@ -1,12 +1,14 @@
 /**
  * A storage in a folder, on Node, by LevelDB: the package classic-level, which has its own lock.
  */
-import { stat } from 'node:fs/promises'
+import { mkdtemp, readdir, rename, stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
+import { audited, markLost } from './classic-level-audit'
 
-/** What to do when another process holds the folder. */
+/** What to do when another process holds the folder, or when its files are damaged. */
 export interface ClassicLevelOptions {
   /**
    * `fail` rejects at once, since two processes on one folder are mostly a mistake. `wait` tries again until it is free, as when
@@ -15,6 +17,11 @@ export interface ClassicLevelOptions {
   readonly whenLocked?: 'fail' | 'wait'
   /** The time between two attempts. Default 500. */
   readonly retryMs?: number
+  /**
+   * `fail` rejects with code `damaged` if LevelDB cannot read its files. `rebuild` moves them into a subfolder `damaged-…` and starts
+   * empty, so that the store gets its data from its peers. Default `fail`.
+   */
+  readonly whenDamaged?: 'fail' | 'rebuild'
 }
 
 /**
@@ -32,14 +39,22 @@ export interface ClassicLevelOptions {
  */
 export function classicLevelStorage(folder: string, options: ClassicLevelOptions = {}): Storage {
   const label = `classic-level ${folder}`
-  const { whenLocked = 'fail', retryMs = 500 } = options
+  const { whenLocked = 'fail', retryMs = 500, whenDamaged = 'fail' } = options
 
-  async function attempt(): Promise<StorageSession | 'locked'> {
+  async function attempt(mayRebuild = whenDamaged === 'rebuild'): Promise<StorageSession | 'locked'> {
     const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
     try {
-      return await openWhileThere(level, folder, label)
+      return await openWhileThere(audited(level, folder), folder, label)
     } catch (cause) {
       if (isLocked(cause)) return 'locked'
+      if (isDamaged(cause)) {
+        if (mayRebuild) return setAside(folder).then(() => attempt(false))
+        throw new StorageError(
+          'damaged',
+          `The storage ${label} is damaged: ${textOf(cause)}. If other stores have its data, open it with { whenDamaged: 'rebuild' } to get the data from them. Otherwise restore the folder from a copy.`,
+          cause,
+        )
+      }
       throw new StorageError(
         'failed',
         `The storage ${label} cannot be opened: ${textOf(cause)}. Is the folder there and ours to write?`,
@@ -73,12 +88,27 @@ async function openWhileThere(level: LevelLike, folder: string, label: string): 
   const session = await openLevel(level, label, async () => {
     const now = await find()
     if (now?.ino === lock?.ino) return
+    // Strong data is not written again, so the new folder must say that it lacks writes.
+    await markLost(folder).catch(() => {})
     const problem = `The storage ${label} did not keep a write: its folder was deleted while it was open.`
     throw new StorageError('failed', problem)
   })
   lock = await find()
   return session
 }
+
+/** Moves the files of a damaged database into a subfolder. */
+async function setAside(folder: string): Promise<void> {
+  // First, so that the empty database is known to lack writes even after a crash.
+  await markLost(folder)
+  const names = (await readdir(folder)).filter(name => /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.\w+)$/.test(name))
+  const aside = await mkdtemp(join(folder, 'damaged-'))
+  for (const name of names) await rename(join(folder, name), join(aside, name))
+}
+
+/** A damaged `CURRENT` names a manifest that does not exist. */
+const isDamaged = (error: unknown): boolean =>
+  /Corruption:|(MANIFEST|\.ldb|\.sst)[^/]*: No such file/.test(textOf(error))
 
 const isLocked = (error: unknown): boolean =>
   error instanceof Error && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'

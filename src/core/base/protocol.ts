@@ -73,3 +73,6 @@ export interface Self {
 export type Protocol<State, Message = unknown, Request = unknown, Reply = unknown, Stored = unknown> = (
   self: Self,
 ) => Machine<State, ProtocolEvent<Message, Request, Stored>, ProtocolEffect<Message, Reply, Stored>>
+
+/** A storage lists this key among its records, or as damaged, if it has lost writes and cannot tell which. The node deletes it. */
+export const lostWrites = 'recovery/lost-writes'
