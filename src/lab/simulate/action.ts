@@ -2,11 +2,12 @@
  * What each action of a schedule does to the world.
  */
 
+import { lostWrites } from '../../core/base/protocol'
 import { addClients, takeTurn } from './client'
-import { rollBack, settleWrites } from './disk'
+import { type Journal, restore, rollBack, settleWrites } from './disk'
 import { randomBits } from './keyed-random'
 import { beginPathFault, replayOld } from './network'
-import { addNode, localUsOf, setRate, stopNode, wallMsOf } from './node'
+import { addNode, localUsOf, setRate, startNode, stopNode, wallMsOf } from './node'
 import { enqueue, entryKind } from './queue'
 import type { Action } from './schedule'
 import { type ArmedCrash, countFault, type NodeCell, type PathFault, type World } from './world'
@@ -113,7 +114,16 @@ function crash(world: World, node: NodeCell, action: CrashAction): void {
   stopNode(world, node, action.kind)
   settleWrites(world, node, 'all')
   if (kind === 'crash') countFault(world, 'crash')
-  if (kind === 'rollback' && rollBack(node, world.now - action.backUs)) countFault(world, 'rollback')
+  const original = kind === 'clone' ? [...(node.journal ?? [])] : undefined
+  if ('backUs' in action && rollBack(node, world.now - action.backUs)) {
+    countFault(world, kind)
+    if (kind === 'truncated-log') node.damaged.push(lostWrites)
+  }
+  if (original !== undefined) {
+    startNode(world, node)
+    enqueue(world.queue, world.now + action.forUs, entryKind.original, node.index, -1, 0, original)
+    return
+  }
   if (kind === 'amnesia-new-id') {
     changeMembers(world, node, 1, kind, action.forUs)
     return
@@ -124,6 +134,15 @@ function crash(world: World, node: NodeCell, action: CrashAction): void {
     if (node.journal) node.journal.length = 0
   }
   enqueue(world.queue, world.now + action.forUs, entryKind.start, node.index, -1, node.life, undefined)
+}
+
+/** A clone ends, and the original starts again with its own records. */
+export function endClone(world: World, node: NodeCell, original: Journal): void {
+  if (world.isCalm || node.isGone) return
+  stopNode(world, node, 'clone')
+  settleWrites(world, node, 'all')
+  restore(node, original)
+  startNode(world, node)
 }
 
 /** A crash that waited for a write strikes. */
@@ -196,7 +215,7 @@ function traceFault(world: World, action: Action): void {
 /** Puts the first nodes, the clients and all actions in place. */
 export function begin(world: World): void {
   const { actions, nodes } = world.schedule
-  const journaled = actions.some(({ kind }) => kind === 'rollback')
+  const journaled = actions.some(action => 'backUs' in action)
   for (let i = 0; i < nodes; i++) addNode(world, journaled)
   world.members = world.nodes.map(({ id }) => id)
   for (const { index } of world.nodes) enqueue(world.queue, index + 1, entryKind.start, index, -1, 0, undefined)

@@ -70,10 +70,16 @@ export function rollBack(node: NodeCell, atUs: number): boolean {
   const journal = node.journal ?? []
   const kept = journal.filter(each => each.atUs <= atUs)
   if (kept.length === journal.length) return false
-  node.records = new Map()
-  for (const each of kept) put(node, each)
-  // What was undone never was.
-  journal.length = 0
-  journal.push(...kept)
+  restore(node, kept)
   return true
 }
+
+/** Replaces the records by those that these writes leave. */
+export function restore(node: NodeCell, writes: Journal): void {
+  node.records = new Map()
+  for (const each of writes) put(node, each)
+  // What was undone never was.
+  node.journal?.splice(0, node.journal.length, ...writes)
+}
+
+export type Journal = Readonly<NonNullable<NodeCell['journal']>>

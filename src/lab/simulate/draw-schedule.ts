@@ -8,7 +8,7 @@
 import { invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { type Draw, type Random, randomFrom, randomInt } from '../../core/base/random'
-import { type FaultKind, usualFaults } from './fault'
+import { dataLossFaults, type FaultKind, usualFaults } from './fault'
 import type { AnyScenario, Workload } from './scenario'
 import type { Action, ActionKind, Rates, Schedule } from './schedule'
 
@@ -34,15 +34,25 @@ export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
   invariant(Number.isInteger(nodes) && nodes >= 1 && nodes <= 16, 'argument', () => {
     return `Scenario ${show(scenario.name)}: nodes must be a whole number from 1 to 16, got ${show(nodes)}.`
   })
+  const { forgetfulNodes = nodes } = scenario
+  invariant(Number.isInteger(forgetfulNodes) && forgetfulNodes >= 1 && forgetfulNodes <= nodes, 'argument', () => {
+    return `Scenario ${show(scenario.name)}: forgetfulNodes must be a whole number from 1 to ${nodes}, got ${show(forgetfulNodes)}.`
+  })
   const draw = drawer(randomFrom(seed))
   const allowed = allowedOf(scenario)
   const span = drawSpan(draw, durationMs * 1000)
-  const faults = drawFaults(draw, actionsOf(scenario), nodes, span)
+  const faults = drawFaults(draw, actionsOf(scenario), nodes, span).map(fault => spared(fault, scenario))
   // Where days pass, messages are kept for afterwards.
   const rates = drawRates(draw, allowed, faults.some(({ kind }) => kind === 'replay') ? 3277 : 0)
   const requests = workload === undefined ? [] : drawRequests(draw, workload, allowed, nodes, span)
   const actions = [...faults, ...requests].sort((a, b) => a.atUs - b.atUs)
   return { seed, nodes, durationUs: durationMs * 1000, actions, rates }
+}
+
+/** Moves a loss of data to one of the nodes that may have it. */
+function spared(fault: Action, { forgetfulNodes }: AnyScenario): Action {
+  if (forgetfulNodes === undefined || !('node' in fault) || !dataLossFaults.includes(fault.kind)) return fault
+  return { ...fault, node: `n${1 + (Number(fault.node.slice(1)) % forgetfulNodes)}` }
 }
 
 /** The faults that make sense for a scenario, of those that it allows. */
@@ -158,6 +168,8 @@ function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, leng
       return { atUs, kind, side: rest.slice(0, Math.ceil(rest.length / 2)), over, forUs }
     }
     case 'rollback':
+    case 'truncated-log':
+    case 'clone':
       return { atUs, kind, node, forUs, backUs: draw.between(1000, Math.max(1000, Math.floor(durationUs / 2))) }
     case 'skew':
       // In place from the start, up to a minute off.

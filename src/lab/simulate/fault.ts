@@ -27,6 +27,8 @@ export const faultKinds = {
   'lost-write': 'a crash takes what was not yet persisted',
   'torn-write': 'a crash damages the record that was being written',
   rollback: 'a node starts again with records of an earlier time, under its old id',
+  'truncated-log': 'a node starts again without its last writes, and its storage reports that some are lost',
+  clone: 'an earlier copy of a node runs in its place for a while, then the original starts again',
   'amnesia-new-id': 'a node loses its records and is replaced by one with a new id',
   'amnesia-same-id': 'a node loses its records and starts again under its old id',
   // Clocks
@@ -46,8 +48,16 @@ export const faultKinds = {
 /** The name of a kind of fault. */
 export type FaultKind = keyof typeof faultKinds
 
-/** Every kind of fault. */
-export const allFaults: readonly FaultKind[] = /* @__PURE__ */ Object.keys(faultKinds) as FaultKind[]
+/** The faults after which a node has less data than it had acknowledged, under its old id. */
+export const dataLossFaults: readonly FaultKind[] = ['rollback', 'truncated-log', 'clone', 'amnesia-same-id']
+
+/** The keys of `faultKinds`. */
+export const faultNames: readonly FaultKind[] = /* @__PURE__ */ Object.keys(faultKinds) as FaultKind[]
+
+/** Every kind of fault except `truncated-log` and `clone`. A longer list would give stored seeds other schedules. */
+export const allFaults: readonly FaultKind[] = /* @__PURE__ */ faultNames.filter(
+  kind => kind !== 'truncated-log' && kind !== 'clone',
+)
 
 /** Faults that change who takes part, or break the promise of a disk or an id: only for protocols that provide for them. */
 const risky: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'join', 'leave', 'replace']

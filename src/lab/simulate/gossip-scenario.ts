@@ -13,7 +13,7 @@ import { view } from '../../replica/views/view'
 import type { AnyCrdt, Value } from '../../types/contract'
 import { type History, operationText } from '../check/history'
 import type { Verdict } from '../check/verdict'
-import { allFaults, type FaultKind } from './fault'
+import { allFaults, dataLossFaults, type FaultKind } from './fault'
 import { type GossipOptions, gossip } from './gossip'
 import {
   bytesOf,
@@ -51,9 +51,9 @@ export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
 >
 
 /** The faults that take what was acknowledged and nobody else has: with them an edit may be lost. */
-const losing: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'leave', 'replace']
+const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace']
 /** The faults by which a node forgets that it wrote under its id. */
-const forging: readonly FaultKind[] = ['rollback', 'amnesia-same-id']
+const forging: readonly FaultKind[] = dataLossFaults
 
 /**
  * A scenario in which a data type must converge under every fault.

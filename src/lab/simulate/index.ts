@@ -6,7 +6,7 @@
 
 // What is simulated
 export { scheduleOf } from './draw-schedule'
-export { allFaults, type FaultKind, faultKinds, usualFaults } from './fault'
+export { allFaults, dataLossFaults, type FaultKind, faultKinds, usualFaults } from './fault'
 // The reference protocol
 export { type GossipOptions, type GossipProtocol, gossip } from './gossip'
 export { type GossipScenario, type GossipScenarioOptions, type GossipSubject, gossipScenario } from './gossip-scenario'

@@ -17,6 +17,7 @@ export const entryKind = {
   calm: 10,
   begin: 11,
   strike: 12,
+  original: 13,
 } as const
 
 export type EntryKind = (typeof entryKind)[keyof typeof entryKind]

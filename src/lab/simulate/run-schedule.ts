@@ -3,9 +3,9 @@
  */
 import type { Moment } from '../../core/base/protocol'
 import type { Verdict } from '../check/verdict'
-import { act, begin, strike } from './action'
+import { act, begin, endClone, strike } from './action'
 import { closeOpen, losePatience, takeReply } from './client'
-import { finishWrite } from './disk'
+import { finishWrite, type Journal } from './disk'
 import { beginPathFault, drop, passes, refusesDamage } from './network'
 import type { TimerEffect } from './node'
 import { isReady, momentOf, startNode, take } from './node'
@@ -124,6 +124,9 @@ function happen(world: World, entry: Entry): void {
       return
     case entryKind.strike:
       strike(world, world.nodes[entry.node] as NodeCell, entry.body as ArmedCrash)
+      return
+    case entryKind.original:
+      endClone(world, world.nodes[entry.node] as NodeCell, entry.body as Journal)
       return
     case entryKind.end:
       endFault(world, entry.body as PathFault)

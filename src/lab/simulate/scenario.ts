@@ -16,6 +16,8 @@ export interface Scenario<State, Message = unknown, Request = unknown, Reply = u
   readonly workload?: Workload<Request, Reply>
   /** The faults that may be drawn; `usualFaults` if left out. */
   readonly faults?: readonly FaultKind[]
+  /** How many nodes may lose data by `dataLossFaults`: the first ones. All if left out. */
+  readonly forgetfulNodes?: number
   /** How long faults and clients go on, in virtual milliseconds; 2,000 if left out. */
   readonly durationMs?: number
   /** Messages as bytes. Needed for corruption: a flipped bit must be refused by `decode`. */

@@ -63,7 +63,7 @@ export type Action = { readonly atUs: number } & (
   | { readonly kind: 'bridge'; readonly side: readonly string[]; readonly over: string; readonly forUs: number }
   | { readonly kind: 'isolation' | 'pause' | 'slow' | 'freeze'; readonly node: string; readonly forUs: number }
   | { readonly kind: 'crash' | 'lost-write' | 'torn-write'; readonly node: string; readonly forUs: number }
-  | { readonly kind: 'rollback'; readonly node: string; readonly forUs: number; readonly backUs: number }
+  | { readonly kind: 'rollback' | 'truncated-log' | 'clone'; readonly node: string; readonly forUs: number; readonly backUs: number } // biome-ignore format: one line
   | { readonly kind: 'amnesia-same-id' | 'amnesia-new-id'; readonly node: string; readonly forUs: number }
   | { readonly kind: 'skew' | 'jump'; readonly node: string; readonly byMs: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number }

@@ -3,7 +3,7 @@
  */
 import { InvariantError } from '../../core/base/error'
 import { scheduleOf } from './draw-schedule'
-import { allFaults, type FaultKind } from './fault'
+import { type FaultKind, faultNames } from './fault'
 import type { Problem, Run } from './run'
 import { runSchedule } from './run-schedule'
 import { runText } from './run-text'
@@ -145,7 +145,7 @@ export function addReports(a: SimulationReport, b: SimulationReport): Simulation
 
 /** The kinds of faults that took effect, as text: `loss 12, crash 3`. */
 export function faultsText(faults: SimulationReport['faults']): string {
-  const named = allFaults.flatMap(kind => (faults[kind] === undefined ? [] : [`${kind} ${faults[kind]}`]))
+  const named = faultNames.flatMap(kind => (faults[kind] === undefined ? [] : [`${kind} ${faults[kind]}`]))
   return named.length === 0 ? 'none' : named.join(', ')
 }
 

@@ -7,7 +7,7 @@ import type { Machine } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import type { ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import type { Operation } from '../check/history'
-import { allFaults, type FaultKind } from './fault'
+import { type FaultKind, faultNames } from './fault'
 import { randomBits, saltOf } from './keyed-random'
 import { type Entry, emptyQueue, type Queue } from './queue'
 import type { Problem, TraceEntry } from './run'
@@ -206,14 +206,14 @@ export function emptyWorld(scenario: AnyScenario, schedule: Schedule, traced: bo
 }
 
 const faultNumber: ReadonlyMap<FaultKind, number> = /* @__PURE__ */ new Map(
-  allFaults.map((kind, number) => [kind, number]),
+  faultNames.map((kind, number) => [kind, number]),
 )
 
 /** The kinds of faults that took effect, and how often. */
 export function faultsOf({ faultCounts }: World): Partial<Record<FaultKind, number>> {
   const faults: Partial<Record<FaultKind, number>> = {}
   for (let i = 0; i < faultCounts.length; i++) {
-    if (faultCounts[i] !== 0) faults[allFaults[i] as FaultKind] = faultCounts[i] as number
+    if (faultCounts[i] !== 0) faults[faultNames[i] as FaultKind] = faultCounts[i] as number
   }
   return faults
 }
