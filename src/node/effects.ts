@@ -85,6 +85,7 @@ export function releaseAnswers(context: StepContext): void {
   for (const { token, to, message } of voting.held) if (token <= saved) send<NodeMessage>(context, to, message)
 }
 
-export function votingWith({ token, held, runs, given, transferred }: Voting, changes: Partial<Voting>): Voting {
-  return Object.assign({ token, held, runs, given, transferred }, changes)
+export function votingWith(voting: Voting, changes: Partial<Voting>): Voting {
+  const { token, held, runs, given, transferred, lost, renewed, deferred } = voting
+  return Object.assign({ token, held, runs, given, transferred, lost, renewed, deferred }, changes)
 }

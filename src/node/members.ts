@@ -23,6 +23,9 @@ export const membersKey = '/members'
 /** The record of the members as they are known here. */
 export const membersRecord = 'members'
 
+/** Returns true for the records that other members rely on. */
+export const isPromise = (key: string): boolean => /^(strong\/|quorum\/|members$|recovery\/report)/.test(key)
+
 /** Makes all of them, so that they share a hidden class. */
 export function membersOf(
   epoch: number,

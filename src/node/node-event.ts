@@ -56,6 +56,8 @@ export type NodeEffect<Message = NodeMessage> =
     }
   /** Changes for many peers: only where connections are reliable, see `SyncOptions`. */
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
+  /** A line for the console. */
+  | { readonly kind: 'warning'; readonly text: string }
   /** What came from a peer was refused: end its connection. */
   | { readonly kind: 'disconnect'; readonly peer: string; readonly reason: string }
 

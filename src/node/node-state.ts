@@ -129,6 +129,12 @@ export interface Voting {
   readonly given: readonly string[]
   /** Keys that this step has transferred to the next members. */
   readonly transferred: readonly string[]
+  /** The members that have lost data and not caught up yet, each with a message for people. */
+  readonly lost: ReadonlyMap<string, string>
+  /** The joint epoch that this member has started in order to catch up; 0 before that. */
+  readonly renewed: number
+  /** Set while a member that has just started checks whether it lost data: the asks that wait for the result. */
+  readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined
 }
 
 /** What a store takes in: of one message, and in all. */

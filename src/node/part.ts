@@ -53,6 +53,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   epochEntered?(context: StepContext & State): void
   /** The members have changed. Called once the node has no other work in this step. */
   membersChanged?(context: StepContext & State): void
+  /** This member has lost data. The part drops its damaged records, and restarts operations that have counted its own vote. */
+  votesLost?(context: StepContext & State): void
   /** Moves its data to new members, if members keep it. */
   readonly transfers?: Transfers<State>
 
@@ -69,6 +71,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   bytes?(state: State): number
   /** The requests that give its data to the node that replaces this one. */
   handOver?(state: NodeState & State, nowMs: number): readonly Request[]
+  /** The records that it adds to a backup. */
+  backup?(state: NodeState & State): readonly { readonly key: string; readonly value: Uint8Array }[]
   /** The requests that repeat what a `quit` request would withdraw. */
   resume?(state: NodeState & State): readonly Request[]
 }

@@ -134,8 +134,10 @@ function questions(store: StoreContext): Questions {
   /** Mostly the reason why members do not agree. */
   function whoIsMissing(): string {
     const { name: self, shell, connected } = currentNode()
-    const missing = shell.state().members.members.filter(name => name !== self && !connected.has(name))
-    return missing.length === 0 ? '' : ` Not connected: ${missing.join(', ')}.`
+    const { members, voting } = shell.state()
+    const missing = members.members.filter(name => name !== self && !connected.has(name))
+    const away = missing.length === 0 ? [] : [`Not connected: ${missing.join(', ')}.`]
+    return ['', ...away, ...voting.lost.values()].join(' ')
   }
 
   return {

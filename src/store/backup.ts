@@ -3,6 +3,7 @@
  */
 
 import type { NodeState } from '../node/node-state'
+import type { Part } from '../node/part'
 import { recordKey } from '../node/replicated/disk'
 import { schemaRecord } from '../node/schema/part'
 import { encodePartial, partialRecord } from '../node/wire/partial-codec'
@@ -13,7 +14,7 @@ import { StorageError } from './adapter'
 import type { Plan } from './plan'
 
 /** Writes the data of this state, as one record for each class. */
-export async function backup(plan: Plan, state: NodeState, into: Storage): Promise<void> {
+export async function backup(plan: Plan, state: NodeState, parts: readonly Part[], into: Storage): Promise<void> {
   const records = (['eventual', 'causal'] as const).map(of => {
     return { key: recordKey(of, 1), value: encode(plan[of], deltaOf(state[of].sync.replica)) }
   })
@@ -21,6 +22,7 @@ export async function backup(plan: Plan, state: NodeState, into: Storage): Promi
   // Who opens the copy must know what it lacks.
   const { partial } = state
   if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })
+  records.push(...parts.flatMap(part => part.backup?.(state) ?? []))
   const session = await into.open()
   if (!('records' in session)) throw new StorageError('locked', `The storage ${into.label} is held by another.`)
   try {

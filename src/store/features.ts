@@ -5,10 +5,11 @@ import { lazy } from './lazy'
 
 /** All such modules. */
 export const features = {
-  // Loaded by `open`, with their option
+  // Loaded by `open`, with their option or fields
   engines: /* @__PURE__ */ lazy('engines', () => import('./engines')),
   observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
+  recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
   // Loaded by their verb
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),

@@ -97,7 +97,10 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     const known = made.get(name)
     if (known !== undefined) return known
     const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === name)
-    const part = guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
+    const part =
+      name === 'recovery'
+        ? features.recovery.get().recoveryPart(options, plan.agreed.length > 0)
+        : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
     if (part !== undefined) made.set(name, part)
     return part
   }
@@ -108,7 +111,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     datum && runtimes[datum.guarantee].code.get().runtime.livePart?.(keysOf(plan.agreed), options.groups ?? {})
   if (live !== undefined) {
     made.set(live.name, live)
-    parts.push(live)
+    parts.push(live, findPart('recovery') as Part)
   }
   return { node: node(options, { ...replicatedCode, schema, parts, findPart }), codecs: name => findPart(name)?.codec }
 }

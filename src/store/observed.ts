@@ -109,6 +109,7 @@ function observedVerbs(verbs: StoreVerbs<Schema>, observer: StoreObserver): Part
       ),
     synced: options => operation({ name: 'synced', on: undefined }, () => synced(options)),
     members: Object.freeze({
+      ...members,
       list: options => operation({ name: 'members.list', on: undefined }, () => members.list(options)),
       add: (names, options) => operation({ name: 'members.add', on: undefined }, () => members.add(names, options)),
       remove: (names, options) =>

@@ -127,6 +127,7 @@ function codeFor(
     ...(isDownloaded() ? [] : [features.translator]),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
+    ...(agreed.length > 0 ? [features.recovery] : []),
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),

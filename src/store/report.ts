@@ -138,6 +138,7 @@ function statusOf(
     members,
     isMember,
     isRemoved,
+    recovering: Object.fromEntries(state.voting.lost),
     peers: peersOf(source, peers, state, said),
     refused: source.refused(),
     isRefusedForGood: source.isRefusedForGood(),

@@ -18,7 +18,7 @@ import type { Disk } from './disk'
 import { type InboundQueue, inboundQueue } from './inbound-queue'
 import type { Suspended } from './lazy'
 import { NotLoadedError, suspended } from './lazy'
-import { type Clock, soon } from './platform'
+import { type Clock, logWarning, soon } from './platform'
 import { namedTimers, type Timers } from './timers'
 
 /** What a shell needs. */
@@ -285,6 +285,9 @@ class NodeShell implements Shell {
         break
       case 'rejected':
         options.rejected(effect)
+        break
+      case 'warning':
+        logWarning(effect.text)
         break
       case 'reply':
         if (effect.operation !== atOnce) options.replied(effect.operation, effect.outcome)

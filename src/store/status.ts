@@ -17,6 +17,8 @@ export interface StoreStatus {
   readonly isMember: boolean
   /** Whether this store was told that it is a member no more. */
   readonly isRemoved: boolean
+  /** The members that have lost data and do not vote until they have caught up, each with the reason. */
+  readonly recovering: { readonly [member: string]: string }
   readonly peers: { readonly [name: string]: PeerStatus }
   /** The connections that are refused now, by their label, such as `websocket wss://example.com`, with the reason. */
   readonly refused: { readonly [connection: string]: string }

@@ -9,6 +9,7 @@ import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import { type CausalContext, contextLeq } from '../core/clock/causal-context'
 import { weakerReads } from '../development/weaker-reads'
 import type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
+import type { RecoveryRequest } from '../guarantees/recovery/part'
 import { runtimes, strongCode } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
@@ -115,8 +116,8 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     async into => {
       context.assertOpen()
       // The store may be changed or closed while the code loads.
-      const state = context.state()
-      return withCode(() => features.backup.get().backup(context.plan, state, into))
+      const [state, parts] = [context.state(), context.currentNode().shell.parts()]
+      return withCode(() => features.backup.get().backup(context.plan, state, parts, into))
     },
   permit: parts => (peer, permissions) => {
     parts.context.assertOpen()
@@ -255,7 +256,14 @@ function membersOf(context: StoreContext): StoreMembers {
     const left = missing.length === 0 ? ok(options) : await loadWithin(context, missing, options)
     return left.kind === 'ok' ? features.members.get().changeMembers(context, add, remove, left.value) : left
   }
+  const recover = async (kind: RecoveryRequest['kind']): Promise<void> => {
+    await features.recovery.load()
+    context.assertOpen()
+    context.take<RecoveryRequest>({ kind })
+  }
   return Object.freeze({
+    catchUp: () => recover('catchUp'),
+    acceptLoss: () => recover('acceptLoss'),
     list: options => ask([], [], options),
     add: (names, options) => ask(names, [], options),
     remove: (names, options) => ask([], names, options),

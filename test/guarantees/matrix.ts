@@ -2,7 +2,8 @@
 // the checker found nothing wrong. What a run gives is kept in matrix.json, from which docs/guarantees/matrix.md is made.
 
 import { type Guarantee as DataGuarantee, guarantees } from 'meldkit'
-import { allFaults, type FaultKind } from 'meldkit/simulate'
+import type { FaultKind } from 'meldkit/simulate'
+import { faultNames } from '../../src/lab/simulate/fault'
 import { allScenarios, type TriedScenario } from '../node/support/scenarios'
 import { scaledMin } from '../support/depth'
 import { type Outside, outside } from './outside'
@@ -84,7 +85,7 @@ export function matrixOf(tallies: readonly Tally[], gaps: readonly number[]): Ma
       checker,
       clients: [...new Set(of.map(([{ file }]) => `test/node/support/${file}`))],
       schedules: of.reduce((sum, [, { judged }]) => sum + judged, 0),
-      faults: Object.fromEntries(allFaults.map(kind => [kind, total(kind)]).filter(([, times]) => times !== 0)),
+      faults: Object.fromEntries(faultNames.map(kind => [kind, total(kind)]).filter(([, times]) => times !== 0)),
     }
   })
   const ages = allScenarios.flatMap(({ name: scenario, judged, age }, i): readonly MatrixAge[] => {
@@ -103,7 +104,7 @@ const isOutside = ({ outside }: Matrix, row: Pick<MatrixRow, 'guarantee' | 'chec
 /** The cells that are neither full nor outside of what is promised, and those that are both. */
 export function cellsWrong(matrix: Matrix, schedules = Number.POSITIVE_INFINITY): readonly string[] {
   return matrix.rows.flatMap(row =>
-    allFaults.flatMap(kind => {
+    faultNames.flatMap(kind => {
       const times = row.faults[kind] ?? 0
       const name = `${row.guarantee}, ${kind}, ${row.checker}`
       if (isOutside(matrix, row, kind)) return times === 0 ? [] : [`${name}: outside, yet tried ${times} times`]
@@ -124,7 +125,7 @@ export function namesWrong(matrix: Matrix): readonly string[] {
   return [
     ...differ('guarantee', [...new Set(matrix.rows.map(({ guarantee }) => guarantee))], promises),
     ...differ('checker', rowNames, pairs().map(pair => pair.join(' '))), // biome-ignore format: one line
-    ...differ('fault', [...new Set([...kinds, ...matrix.outside.flatMap(({ faults }) => faults)])], allFaults),
+    ...differ('fault', [...new Set([...kinds, ...matrix.outside.flatMap(({ faults }) => faults)])], faultNames),
     ...differ('outside', matrix.outside.map(text => JSON.stringify(text)), outside.map(text => JSON.stringify(text))), // biome-ignore format: one line
     ...differ('weaker', matrix.weaker.map(({ data, as }) => `${data} as ${as}`), weaker.map(({ data, as }) => `${data} as ${as}`)), // biome-ignore format: one line
   ]

@@ -1,6 +1,6 @@
 // The kinds of faults that are outside of what a checker's promise is made for, each with the reason. All others are in the matrix.
 
-import type { FaultKind } from 'meldkit/simulate'
+import { dataLossFaults, type FaultKind } from 'meldkit/simulate'
 
 export interface Outside {
   readonly guarantee: string
@@ -9,7 +9,7 @@ export interface Outside {
   readonly why: string
 }
 
-const forgetful = ['rollback', 'amnesia-same-id'] as const
+const forgetful = dataLossFaults
 
 export const outside: readonly Outside[] = [
   {
@@ -31,21 +31,20 @@ export const outside: readonly Outside[] = [
     why: 'A member that has forgotten what it had cannot tell of it, so nobody knows that it is missing. Who has lost a disk comes back under a new name.',
   },
   {
-    guarantee: 'quorum',
-    checker: 'checkRegular',
-    faults: forgetful,
-    why: 'A copy that counted for an acknowledged write is forgotten. Who has lost a disk comes back under a new name, by a change of members.',
-  },
-  {
-    guarantee: 'strong',
-    checker: 'checkLinearizable',
-    faults: forgetful,
-    why: 'An acceptor has forgotten what it promised. Who has lost a disk comes back under a new name, by a change of members.',
-  },
-  {
     guarantee: 'permissions',
     checker: 'lackingIn',
     faults: [...forgetful, 'amnesia-new-id', 'leave', 'replace'],
     why: 'What only one node had is gone with it. What is forbidden stays out all the same.',
   },
+  ...[
+    ['eventual', 'checkConvergence'],
+    ['causal', 'checkCausalDots'],
+    ['session', 'checkSessions'],
+    ['permissions', 'forbiddenAt'],
+  ].map(([guarantee = '', checker = '']) => ({
+    guarantee,
+    checker,
+    faults: ['truncated-log', 'clone'] as const,
+    why: 'Tried as `rollback`: each start is a new writer, whichever storage it finds.',
+  })),
 ]

@@ -54,7 +54,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
 
       followers[1]?.stop()
       expect(page[field].value).toMatchObject({ kind: 'stale', value: 2 })
-      await stores.pass(100)
+      await stores.pass(8000)
       expect(await extraDuring(() => set(stores, b, 3).then(() => stores.pass(1000)))).toBe(0)
     }),
   )

@@ -86,7 +86,7 @@ test.each<[string, Schema, StoreOptions]>([
 ])('open loads %s once, and nothing else', async (name, schema, options) => {
   const loads = unloaded()
   await Promise.all([opened(schema, options), opened(schema, options)])
-  expect(loads).toEqual([name])
+  expect(loads).toEqual(name === 'quorum' || name === 'strong' ? [name, 'recovery'] : [name])
 })
 
 test('open names the code that it cannot load, leaves the storage free, and can be called again', async () => {
@@ -104,11 +104,11 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   const loads = unloaded()
   const bob = await opened(cart(), { ...on('bob'), storage })
   expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
-  expect(loads).toEqual(['strong'])
+  expect(loads).toEqual(['recovery', 'strong'])
   await Promise.all([ann.close(), bob.close()])
   const later = unloaded()
   await opened(cart(), { ...on('bob'), storage })
-  expect(later).toEqual(['strong'])
+  expect(later.sort()).toEqual(['recovery', 'strong'])
   // Ann has no storage, so only Bob knows the value.
   expect(await (await opened(stock(), on('ann'))).stock.read()).toMatchObject({ kind: 'ok', value: 9 })
 })

@@ -3,8 +3,9 @@
  */
 export function lossy<E extends { readonly kind: string }>(
   effects: readonly E[],
-): readonly Exclude<E, { readonly kind: 'broadcast' }>[] {
+): readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' }>[] {
   if (effects.some(({ kind }) => kind === 'broadcast'))
     throw new Error('A machine sent one message to many peers although its network may lose it.')
-  return effects as readonly Exclude<E, { readonly kind: 'broadcast' }>[]
+  // The simulator has no console, and skips warnings.
+  return effects as readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' }>[]
 }

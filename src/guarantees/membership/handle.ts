@@ -59,4 +59,8 @@ export interface StoreMembers {
   readonly add: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
   /** Ends memberships for good: a name that was removed is not given again. */
   readonly remove: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
+  /** Stops this member from voting until it has caught up from the others. Call it right after you open a restored storage. */
+  readonly catchUp: () => Promise<void>
+  /** Lets a member that has lost data vote again with what it has. Acknowledged changes that no other member has are lost. */
+  readonly acceptLoss: () => Promise<void>
 }

@@ -9,10 +9,10 @@ import type { OperationId } from '../../core/base/operation-id'
 import { operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import { failed, unknown } from '../../core/base/outcome'
-import { cancelTimer, note, reply, send, setTimer, votingWith } from '../../node/effects'
+import { cancelTimer, note, persist, reply, send, setTimer, votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { RequestEvent } from '../../node/node-event'
-import type { AskName, DeniedMessage } from '../../node/node-message'
+import type { AskName, DeniedMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { Groups } from '../../node/replicated/partial-state'
 import { fieldsIn, hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
@@ -146,6 +146,31 @@ export function isOfOtherEpoch(context: StepContext, from: string, epoch: number
   note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
   send(context, from, epoch < members.epoch ? { to: 'members', members } : { to: 'members', epoch: members.epoch })
   return true
+}
+
+/** Keeps an ask for later while this member checks whether it lost data. Returns false if it can be answered now. */
+export function isDeferred(context: StepContext, from: string, message: NodeMessage): boolean {
+  const { deferred } = context.voting
+  if (deferred !== undefined && deferred.length < operationsMaxDefault)
+    context.voting = votingWith(context.voting, { deferred: [...deferred, { from, message }] })
+  return deferred !== undefined
+}
+
+/**
+ * Returns true if this member has lost data, and its answer could hide an acknowledged write from a quorum of this size.
+ *
+ * It cannot if the quorum needs all members and the others have their data. Only so can one of two members catch up.
+ */
+export function abstains({ self, voting: { lost }, members: { members } }: StepContext, size: number): boolean {
+  if (!lost.has(self) || !members.includes(self)) return false
+  return size < members.length || members.length === 1 || lost.size > 1
+}
+
+/** Deletes the damaged records among those of some keys, and returns the other keys. */
+export function dropDamaged(context: StepContext, prefix: string, keys: readonly string[]): readonly string[] {
+  const damaged = keys.filter(key => context.damaged.includes(prefix + key))
+  for (const key of damaged) persist(context, prefix + key, undefined)
+  return keys.filter(key => !damaged.includes(key))
 }
 
 /** Why nothing more comes of what is asked of a node that was removed. */

@@ -16,9 +16,9 @@ import type { QuorumAnswer } from '../../quorum/quorum-ask'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import type { RunTimer } from '../membership/operations'
-import { abortOutdated, answeredRun, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
+import { abortOutdated, answeredRun, dropDamaged, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
 import type { QuorumMessage } from './codec'
-import { quorumCodec } from './codec'
+import { quorumCodec, recordPrefix } from './codec'
 import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
 import type { Copy } from './copy'
 import { copiesOf } from './copy'
@@ -65,6 +65,11 @@ export function quorumPart(
     timer: (context, timer) => quorumTimer(context, settings, timer),
     epochChanged: context =>
       abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
+    votesLost(context) {
+      context.quorum = { ...context.quorum, lost: dropDamaged(context, recordPrefix, context.quorum.lost) }
+      for (const { attempt, made } of context.quorum.running)
+        if (made === undefined) quorumTimer(context, settings, ['quorum', 'run', attempt, 'pause'])
+    },
     transfers: {
       keys,
       held: ({ quorum }) => [

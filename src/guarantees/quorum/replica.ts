@@ -17,11 +17,12 @@ import { schemasOf } from '../../node/schema/state'
 import { quorumReplica } from '../../quorum/quorum-replica'
 import { ForkedReplicaError } from '../../replica/chain'
 import { typeConflict } from '../membership/field-types'
-import { isOfOtherEpoch } from '../membership/operations'
+import { abstains, isDeferred, isOfOtherEpoch } from '../membership/operations'
 import type { QuorumMessage } from './codec'
 import { type CopyAsk, decodeRecord, encodeRecord, recordPrefix } from './codec'
 import type { Copy } from './copy'
 import { hostedFor, loadUndeclared } from './hosted'
+import { sizeAmong } from './level'
 import type { QuorumContext, QuorumData } from './state'
 
 /** What quorum data are made of. */
@@ -38,7 +39,7 @@ export interface QuorumSettings {
 /** Another member, or this node itself, asks for a copy or brings one. */
 export function askedForCopy(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
-  if (isOfOtherEpoch(context, from, epoch)) return
+  if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
   const datum = settings.data.get(key) ?? hostedFor(context, from, ask)
   const { members, quorum, voting, self } = context
   const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
@@ -47,7 +48,9 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
     note(context, 'ask dropped')
     return
   }
-  if (datum === undefined || !isServed) {
+  // A member that lost data still stores writes: that is how it catches up.
+  const isWithheld = datum && ask.kind === 'read' && abstains(context, sizeAmong(datum.declared.read, members.members))
+  if (datum === undefined || !isServed || isWithheld) {
     send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
     return
   }

@@ -12,7 +12,8 @@ import type { NodeStart } from '../../node/node-event'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/acceptor'
 import type { CasState } from '../../quorum/cas-state'
-import { isOfOtherEpoch } from '../membership/operations'
+import { majorityOf } from '../../quorum/counts'
+import { abstains, isDeferred, isOfOtherEpoch } from '../membership/operations'
 import { decodeAcceptor, encodeAcceptor } from './codec'
 import { conflictIn, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
@@ -27,13 +28,15 @@ export function askedForVote(
   context: StrongContext,
   { keys, operationsMax }: StrongSettings,
   from: string,
-  { epoch, key, name, ask }: Extract<StrongMessage, { kind: 'ask' }>,
+  message: Extract<StrongMessage, { kind: 'ask' }>,
 ): void {
   const { members, strong } = context
-  if (isOfOtherEpoch(context, from, epoch)) return
+  const { epoch, key, name, ask } = message
+  if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
   if (
     !isKept(strong, keys, key) ||
     !votersOf(members).includes(context.self) ||
+    abstains(context, majorityOf(members.members.length)) ||
     context.voting.held.length >= operationsMax
   ) {
     send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })

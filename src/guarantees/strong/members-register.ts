@@ -22,6 +22,19 @@ export function changeOfMembers(
   }
 }
 
+/** Starts a joint epoch with the same members. The result has a fifth item if this change has started it, and not another one. */
+export function renewal(known: Members): CasChange<RegisterValue, unknown> {
+  return value => {
+    const current = membersFromJson(value?.members) ?? known
+    if (current.epoch !== known.epoch || current.next !== undefined) return { value, result: jsonOf(current) }
+    const members = jsonOf(jointMembers(current, current.members))
+    return { value: { members }, result: [...members, true] }
+  }
+}
+
+/** Returns true for the result of a `renewal` that has started its epoch. */
+export const isRenewed = (result: unknown): boolean => Array.isArray(result) && result[4] === true
+
 function nextOf(current: Members, work: Extract<StrongWork, { kind: 'members' | 'settle' }>): Members {
   if (work.kind === 'settle')
     return current.next === undefined || current.epoch !== work.epoch ? current : settledMembers(current)
@@ -56,7 +69,7 @@ export function carriedBefore(
   return isNames(value?.carried) ? value.carried : []
 }
 
-function jsonOf({ epoch, members, next, removed }: Members): Json {
+function jsonOf({ epoch, members, next, removed }: Members): readonly Json[] {
   return [epoch, members, next ?? null, removed]
 }
 

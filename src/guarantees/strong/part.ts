@@ -11,7 +11,7 @@ import { sizeOfPart } from '../../node/replicated/memory-limits'
 import type { Groups } from '../../node/replicated/partial-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { RunTimer } from '../membership/operations'
-import { isHiddenAsk, isHiddenRequest } from '../membership/operations'
+import { dropDamaged, isHiddenAsk, isHiddenRequest } from '../membership/operations'
 import { loadAcceptors } from './acceptor'
 import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -20,12 +20,15 @@ import { lookAtRelays } from './forward'
 import { deniesHidden } from './hidden-entries'
 import type { StrongMessage, StrongRequest } from './messages'
 import { emptyStrong, endStrong, proxyLost, requestStrong, strongInNewEpoch, strongTimer } from './proposer'
-import { carried, endMove, isTooEarly, settleEnded, startMove } from './reconfigure'
+import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
 import { changedData } from './round'
 import type { Ended, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
 
-type StrongTimer = RunTimer | readonly ['strong', 'queue', key: string] | readonly ['strong', 'relays' | 'move']
+type StrongTimer =
+  | RunTimer
+  | readonly ['strong', 'queue', key: string]
+  | readonly ['strong', 'relays' | 'move' | 'renew']
 
 /**
  * Makes the part.
@@ -65,6 +68,7 @@ export function agreedPart(
       if (timer[1] === 'run') strongTimer(context, timer)
       else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
       else if (timer[1] === 'relays') lookAtRelays(context)
+      else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
       else startMove(context, settings, [])
     },
     connected(context, { peer }) {
@@ -73,6 +77,11 @@ export function agreedPart(
     disconnected(context, peer) {
       leaveQueues(context, peer)
       proxyLost(context, peer)
+    },
+    votesLost(context) {
+      const lost = dropDamaged(context, 'strong/', context.strong.lost)
+      context.strong = strongWith(context.strong, { lost, hints: new Map() })
+      for (const { attempt } of context.strong.running) strongTimer(context, ['strong', 'run', attempt, 'attempt'])
     },
     epochChanged: strongInNewEpoch,
     epochEntered(context) {

@@ -28,7 +28,7 @@ import {
   withRun,
 } from '../membership/operations'
 import { askedForVote } from './acceptor'
-import { changeOfMembers } from './members-register'
+import { changeOfMembers, renewal } from './members-register'
 import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import { checkData } from './register-value'
@@ -95,7 +95,7 @@ export function enqueue(context: StrongContext, operation: WaitingOperation): vo
 
 /** Whether it changes a register for this node itself. */
 export function isOwnChange({ kind }: StrongWork): boolean {
-  return kind === 'update' || kind === 'members' || kind === 'settle'
+  return kind === 'update' || kind === 'members' || kind === 'settle' || kind === 'renew'
 }
 
 /** Begins the next operation of a key, if none runs. */
@@ -173,6 +173,7 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
       return { value: data === value ? value : checkData(data), result: checkData({ result: result ?? null }).result }
     }
   }
+  if (work.kind === 'renew') return renewal(context.members)
   return work.kind === 'members' || work.kind === 'settle' ? changeOfMembers(context.members, work) : undefined
 }
 

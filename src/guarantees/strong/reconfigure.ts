@@ -10,7 +10,7 @@ import { versionOf } from '../../core/clock/causal-context'
 import { emptyReplicaMap } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { versionLeq } from '../../core/clock/version-vector'
-import { note, reply, send } from '../../node/effects'
+import { note, reply, send, votingWith } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { DataClass } from '../../node/node-message'
 import type { Transfers } from '../../node/part'
@@ -19,7 +19,7 @@ import { ownId } from '../membership/operations'
 import { adopt } from '../membership/part'
 import { advance, followOwn, roundEnded } from './client-queue'
 import { takeEarly } from './clients'
-import { carriedBefore, membersFromJson } from './members-register'
+import { carriedBefore, isRenewed, membersFromJson } from './members-register'
 import type { StrongMessage } from './messages'
 import { enqueue, replyTo } from './proposer'
 import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './state'
@@ -48,10 +48,8 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
   }
   const { move } = context.strong
   if (outcome.kind !== 'ok') {
-    if (work.kind === 'members') {
-      reply(context, run.id, replyTo(run, outcome))
-      return
-    }
+    if (work.kind === 'members') reply(context, run.id, replyTo(run, outcome))
+    if (work.kind === 'members' || work.kind === 'renew') return
     for (const { id } of move?.clients ?? []) reply(context, id, unknown(id, outcome.reason))
     // What is carried over stays so. The rest is tried again when it is looked for.
     if (move !== undefined) context.strong = strongWith(context.strong, { move: { ...move, clients: [] } })
@@ -59,11 +57,20 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
   }
   if (work.kind === 'transfer') return
   const decided = membersFromJson(outcome.value.result) ?? context.members
+  if (isRenewed(outcome.value.result)) context.voting = votingWith(context.voting, { renewed: decided.epoch })
   const isAdopted = adopt(context, decided)
   if (isAdopted) announce(context)
   if (work.kind === 'settle') return
-  if (context.members.next !== undefined) startMove(context, settings, [run])
-  else replyMembers(context, run)
+  const clients = work.kind === 'members' ? [run] : []
+  if (context.members.next !== undefined) startMove(context, settings, clients)
+  else for (const client of clients) replyMembers(context, client)
+}
+
+/** Starts a change to the same members, unless this member has done so already. */
+export function renew(context: StrongContext): void {
+  const { running, waiting } = context.strong
+  if ([...running, ...waiting].some(({ work }) => work.kind === 'renew')) return
+  enqueue(context, { id: ownId(context), key: membersKey, work: { kind: 'renew' }, isRetry: false })
 }
 
 /** Tells a client what its change has led to; another one may have come before it. */

@@ -79,6 +79,8 @@ export type StrongWork =
   | RoundWork
   /** Carries a register over to the next members, by a read in the joint epoch. */
   | { readonly kind: 'transfer' }
+  /** Starts a joint epoch with the same members, so that this member catches up. */
+  | { readonly kind: 'renew' }
   /** Ends this joint epoch, for which this was carried over, and no later one. */
   | { readonly kind: 'settle'; readonly epoch: number; readonly carried: readonly string[] }
 

@@ -14,6 +14,7 @@ import { guardedMutants, guardedQuorumMutants } from './guarded'
 import { nodeMutants } from './nodes'
 import { permissionMutants } from './permissions'
 import { quorumMutants } from './quorum-data'
+import { quorumRecoveryMutants, recoveryMutants } from './recovery'
 import { rejectionMutants } from './rejections'
 import { retiringMutants } from './retiring'
 import { sessionMutants } from './sessions'
@@ -31,12 +32,12 @@ export interface Mistake {
 }
 
 export const allMistakes: readonly Mistake[] = [
-  ...[...nodeMutants, ...guardedMutants, ...contendedMutants].map(about => ({
+  ...[...nodeMutants, ...guardedMutants, ...contendedMutants, ...recoveryMutants].map(about => ({
     ...about,
     scenario: nodeCluster(about.name, about),
   })),
   ...weakMutants.map(about => ({ ...about, scenario: weakCluster(about.name, about) })),
-  ...[...quorumMutants, ...guardedQuorumMutants].map(about => ({
+  ...[...quorumMutants, ...guardedQuorumMutants, ...quorumRecoveryMutants].map(about => ({
     ...about,
     scenario: quorumCluster(about.name, about),
   })),

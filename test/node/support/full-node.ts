@@ -12,6 +12,8 @@ import { quorumCodec } from '../../../src/guarantees/quorum/codec'
 import type { Quorum } from '../../../src/guarantees/quorum/declaration'
 import { quorumPart } from '../../../src/guarantees/quorum/part'
 import type { QuorumRequest, WithQuorum } from '../../../src/guarantees/quorum/state'
+import { type RecoveryMessage, recoveryCodec } from '../../../src/guarantees/recovery/codec'
+import { recoveryPart } from '../../../src/guarantees/recovery/part'
 import { strongCodec } from '../../../src/guarantees/strong/codec'
 import type { StrongMessage, StrongRequest } from '../../../src/guarantees/strong/messages'
 import { agreedPart } from '../../../src/guarantees/strong/part'
@@ -33,7 +35,14 @@ import * as connection from '../../../src/node/wire/connection-codec'
 import * as wire from '../../../src/node/wire/wire'
 import type { AnyCrdt } from '../../../src/types/contract'
 
-export type NodeMessage = ReplicatedMessage | MembersMessage | StrongMessage | QuorumMessage | WeakMessage | AgeMessage
+export type NodeMessage =
+  | ReplicatedMessage
+  | MembersMessage
+  | StrongMessage
+  | QuorumMessage
+  | WeakMessage
+  | AgeMessage
+  | RecoveryMessage
 export type NodeRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
   | ReplicatedRequest<E, C>
   | CancelRequest
@@ -63,6 +72,8 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
   readonly bounds?: Bounds
   readonly operationsMax?: number
+  /** Whether it numbers its writes, as a store does. Stories that list the effects of each step leave that out. */
+  readonly recovers?: boolean | undefined
   /** Changes the code that the node gets. */
   readonly code?: (all: NodeCode) => NodeCode
 }
@@ -89,6 +100,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
         agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, options, operationsMax),
         agePart(bounds),
+        ...(options.recovers ? [recoveryPart(options, true)] : []),
       ],
       findPart: () => undefined,
       sync: allExtensions,
@@ -98,7 +110,14 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
 }
 
 const byName = new Map<string, MessageCodec>(
-  Object.entries({ strong: strongCodec, quorum: quorumCodec, weak: weakCodec, age: ageCodec, schema: schemaCodec }),
+  Object.entries({
+    strong: strongCodec,
+    quorum: quorumCodec,
+    weak: weakCodec,
+    age: ageCodec,
+    recovery: recoveryCodec,
+    schema: schemaCodec,
+  }),
 )
 const codecs: wire.Codecs = name => byName.get(name)
 

@@ -62,6 +62,8 @@ export interface ClusterOptions {
   readonly mayBeUnknown?: boolean
   /** Whether nodes leave for good and disks forget: then not all that was saved can be kept. */
   readonly isRisky?: boolean
+  /** Turns on recovery, and says how many nodes may lose data. */
+  readonly forgetfulNodes?: number
   readonly durationMs?: number
   /** How long a client waits before it asks again; 2,500 if left out. */
   readonly timeoutMs?: number
@@ -78,11 +80,13 @@ const registers = ['r', 's']
 /** A node with JSON requests. */
 function clusterNode(
   id: string,
-  parts: Parts,
-  first: readonly string[] | undefined,
+  { parts = {}, members: first, forgetfulNodes }: ClusterOptions,
 ): Machine<ClusterState, Event, Effect> {
   const { node: make = node, machine: wrap = same => same, receipt = receiptIn } = parts
-  const machine = wrap(make({ eventual: Eventual, causal: Causal, strong: registers })({ id }), id)
+  const machine = wrap(
+    make({ eventual: Eventual, causal: Causal, strong: registers, recovers: forgetfulNodes !== undefined })({ id }),
+    id,
+  )
 
   const settled = (before: State, state: State, pending: readonly Pending[], effects: Effect[]): ClusterState => {
     const isSame = state.eventual === before.eventual && state.causal === before.causal
@@ -176,15 +180,16 @@ export function nodeCluster(
   name: string,
   about: ClusterOptions = {},
 ): Scenario<ClusterState, NodeMessage, Request, unknown, Uint8Array> {
-  const { nodes = 3, kinds = ['eventual', 'causal', 'strong'], parts = {} } = about
+  const { nodes = 3, kinds = ['eventual', 'causal', 'strong'] } = about
   const looked = new Map<string, readonly [object, object]>()
   return {
     name,
     nodes,
     durationMs: about.durationMs ?? 2000,
     faults: about.faults ?? usualFaults,
-    protocol: ({ id }) => clusterNode(id, parts, about.members),
-    ...(about.members === undefined ? {} : { coreNodes: about.coreNodes ?? nodes }),
+    protocol: ({ id }) => clusterNode(id, about),
+    ...((about.members ?? about.coreNodes) && { coreNodes: about.coreNodes ?? nodes }),
+    ...(about.forgetfulNodes && { forgetfulNodes: about.forgetfulNodes }),
     mayBeUnknown: about.mayBeUnknown === true,
     wire: checkedWire,
     workload: {

@@ -31,6 +31,8 @@ export interface QuorumClusterOptions {
   readonly coreNodes?: number
   /** Whether what is asked when all faults are over may be answered with unknown, as who was removed must. */
   readonly mayBeUnknown?: boolean
+  /** Turns on recovery, and says how many nodes may lose data. */
+  readonly forgetfulNodes?: number
   readonly durationMs?: number
   readonly timeoutMs?: number
   /** What registers promise; regular if left out. */
@@ -87,6 +89,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
     causal: Nothing,
     strong: [],
     quorum: data,
+    recovers: about.forgetfulNodes !== undefined,
     ...(about.changeFilter && { changeFilter: about.changeFilter }),
   })({ id })
   const machine = wrap(right as unknown as NodeMachine, id)
@@ -134,6 +137,7 @@ export function quorumCluster(
     faults: about.faults ?? usualFaults,
     protocol: ({ id }) => clusterNode(id, about),
     ...(about.coreNodes === undefined ? {} : { coreNodes: about.coreNodes }),
+    ...(about.forgetfulNodes && { forgetfulNodes: about.forgetfulNodes }),
     mayBeUnknown: about.mayBeUnknown === true,
     wire: checkedWire,
     workload: {

@@ -3,10 +3,10 @@
 import type { Guarantee } from 'meldkit'
 import type * as checkers from 'meldkit/check'
 import { checkRegister } from 'meldkit/check'
-import { type AnyScenario, allFaults, type FaultKind, usualFaults } from 'meldkit/simulate'
+import { type AnyScenario, allFaults, dataLossFaults, type FaultKind, usualFaults } from 'meldkit/simulate'
 import { type AgingOptions, agingCluster } from './age-cluster'
 import { type ClientOptions, clientCluster } from './client-cluster'
-import type { NodeMachine } from './full-node'
+import type { NodeMachine, NodeState } from './full-node'
 import { node } from './full-node'
 import { attacking, earlier, forbiddenIn, guard, guardedMembers } from './guarded'
 import { handing } from './handing'
@@ -38,6 +38,14 @@ const fixed = { members: ['n1', 'n2', 'n3'], coreNodes: 16 } as const
 /** Clients with little patience, who may give up also when all is calm again. */
 const impatient = { ...fixed, timeoutMs: 500, mayStall: true, faults: stayingFaults } as const
 const abandoned = { ...fixed, faults: rememberingFaults, mayBeUnknown: true, mayStall: true } as const
+
+/** One member loses data. It needs all others in order to catch up, and an operation may end meanwhile. */
+const losing = { forgetfulNodes: 1, coreNodes: 16, mayBeUnknown: true, durationMs: 3000, operations: 12 } as const
+/** The storage reports the loss, so the promise holds under all other faults. */
+export const truncatedLog = { ...losing, faults: [...usualFaults, 'truncated-log'] } as const
+/** Only the others can tell, so they must be reachable when the member starts. */
+export const silentLoss = { ...losing, faults: [...dataLossFaults, 'duplication', 'reordering', 'retry', 'abandon', 'drift'] } as const // biome-ignore format: one line
+const falseAlarm = ({ voting }: NodeState) => (voting.lost.size > 0 ? 'a crash was taken for a loss' : undefined)
 
 /** Four clients without a vote, and three members, all of which change one register. */
 export const contendedStrong: ClusterOptions = {
@@ -92,6 +100,11 @@ const nodeScenarios: readonly Row<ClusterOptions>[] = [
   { name: 'strong data', share: 2.2, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...impatient },
   { name: 'strong data whose members leave without notice', share: 4.1, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...abandoned }, // biome-ignore format: one line
   { name: 'strong data that many clients change', share: 0.3, judged: ['strong', 'checkLinearizable'], ...contendedStrong }, // biome-ignore format: one line
+  { name: 'strong data of a member that loses data', share: 1.5, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...silentLoss }, // biome-ignore format: one line
+  { name: 'strong data of a member whose log is truncated', share: 1, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...truncatedLog }, // biome-ignore format: one line
+  { name: 'two members of which one loses data', share: 0.2, kinds: ['strong'], ...silentLoss, nodes: 2 },
+  { name: 'five members of which two have truncated logs', share: 0.2, kinds: ['strong'], ...truncatedLog, nodes: 5, forgetfulNodes: 2, faults: ['truncated-log', 'partition', 'delay', 'loss', 'retry', 'abandon'] }, // biome-ignore format: one line
+  { name: 'members that crash and lose nothing', share: 0.3, kinds: ['strong'], forgetfulNodes: 3, wrong: falseAlarm },
   { name: 'all data', share: 2 },
   { name: 'data of nodes that leave, join and forget', share: 2, kinds: ['eventual', 'causal'], faults: allFaults, isRisky: true }, // biome-ignore format: one line
   { name: 'data whose writers are handed over', share: 1, kinds: ['eventual', 'causal'], parts: { machine: handing } },
@@ -126,6 +139,9 @@ const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
   { name: 'quorum data of one and all', share: 1, judged: ['quorum', 'checkRegular'], declared: { read: 1, write: 'all' }, coreNodes: 3 }, // biome-ignore format: one line
   { name: 'quorum data that are asked until they answer', share: 1, judged: ['quorum', 'checkRegular'], declared: { otherwise: 'queue' } }, // biome-ignore format: one line
   { name: 'quorum registers, linearizable by awaited repair', share: 1, kinds: ['register'], declared: { repair: 'awaited' }, check: checkRegister }, // biome-ignore format: one line
+  { name: 'quorum data of a member that loses data', share: 1.5, judged: ['quorum', 'checkRegular'], ...silentLoss },
+  { name: 'quorum data of a member whose log is truncated', share: 0.6, judged: ['quorum', 'checkRegular'], ...truncatedLog }, // biome-ignore format: one line
+  { name: 'quorum data of one and all, of a member that loses data', share: 0.3, declared: { read: 1, write: 'all' }, ...silentLoss }, // biome-ignore format: one line
   { name: 'quorum data of members that change', share: 0.8, ...quorumMembers },
   { name: 'quorum data that some may only read', share: 0.6, ...guardedQuorum },
 ]
@@ -204,6 +220,8 @@ export const rareNodeStates: readonly string[] = [
   'gap in delta interval',
   'joint epoch',
   'late answer dropped',
+  'member caught up',
+  'member lost data',
   'members not believed',
   'new life of a peer',
   'no answer',

@@ -1,0 +1,42 @@
+/**
+ * The numbered writes of a member, and the test that shows whether its storage still has them all.
+ *
+ * A count alone is not enough: a restored member goes on counting, and soon passes the number that others remember. So each count
+ * belongs to one start of the member.
+ */
+
+/** A write of a member: the start in which it was made, and its number among the writes of all starts. */
+export interface Mark {
+  readonly life: number
+  readonly count: number
+}
+
+/** The writes that a storage holds. */
+export interface WriteHistory {
+  /** Every write up to this number counts as held, whichever start made it. */
+  readonly floor: number
+  /** The last write of each later start, oldest first. */
+  readonly lives: readonly Mark[]
+}
+
+export const noWrites: WriteHistory = { floor: 0, lives: [] }
+
+/** How many starts a history lists. */
+export const livesMax = 8
+
+/** Returns true if a history includes a write. */
+export function includes({ floor, lives }: WriteHistory, { life, count }: Mark): boolean {
+  return count <= floor || lives.some(last => last.life === life && count <= last.count)
+}
+
+/** Returns the number of the last write. */
+export function countOf({ floor, lives }: WriteHistory): number {
+  return lives.at(-1)?.count ?? floor
+}
+
+/** Returns a history with one more write. */
+export function withWrite(history: WriteHistory, life: number): WriteHistory {
+  const lives = [...history.lives.filter(last => last.life !== life), { life, count: countOf(history) + 1 }]
+  const dropped = lives.length > livesMax ? lives.shift() : undefined
+  return { floor: dropped?.count ?? history.floor, lives }
+}

@@ -1,0 +1,79 @@
+/**
+ * A member that lost data, from the moment it finds out until it votes again.
+ *
+ * Copying the data of the others is not enough: a vote from before the loss may still be under way, and complete a majority later. So
+ * the member starts a change of members to the same members. That moves all data to a quorum without it, and voids all earlier votes.
+ */
+
+import { show } from '../../core/base/error'
+import { cancelTimer, note, partFor, setTimer, votingWith } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import { isReachable } from '../../node/sync/queries'
+import type { Loss } from './codec'
+import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
+
+/** How often it tries again to catch up. */
+const retryMs = 500
+
+const causes: Readonly<Record<Loss, string>> = {
+  older: 'its storage is empty, an older copy, or a clone',
+  damaged: 'its storage was damaged',
+}
+
+/** Records whether a member has lost data, for `status()` and the console. */
+export function setLoss(context: RecoveryContext, name: string, loss: Loss | undefined): void {
+  if (context.voting.lost.has(name) === (loss !== undefined)) return
+  const lost = new Map(context.voting.lost)
+  if (loss === undefined) lost.delete(name)
+  else {
+    const text = `The member ${show(name)} has lost data: ${causes[loss]}. It does not vote until it has caught up from a majority of the members. Connect them. If too few of them still have their data, call members.acceptLoss() on ${show(name)}.`
+    lost.set(name, text)
+    warn(context, text)
+  }
+  context.voting = votingWith(context.voting, { lost })
+}
+
+function warn(context: RecoveryContext, text: string): void {
+  context.effects.push({ kind: 'warning', text: `Store ${show(context.self)}: ${text}` })
+}
+
+/** Stops voting, also across restarts. */
+export function lose(context: RecoveryContext, loss: Loss): void {
+  note(context, 'member lost data')
+  update(context, { loss })
+  setLoss(context, context.self, loss)
+  context.voting = votingWith(context.voting, { renewed: 0 })
+  saveNext(context, otherMembers(context))
+  sendReport(context, otherMembers(context), 'update')
+  for (const part of context.parts) part.votesLost?.(context)
+  setTimer(context, ['recovery', 'catch up'], 0)
+}
+
+/** Starts the change of members, unless it cannot succeed now. */
+export function catchUp(context: RecoveryContext): void {
+  endIfCaughtUp(context)
+  const { voting, eventual, members } = context
+  const others = otherMembers(context)
+  if (context.recovery.loss === undefined) return
+  const helpers = others.filter(name => isReachable(eventual.sync, name) && !voting.lost.has(name))
+  const needed = Math.min(others.length, Math.floor(members.members.length / 2) + 1)
+  if (helpers.length >= Math.max(1, needed)) partFor(context, 'strong')?.timer?.(context, ['strong', 'renew'])
+  setTimer(context, ['recovery', 'catch up'], retryMs)
+}
+
+/** Votes again if its change of members has ended. */
+export function endIfCaughtUp(context: RecoveryContext): void {
+  const { members, voting, recovery, self } = context
+  if (recovery.loss === undefined || voting.renewed === 0 || members.epoch <= voting.renewed) return
+  note(context, 'member caught up')
+  if (votersOf(members).includes(self)) warn(context, 'It has caught up, and votes again.')
+  voteAgain(context)
+}
+
+/** Ends the loss. */
+export function voteAgain(context: RecoveryContext): void {
+  update(context, { loss: undefined })
+  setLoss(context, context.self, undefined)
+  cancelTimer(context, ['recovery', 'catch up'])
+  saveNext(context, otherMembers(context))
+}

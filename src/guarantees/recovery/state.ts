@@ -1,0 +1,71 @@
+/**
+ * The state of the recovery part, and how it is saved and sent.
+ */
+
+import { persist, send } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { StepContext } from '../../node/part'
+import { encodeReport, type RecoveryMessage, type Report, reportRecord } from './codec'
+import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
+
+/** `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied from another member. */
+export interface RecoveryState extends Report {
+  /** `checking`: a member that has just started waits for the handshakes of the others. */
+  readonly phase: 'new' | 'checking' | 'running'
+  /** The history on disk. Only this one is sent: a write that a crash takes back was never acknowledged, so it is no loss. */
+  readonly saved: WriteHistory
+  /** The writes under way, and the peers whose answers wait for each. */
+  readonly writes: readonly { readonly token: number; readonly history: WriteHistory; readonly to: readonly string[] }[]
+  /** How many handshakes end the check, and the members that have sent theirs. */
+  readonly needed: number
+  readonly heard: readonly string[]
+  /** True if `marks` has changed since the last write. */
+  readonly isDirty: boolean
+}
+
+export const noMarks: ReadonlyMap<string, Mark> = /* @__PURE__ */ new Map()
+
+export const emptyRecovery = (): RecoveryState => ({
+  ...{ history: noWrites, marks: noMarks, loss: undefined },
+  ...{ phase: 'new', saved: noWrites, writes: [], needed: 0, heard: [], isDirty: false },
+})
+
+/** What the part adds to the state of a node. */
+export interface WithRecovery {
+  recovery: RecoveryState
+}
+
+export type RecoveryContext = StepContext & WithRecovery
+
+export function update(context: RecoveryContext, changes: Partial<RecoveryState>): void {
+  context.recovery = { ...context.recovery, ...changes }
+}
+
+/** Returns the other members; none if this node is no member. */
+export function otherMembers({ self, members, isRemoved }: StepContext): readonly string[] {
+  const voters = votersOf(members)
+  return isRemoved || !voters.includes(self) ? [] : voters.filter(name => name !== self)
+}
+
+/** Writes the record. Once it is on disk, the peers in `to` get its number. */
+export function save(context: RecoveryContext, to: readonly string[]): void {
+  const { history, writes } = context.recovery
+  const token = persist(context, reportRecord, encodeReport(context.recovery))
+  update(context, { writes: [...writes, { token, history, to }], isDirty: false })
+}
+
+/** The same with the next number. */
+export function saveNext(context: RecoveryContext, to: readonly string[]): void {
+  update(context, { history: withWrite(context.recovery.history, context.life) })
+  save(context, to)
+}
+
+export function sendReport(
+  context: RecoveryContext,
+  to: readonly string[],
+  kind: RecoveryMessage['kind'],
+  marks = context.recovery.marks,
+): void {
+  const { saved: history, loss } = context.recovery
+  for (const name of to) send<RecoveryMessage>(context, name, { to: 'recovery', kind, history, marks, loss })
+}
