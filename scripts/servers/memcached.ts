@@ -6,7 +6,7 @@ import { type ServerGroup, startGroup } from './group'
 import { freePorts } from './ports'
 import { program } from './programs'
 
-export function startMemcached(size = 1): Promise<ServerGroup> {
+export function startMemcached(size = 1, flags: readonly string[] = []): Promise<ServerGroup> {
   return startGroup<ServerGroup>('memcached', async pen => {
     const ports = await freePorts(size)
     const nodes = ports.map((port, at) =>
@@ -18,6 +18,7 @@ export function startMemcached(size = 1): Promise<ServerGroup> {
           program('memcached'),
           ...['--listen=127.0.0.1', `--port=${port}`, '--udp-port=0', '--memory-limit=64'],
           `--user=${userInfo().username}`,
+          ...flags,
         ],
         isReady: async pid => (await askText(port, 'stats')).includes(`STAT pid ${pid}\r`),
       }),

@@ -4,7 +4,7 @@ import { presence, weak } from 'meldkit'
 import { memcached } from 'meldkit/engine/memcached'
 import { engineLaws } from 'meldkit/laws'
 import { open } from 'meldkit/store'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { ServerGroup } from '../../scripts/servers/group'
 import { startMemcached } from '../../scripts/servers/memcached'
 import { haveServers } from '../../scripts/servers/programs'
@@ -93,4 +93,15 @@ describe.skipIf(!isHere)('a server that is killed', () => {
     expect(problems).toEqual([])
     await Promise.all([ann?.close(), bob?.close()])
   })
+})
+
+test.skipIf(!isHere)('a value above the limit of the server is dropped, and all other values stay', async () => {
+  const small = await startMemcached(1, ['--max-item-size=512k'])
+  onTestFinished(small.stop)
+  const [engine, deadline] = [memcached({ servers: [small.nodes[0]!.address] }), { deadlineMs: 30_000 }]
+  onTestFinished(engine.close)
+  for (const key of ['old', 'other']) await engine.update(key, () => Uint8Array.of(1), 60_000, deadline)
+  for (const key of ['old', 'new']) await engine.update(key, () => new Uint8Array(900_000), 60_000, deadline)
+  const values = await Promise.all(['old', 'other', 'new'].map(key => engine.get(key, deadline)))
+  expect(values.map(value => value?.length)).toEqual([1, 1, undefined])
 })

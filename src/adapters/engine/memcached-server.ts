@@ -5,7 +5,9 @@
  * that has failed once is thrown away, and whoever calls has a deadline of its own. It has no compare-and-set either, but lets one
  * write the request.
  */
-import { Client, Utils } from 'memjs'
+import { Client, Server, Utils } from 'memjs'
+import { InvariantError, show } from '../../core/base/error'
+import { publicAddress } from '../../core/base/public-address'
 
 /** Where a server is, and as whom it is asked. */
 export interface MemcachedServerOptions {
@@ -21,10 +23,10 @@ export interface MemcachedEntry {
   readonly version: Buffer
 }
 
-/** One server. Everything rejects when it cannot be reached, or refuses. */
+/** One server. Calls reject when it cannot be reached. */
 export interface MemcachedServer {
   readonly get: (key: string) => Promise<MemcachedEntry | undefined>
-  /** Whether it was stored: not if the key has another version by now, or has a value though there was none. */
+  /** Resolves to false when another writer was faster. A value that the server refuses, as too large for example, is dropped. */
   readonly store: (key: string, value: Uint8Array, expireS: number, before?: MemcachedEntry) => Promise<boolean>
   /** Ends the connection; who waits is refused, if memjs has not forgotten it. The next call makes another. */
   readonly drop: () => void
@@ -35,22 +37,48 @@ interface Response {
   readonly val: Buffer
 }
 
-const [getCode, setCode, addCode] = [0, 1, 2]
+/** SET is not used: when the server refuses its value, it also deletes the old one. */
+const [getCode, addCode, replaceCode] = [0, 2, 3]
 const [done, missing, exists] = [0, 1, 2]
 
-/** Connects when it is first asked. */
+/** Reads `user:password@host:port`, where only the host is required. memjs would split an IPv6 address at each colon. */
+function parseAddress(address: string) {
+  const [, username, password, ipv6, name, digits] =
+    /^(?:([^:@]*)(?::([^@]*))?@)?(?:\[([\da-f.]*:[\da-f:.]+(?:%[\w.-]+)?)\]|([\p{L}\w.-]+))(?::(\d*))?$/iu.exec(
+      address.trim(),
+    ) ?? []
+  const [host, port] = [ipv6 ?? name, Number(digits || 11211)]
+  if (host !== undefined && port > 0 && port < 65536 && !address.includes('://'))
+    return { host, port, username, password }
+  const shown = publicAddress(address)
+  const message = `memcached: cannot read the address ${show(shown)}. Use "host:11211", or "[::1]:11211" for IPv6.`
+  throw new InvariantError('argument', message, shown)
+}
+
+/**
+ * Connects at the first call.
+ *
+ * @throws InvariantError `argument` when the address cannot be read.
+ */
 export function memcachedServer({ address, username, password }: MemcachedServerOptions): MemcachedServer {
+  // Like memjs, accept several servers separated by commas.
+  const places = address.split(',').map(parseAddress)
   let client: Client | undefined
 
+  function connect(): Client {
+    const servers = places.map(place =>
+      // Set the credentials afterwards: the constructor would take missing ones from the environment.
+      Object.assign(new Server(place.host, place.port, '', '', { timeout: 60, conntimeout: 5 }), {
+        username: place.username || username,
+        password: place.password || password,
+      }),
+    )
+    // The caller retries, and has its own deadline.
+    return new Client(servers, { retries: 1, logger: { log() {} } })
+  }
+
   function ask(key: string, code: number, extras: Buffer, value: Buffer, version?: Buffer): Promise<Response> {
-    client ??= Client.create(address, {
-      // It is up to the caller to try again, and to say for how long.
-      retries: 1,
-      timeout: 60,
-      conntimeout: 5,
-      logger: { log() {} },
-      ...(username !== undefined && { username, password }),
-    })
+    client ??= connect()
     const asked = client
     asked.incrSeq()
     const request = Utils.makeRequestBuffer(code, key, extras, value, asked.seq)
@@ -66,18 +94,15 @@ export function memcachedServer({ address, username, password }: MemcachedServer
   return {
     async get(key) {
       const { header, val } = await ask(key, getCode, Buffer.alloc(0), Buffer.alloc(0))
-      if (header.status === missing) return undefined
-      if (header.status !== done) throw new Error(`memcached refused a get with status ${header.status}.`)
+      if (header.status !== done) return undefined
       return { value: new Uint8Array(val), version: Buffer.from(header.cas) }
     },
     async store(key, value, expireS, before) {
       const extras = Buffer.alloc(8)
       extras.writeUInt32BE(expireS, 4)
-      const code = before === undefined ? addCode : setCode
+      const code = before === undefined ? addCode : replaceCode
       const { header } = await ask(key, code, extras, Buffer.from(value), before?.version)
-      if (header.status === missing || header.status === exists) return false
-      if (header.status !== done) throw new Error(`memcached refused a value with status ${header.status}.`)
-      return true
+      return header.status !== missing && header.status !== exists
     },
     drop() {
       // To close it would wait for the server to end the connection, too, and one that hangs does not.

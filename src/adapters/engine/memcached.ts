@@ -13,7 +13,7 @@ import { type MemcachedServer, memcachedServer } from './memcached-server'
 
 /** How to reach the servers. */
 export interface MemcachedOptions {
-  /** As `127.0.0.1:11211`. Each key is at one of them; all clients must name the same, in any order. */
+  /** As `127.0.0.1:11211` or `[::1]:11211`. Each key is at one of them; all clients must name the same, in any order. */
   readonly servers: readonly string[]
   /** Where the servers ask for it (SASL). */
   readonly username?: string
@@ -36,7 +36,7 @@ const restMs = 200
  *
  * Cost: a get is one round trip, an update two, and two more whenever somebody else was faster.
  *
- * @throws InvariantError `argument` when no server is named, or one twice.
+ * @throws InvariantError `argument` when no server is named, one is named twice, or an address cannot be read.
  *
  * @example
  * ```ts
@@ -87,10 +87,10 @@ export function memcached({ servers: addresses, username, password }: MemcachedO
       const expireS = Math.min(Math.ceil(expireMs / 1000) + 1, expireSMax)
       const endMs = performance.now() + deadlineMs
       await ask(key, deadlineMs, async server => {
-        for (let isStored = false; !isStored && performance.now() < endMs; ) {
+        for (let isDone = false; !isDone && performance.now() < endMs; ) {
           const before = await server.get(key)
           const value = change(before?.value)
-          isStored = value.length > valueBytesMax || (await server.store(key, value, expireS, before))
+          isDone = value.length > valueBytesMax || (await server.store(key, value, expireS, before))
         }
       })
     },
