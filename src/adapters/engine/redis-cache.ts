@@ -2,26 +2,37 @@
  * Weak data in Redis: values that go by themselves, and news of them by publish and subscribe.
  */
 import type { CacheEngine, EngineDeadline } from '../../store/engine-adapter'
-import { type RedisAddress, type RedisLink, redisLink } from './redis-link'
+import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis-link'
 
 const valueBytesMax = 1024 * 1024
 
-/** Stores the value and tells of it if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds. */
+/** Stores the value and tells of it if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds, the channel. */
 const updateScript = `
   local before = redis.call('GET', KEYS[1])
   if ARGV[1] == '1' and before ~= ARGV[2] or ARGV[1] == '0' and before then return 0 end
   redis.call('SET', KEYS[1], ARGV[3], 'PX', ARGV[4])
-  redis.call('PUBLISH', KEYS[1], ARGV[3])
+  redis.call('PUBLISH', ARGV[5], ARGV[3])
   return 1
 `
 
-/** Keys and channels have one name. */
 const nameOf = (key: string): string => `meldkit:cache:${key}`
+
+/** All databases of a server share their channels, so the name includes the database number. In database 0 it equals the key. */
+const channelOf = ({ prefix, db }: RedisLink, key: string): string =>
+  `${prefix}meldkit:cache${db === 0 ? '' : `@${db}`}:${key}`
 
 /** Connects, and again for who listens. */
 export function cacheOver(address: RedisAddress): CacheEngine {
-  const link = redisLink(address)
+  const connect = () => redisLink(address, { acceptsReplica: true })
+  const link = connect()
   let news: RedisNews | undefined
+  // A cache has no errors and no status, so this mistake would otherwise look like misses forever.
+  const unwatch = link.watch((_, reason) => {
+    if (!reason?.endsWith(noCluster)) return
+    unwatch()
+    // biome-ignore lint/suspicious/noConsole: see above
+    console.warn(reason)
+  })
 
   async function get(key: string, deadline: EngineDeadline): Promise<Uint8Array | undefined> {
     const outcome = await link.read(['GET', nameOf(key)], deadline)
@@ -42,7 +53,7 @@ export function cacheOver(address: RedisAddress): CacheEngine {
         const value = change(before === null ? undefined : new Uint8Array(before))
         if (value.length > valueBytesMax) return
         const known = before === null ? ['0', ''] : ['1', before]
-        const given = [Buffer.from(value), Math.max(1, Math.ceil(expireMs))]
+        const given = [Buffer.from(value), Math.max(1, Math.ceil(expireMs)), channelOf(link, key)]
         const stored = await link.write(['EVAL', updateScript, 1, nameOf(key), ...known, ...given], {
           deadlineMs: endMs - performance.now(),
         })
@@ -51,7 +62,7 @@ export function cacheOver(address: RedisAddress): CacheEngine {
     },
     async listen(keys, changed) {
       if (link.isClosed()) return () => {}
-      news ??= redisNews(redisLink(address), get)
+      news ??= redisNews(connect(), get)
       return news.listen(keys, changed)
     },
     async close() {
@@ -77,10 +88,11 @@ function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline)
   const tell = (key: string, value: Uint8Array) => {
     if (!link.isClosed()) for (const changed of [...(listeners.get(key) ?? [])]) changed(key, value)
   }
+  const channel = (key: string) => channelOf(link, key)
   const subscribe = (keys: readonly string[]) =>
-    keys.length === 0 ? undefined : link.read(['subscribe', ...keys.map(nameOf)], deadline)
+    keys.length === 0 ? undefined : link.read(['subscribe', ...keys.map(channel)], deadline)
 
-  link.hear((channel, message) => tell(channel.toString().slice(nameOf('').length), new Uint8Array(message)))
+  link.hear((name, message) => tell(name.toString().slice(channel('').length), new Uint8Array(message)))
   link.watch(async isConnected => {
     if (!isConnected) return
     const keys = [...listeners.keys()]
@@ -103,7 +115,7 @@ function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline)
           left?.delete(changed)
           return left?.size === 0 && listeners.delete(key)
         })
-        if (gone.length > 0) void link.read(['unsubscribe', ...gone.map(nameOf)], deadline)
+        if (gone.length > 0) void link.read(['unsubscribe', ...gone.map(channel)], deadline)
       }
     },
     close: link.close,

@@ -2,15 +2,20 @@
  * A connection to one Redis server, through the package ioredis, that never sends a command twice.
  *
  * The client would keep commands while there is no connection and repeat those that broke with one; both are switched off, so
- * that a server which is gone fails at once, and a write is done once at most. Left out: Redis Cluster.
+ * that a server which is gone fails at once, and a write is done once at most. A connection is used only after the server has
+ * reported what it is: Redis Cluster is rejected, and so is a replica.
  */
 import { Redis, type RedisOptions } from 'ioredis'
+import { InvariantError } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import { answers } from './answers'
 
-/** Where a server is: `redis://127.0.0.1:6379`, or options of ioredis, as for TLS, a password, or sentinels. */
-export type RedisAddress = string | RedisOptions
+/**
+ * The address of a server: a URL such as `redis://127.0.0.1:6379`, options of ioredis, or an ioredis client.
+ * The engine copies a client's options and opens its own connections.
+ */
+export type RedisAddress = string | RedisOptions | Redis
 
 /** What commands take, and what they answer: ioredis gives texts as bytes. */
 export type RedisArgument = string | number | Buffer
@@ -20,6 +25,9 @@ export type RedisReply = Buffer | number | null | readonly RedisReply[]
 export interface RedisLink {
   /** As `127.0.0.1:6379`, for messages. */
   readonly label: string
+  /** The database number and the `keyPrefix`. Both apply to keys, but not to channels. */
+  readonly db: number
+  readonly prefix: string
   /** Sends a command that has no effect. */
   readonly read: (command: readonly RedisArgument[], deadline: EngineDeadline) => Promise<Ok<RedisReply> | Failed>
   /** Sends a command once: `failed` when it was not sent or Redis refused it, `unknown` when nobody can say. */
@@ -40,56 +48,130 @@ const [firstMs, mostMs] = [20, 500]
 /** After how long without any answer a connection is taken for dead; else the system would wait for a quarter of an hour. */
 const silentMs = 2000
 
-/** Begins to connect. */
-export function redisLink(address: RedisAddress): RedisLink {
-  const options = {
-    protocol: 2 as const,
-    replyMapping: 'legacy' as const,
-    maintNotifications: 'disabled' as const,
-    maxRetriesPerRequest: 0,
-    enableOfflineQueue: false,
-    autoResendUnfulfilledCommands: false,
-    autoResubscribe: false,
-    connectTimeout: 3000,
-    retryStrategy: (attempt: number) => Math.min(firstMs * 2 ** Math.min(attempt - 1, 10), mostMs),
+/** These options override the application's. Others would delay, repeat or interrupt commands, change replies, or stop reconnecting. */
+const fixed = {
+  protocol: 2,
+  replyMapping: 'legacy',
+  stringNumbers: false,
+  maintNotifications: 'disabled',
+  lazyConnect: true,
+  monitor: false,
+  role: 'master',
+  maxRetriesPerRequest: 0,
+  enableOfflineQueue: false,
+  enableAutoPipelining: false,
+  autoResendUnfulfilledCommands: false,
+  autoResubscribe: false,
+  reconnectOnError: null,
+  connectTimeout: 3000,
+  commandTimeout: undefined,
+  socketTimeout: undefined,
+  blockingTimeout: undefined,
+  sentinelRetryStrategy: () => mostMs,
+} as const
+
+/** The reason given for a Cluster object, and for a server in cluster mode. */
+export const noCluster = 'Redis Cluster is not supported. Use a server without cluster mode, or Sentinel.'
+
+/**
+ * Returns the ioredis options for an address, without connecting.
+ *
+ * @throws InvariantError `argument` for a Cluster, or for a value that is not an address.
+ */
+export function redisOptions(address: RedisAddress) {
+  const { isCluster, options, condition, sendCommand } = (address ?? {}) as Partial<Redis>
+  if (isCluster || Array.isArray(address)) throw new InvariantError('argument', noCluster, undefined)
+  try {
+    if (sendCommand && isCluster === undefined) throw new TypeError()
+    const given = sendCommand ? { ...options, db: condition?.select ?? options?.db } : address
+    // The first argument wins, also over the query of a URL.
+    const parsed = new Redis(fixed as never, given as never).options
+    return { sentinelCommandTimeout: 3000, ...parsed, ...fixed }
+  } catch {
+    // The error of the URL parser would show the password.
+    const message = 'Redis: expected a URL such as redis://127.0.0.1:6379, ioredis options, or an ioredis client.'
+    throw new InvariantError('argument', message, undefined)
   }
-  const client = typeof address === 'string' ? new Redis(address, options) : new Redis({ ...address, ...options })
+}
+
+/** Checks whether an error means that the server has become a replica. Redis 6 puts a script's error inside a longer text. */
+export const isDemoted = (reason: string): boolean => /\b(READONLY|MASTERDOWN) /.test(reason)
+
+/** Starts connecting. A cache passes `acceptsReplica`, because it can still read there. */
+export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}): RedisLink {
+  let failures = 0
+  const retryStrategy = () => Math.min(firstMs * 2 ** failures++, mostMs)
+  const client = new Redis({ ...redisOptions(address), retryStrategy })
+  const { host = '', port, path, sentinels, name, db, keyPrefix = '' } = client.options
+  const label = sentinels ? `${name} (Sentinel)` : path || `${host.includes(':') ? `[${host}]` : host}:${port}`
   const { within, pause, isClosed, close } = answers()
   let problem = 'There is no connection yet.'
+  let isUsable = false
+  /** Set when the server cannot be used over the current connection. */
+  let refusal: string | undefined
   // Without a listener the client writes to the console.
-  client.on('error', (error: Error) => {
+  client.on('error', (error: Error & { command?: { name: string } }) => {
     problem = error.message
+    // After a failed SELECT the client would continue in database 0.
+    if (error.command?.name === 'select') refusal = `Cannot select database ${db}: ${problem}`
+    // The client emits no `close` while it looks for a sentinel.
+    if (sentinels && client.status === 'connecting') client.emit('unusable')
   })
 
   /** When something was asked, if nothing has come since. The first who asks is the client itself. */
   let silentSince: number | undefined
   client.on('connect', () => {
     silentSince = performance.now()
-  })
-  for (const event of ['ready', 'close'])
-    client.on(event, () => {
-      silentSince = undefined
+    // A long reply that is still arriving is not silence.
+    client.stream.on('data', () => {
+      silentSince &&= performance.now()
     })
+  })
+  client.on('close', () => {
+    isUsable = false
+    silentSince = refusal = undefined
+    client.emit('unusable')
+  })
+  client.on('ready', async () => {
+    const { stream, options } = client
+    // These two options are for proxies that disconnect at a command they do not know.
+    const isProxy = !options.enableReadyCheck && options.disableClientInfo
+    // Unlike INFO, HELLO needs no permission.
+    const hello = isProxy ? '' : String(await call('HELLO', []).catch(() => ''))
+    if (stream !== client.stream || !stream.writable) return
+    if (hello.includes('mode,cluster')) refusal = noCluster
+    else if (hello.includes('mode,sentinel')) refusal = 'This is a sentinel. Use the options `sentinels` and `name`.'
+    else if (hello.includes('role,replica') && !acceptsReplica) refusal = 'This is a replica. Use the primary.'
+    if (refusal !== undefined) return giveUp(refusal)
+    isUsable = true
+    failures = 0
+    silentSince = undefined
+    client.emit('usable')
+  })
+  client.connect().catch(() => {})
 
   let attempt: Promise<void> | undefined
 
   /** Resolves with the connection; rejects when the attempt that is under way fails, or the last one has failed just now. */
   function connected(): Promise<void> {
-    if (client.status === 'ready') return Promise.resolve()
+    if (isUsable) return Promise.resolve()
     if (client.status === 'reconnecting') return Promise.reject(new Error(problem))
     attempt ??= new Promise<void>((resolve, reject) => {
-      const settle = (end: () => void) => () => {
-        client.off('ready', stands)
-        client.off('close', breaks)
+      const unwatch = watch(isConnected => {
+        unwatch()
         attempt = undefined
-        end()
-      }
-      const stands = settle(resolve)
-      const breaks = settle(() => reject(new Error(problem)))
-      client.on('ready', stands)
-      client.on('close', breaks)
+        if (isConnected) resolve()
+        else reject(new Error(problem))
+      })
     })
     return attempt
+  }
+
+  function watch(changed: (isConnected: boolean, reason?: string) => void): () => void {
+    const [stands, breaks] = [() => changed(true), () => changed(false, `Redis ${label}: ${problem}`)]
+    client.on('usable', stands).on('unusable', breaks)
+    if (isUsable) stands()
+    return () => void client.off('usable', stands).off('unusable', breaks)
   }
 
   async function write([name = '', ...rest]: readonly RedisArgument[], { deadlineMs }: EngineDeadline) {
@@ -113,6 +195,8 @@ export function redisLink(address: RedisAddress): RedisLink {
       const isRefused = isAnswer || messageOf(error).startsWith('Stream isn')
       if (isAnswer) silentSince = undefined
       else renewSilent()
+      // A demoted primary keeps its clients. A new connection to the same address may reach the new primary.
+      if (isAnswer && isDemoted(reason)) giveUp(messageOf(error))
       return isRefused ? failed(reason) : ({ kind: 'unknown', reason } as const)
     }
   }
@@ -120,30 +204,27 @@ export function redisLink(address: RedisAddress): RedisLink {
   const renew = () => {
     if (['connect', 'ready'].includes(client.status) && !isClosed()) client.disconnect(true)
   }
+  function giveUp(reason: string): void {
+    problem = reason
+    isUsable = false
+    renew()
+  }
   const renewSilent = () => {
     if (silentSince !== undefined && performance.now() - silentSince > silentMs) renew()
   }
   const call = (name: string, rest: readonly RedisArgument[]) =>
     client.callBuffer(name, ...(rest as [RedisArgument])) as Promise<RedisReply>
-  const label = `${client.options.host}:${client.options.port}`
 
   return {
     label,
+    db: db || 0,
+    prefix: `${keyPrefix}`,
     write,
     async read(command, deadline) {
       const outcome = await write(command, deadline)
       return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
     },
-    watch(changed) {
-      const [stands, breaks] = [() => changed(true), () => changed(false, `Redis ${label}: ${problem}`)]
-      client.on('ready', stands)
-      client.on('close', breaks)
-      if (client.status === 'ready') stands()
-      return () => {
-        client.off('ready', stands)
-        client.off('close', breaks)
-      }
-    },
+    watch,
     hear: heard => void client.on('messageBuffer', heard),
     pause,
     renew,

@@ -8,7 +8,7 @@
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
-import { type RedisAddress, type RedisLink, type RedisReply, redisLink } from './redis-link'
+import { isDemoted, type RedisAddress, type RedisLink, type RedisReply, redisLink } from './redis-link'
 
 const messageBytesMax = 1024 * 1024
 
@@ -53,7 +53,20 @@ const keysOf = (stream: string) => [`meldkit:stream:${stream}`, `meldkit:snapsho
 /** Connects, and again for each who follows: they wait in Redis. */
 export function relayOver(address: RedisAddress): RelayEngine {
   const link = redisLink(address)
-  const ends = new Set<() => void>()
+  /** The connections of followers and snapshots, each with the function that closes it. */
+  const others = new Map<RedisLink, () => void>()
+
+  /** A snapshot gets its own connection. Otherwise messages would wait behind it, time out, and break the connection. */
+  async function apart<T>(work: (link: RedisLink) => Promise<T>): Promise<T> {
+    if (link.isClosed()) return work(link)
+    const own = redisLink(address)
+    others.set(own, own.close)
+    const outcome = await work(own)
+    others.delete(own)
+    own.close()
+    return outcome
+  }
+
   return {
     capability: 'relay',
     label: `Redis ${link.label}`,
@@ -62,31 +75,36 @@ export function relayOver(address: RedisAddress): RelayEngine {
       if (message.length > messageBytesMax)
         return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
       const added = await link.write(['XADD', keysOf(stream)[0], '*', 'm', Buffer.from(message)], deadline)
-      return added.kind === 'ok' ? ok(String(added.value)) : added
+      if (added.kind === 'ok') return ok(String(added.value))
+      // Followers only read, so they may not notice that their server was demoted.
+      if (isDemoted(added.reason)) for (const other of others.keys()) other.renew()
+      return added
     },
     async follow(stream, after, listener) {
       if (link.isClosed()) return () => {}
-      const end = follow(redisLink(address), stream, after ?? '', listener)
-      ends.add(end)
+      const own = redisLink(address)
+      const end = follow(own, stream, after ?? '', listener)
+      others.set(own, end)
       return () => {
-        ends.delete(end)
+        others.delete(own)
         end()
       }
     },
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
-      const saved = await link.write(['EVAL', saveScript, 2, ...keysOf(stream), upTo, Buffer.from(bytes)], deadline)
+      const command = ['EVAL', saveScript, 2, ...keysOf(stream), upTo, Buffer.from(bytes)]
+      const saved = await apart(own => own.write(command, deadline))
       if (saved.kind !== 'ok') return saved
       return saved.value === 1 ? ok(undefined) : failed('Redis has lost the stream that this is a snapshot of.')
     },
     async loadSnapshot(stream, deadline) {
-      const loaded = await link.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline)
+      const loaded = await apart(own => own.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline))
       if (loaded.kind !== 'ok') return loaded
       const [upTo, bytes] = loaded.value as readonly (Buffer | null)[]
       return ok(upTo ? { upTo: upTo.toString(), bytes: new Uint8Array(bytes as Buffer) } : undefined)
     },
     async close() {
       link.close()
-      for (const end of ends) end()
+      for (const end of others.values()) end()
     },
   }
 }
@@ -100,15 +118,19 @@ function follow(link: RedisLink, stream: string, after: EnginePosition, listener
     link.close()
   }
 
+  /** Drops to 1 after a failure, because a full batch of large messages may never arrive in time on a slow link. */
+  let batch = batchMax
+
   /** The messages after a position, perhaps none; undefined when Redis did not answer. */
   async function next(last: EnginePosition): Promise<readonly Message[] | 'gap' | undefined> {
-    const command = ['XREAD', 'COUNT', batchMax, 'BLOCK', waitMs, 'STREAMS', keys[0], last === '' ? '0-0' : last]
+    const command = ['XREAD', 'COUNT', batch, 'BLOCK', waitMs, 'STREAMS', keys[0], last === '' ? '0-0' : last]
     const deadline = { deadlineMs: waitMs + answerMs }
     // Redis carries out the second when it has answered the first: what was dropped before is missing in what was found.
     const [found, isWhole] = await Promise.all([
       link.read(command, deadline),
       link.read(['EVAL', wholeScript, 2, ...keys, last], deadline),
     ])
+    batch = found.kind === 'ok' ? Math.min(batch + 1, batchMax) : 1
     if (found.kind !== 'ok' || isWhole.kind !== 'ok') return undefined
     return isWhole.value === 1 ? messagesOf(found.value) : 'gap'
   }

@@ -5,7 +5,7 @@ import { InvariantError } from '../../core/base/error'
 import { failed, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/counts'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
-import { type RedisAddress, type RedisLink, redisLink } from './redis-link'
+import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
 import { type RedisRegisters, redisRegisters, type Versioned } from './redis-register'
 import { watchRegisters } from './redis-watch'
 
@@ -24,7 +24,11 @@ const [looksMax, lookMs] = [3, 2]
  */
 export function checkInstances(instances: RedisInstances | undefined): void {
   const count = typeof instances === 'object' && instances !== null ? Object.keys(instances).length : 1
-  if (count >= 3) return
+  if (count >= 3) {
+    // Check all addresses before the first connection opens. A client in place of the record is checked as an address.
+    for (const address of instances?.isCluster ? [instances] : Object.values(instances ?? {})) redisOptions(address)
+    return
+  }
   throw new InvariantError(
     'argument',
     `Redis: strong data need three or five servers that know nothing of each other, as { a: 'redis://…', b: …, c: … }, got ${count}. One Redis loses acknowledged writes when it fails over or restarts, also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.`,

@@ -24,7 +24,7 @@ export async function watchRegisters(
   keys: readonly string[],
   changed: (key: string, versioned: Versioned) => void,
 ): Promise<() => void> {
-  const links = addresses.map(redisLink)
+  const links = addresses.map(address => redisLink(address))
   const known = new Map<string, number>()
   const due = new Set<string>(keys)
   let isOver = false
