@@ -69,7 +69,7 @@ async function added(pen: Pen, name: string, maker: (data: string) => readonly s
 }
 
 /** PostgreSQL does not run as root: what to put before a command, so that it runs as its own user and owns the folder. */
-function ownerOf(folder: string): readonly string[] {
+export function ownerOf(folder: string): readonly string[] {
   if (process.getuid?.() !== 0) return []
   const [uid = 0, gid = 0] = ['-u', '-g'].map(which =>
     Number(execFileSync('id', [which, 'postgres'], { encoding: 'utf8' })),

@@ -12,6 +12,9 @@ export const packages = {
   postgres: { program: 'initdb', from: 'postgresql' },
 } as const
 
+/** Programs that only tests start, in front of a server. */
+const proxies = { pgbouncer: { program: 'pgbouncer', from: 'pgbouncer' } } as const
+
 export type Kind = keyof typeof packages
 
 export const kinds = Object.keys(packages) as readonly Kind[]
@@ -31,15 +34,15 @@ export function program(name: string): string {
 }
 
 /** What to install for a server; undefined if it is here. */
-export function missing(kind: Kind): string | undefined {
-  const { program, from } = packages[kind]
+export function missing(kind: Kind | keyof typeof proxies): string | undefined {
+  const { program, from } = { ...packages, ...proxies }[kind]
   return findProgram(program) === undefined ? `There is no ${kind} here (apt-get install ${from}).` : undefined
 }
 
 /**
  * For tests: whether all these servers are here. Says which are not, and throws instead where REQUIRE_SERVERS=1 asks for them.
  */
-export function haveServers(...wanted: readonly Kind[]): boolean {
+export function haveServers(...wanted: readonly (Kind | keyof typeof proxies)[]): boolean {
   const reasons = wanted.map(missing).filter(reason => reason !== undefined)
   if (reasons.length > 0 && process.env.REQUIRE_SERVERS === '1')
     throw new Error(`REQUIRE_SERVERS=1: ${reasons.join(' ')}`)

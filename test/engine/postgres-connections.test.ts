@@ -131,3 +131,43 @@ test(
     expect([pool.statements.filter(text => text.includes('INSERT')), pool.taken.size]).toEqual([[], 0])
   }),
 )
+
+test(
+  'engines on one pool share a listening connection until the last one closes',
+  inVirtualTime(async ({ pass }) => {
+    const pool = new FakePool()
+    const [first, second, strong] = [postgresRelay(pool), postgresRelay(pool), postgresStrong(pool)]
+    for (const relay of [first, second]) await relay.follow('x', undefined, listener)
+    await strong.watch(['x'], () => {})
+    await pass(0)
+    expect(pool.taken.size).toBe(1)
+    await Promise.all([first.close(), strong.close()])
+    pool.statements.length = 0
+    for (const client of pool.listening) client.emit('notification', { payload: '78' })
+    await pass(0)
+    expect(pool.statements).toEqual([expect.stringContaining('meldkit_message')])
+    await second.close()
+    expect(pool.taken.size).toBe(0)
+  }),
+)
+
+test.each(['26000', '42P05'])('a call is retried when a pooler mixes up prepared statements: %s', async code => {
+  for (const at of [/to_regclass/, /INSERT/]) {
+    const engine = postgresStrong(Object.assign(new FakePool(), { failure: { at, code } }))
+    expect(await engine.compareAndSet(writes, deadline)).toMatchObject({ kind: 'ok' })
+  }
+})
+
+test('pg.native is refused when a write must reach standbys', async () => {
+  const pool = new FakePool()
+  const connect = pool.connect.bind(pool)
+  pool.connect = async () => Object.assign(await connect(), { native: {} })
+  const write = (synchronousCommit: 'on' | 'local') =>
+    postgresStrong(pool, { synchronousCommit }).compareAndSet(writes, deadline)
+  expect(await write('on')).toEqual({ kind: 'failed', reason: expect.stringContaining('pg.native') })
+  expect([(await write('local')).kind, pool.taken.size]).toEqual(['ok', 0])
+})
+
+test('an invalid synchronousCommit is refused at once', () => {
+  expect(() => postgresRelay(new FakePool(), { synchronousCommit: 'off' as never })).toThrow('must be local,')
+})

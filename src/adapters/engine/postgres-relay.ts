@@ -17,6 +17,7 @@ const lookMs = 10_000
 
 const append: Statement = {
   name: 'meldkit_append',
+  isWrite: true,
   text: `WITH next AS (INSERT INTO meldkit_stream (name, last) VALUES ($1, 1)
       ON CONFLICT (name) DO UPDATE SET last = meldkit_stream.last + 1 RETURNING last),
     done AS (INSERT INTO meldkit_message (stream, position, message) SELECT $1, last, $2 FROM next RETURNING position)
@@ -37,6 +38,7 @@ const next: Statement = {
 /** No row when the stream ends before what the snapshot holds: then it is one of a stream that was lost. */
 const save: Statement = {
   name: 'meldkit_save',
+  isWrite: true,
   text: `WITH whole AS (SELECT name FROM meldkit_stream WHERE name = $1 AND last >= $2::bigint),
     done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) SELECT name, $2::bigint, 0, $3::bytea FROM whole
       ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, up_to = excluded.up_to, snapshot = excluded.snapshot

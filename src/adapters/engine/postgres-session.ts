@@ -10,6 +10,8 @@ import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 export interface Statement {
   readonly name: string
   readonly text: string
+  /** A write ends with a `FROM` clause, so that the session can append its commit settings as a `WHERE` clause. */
+  readonly isWrite?: true
 }
 
 /** A row, by the names of its columns. */
@@ -23,8 +25,6 @@ export type Isolation = 'SERIALIZABLE' | 'READ COMMITTED'
 
 /** One connection, for one who asks. */
 export interface Session {
-  /** Makes it what the options say, before anything is written. A session may hang in it, so it can be ended by then. */
-  readonly settle: () => Promise<void>
   readonly ask: Ask
   /** Everything that `work` asks, as one transaction, SERIALIZABLE if nothing is said; nothing of it when `work` throws. */
   readonly together: <T>(work: (ask: Ask) => Promise<T>, isolation?: Isolation) => Promise<T>
@@ -41,8 +41,10 @@ export interface Database {
   readonly close: () => void
 }
 
-/** What of the work is done again: PostgreSQL has rolled it back, since others were in its way. */
-const conflicts = ['40001', '40P01']
+/** A prepared statement is missing or exists already: a pooler has switched the server connection. */
+const pooled = ['26000', '42P05']
+/** PostgreSQL has rolled the work back, and a retry can succeed. */
+const retried = ['40001', '40P01', ...pooled]
 /** Errors that come with a state and yet leave open what was done: connections that end, statements of unknown completion. */
 const openStates = /^(08|57P|40003|58|XX)/
 /** There is no such table, though there was one: the database came back without it. */
@@ -90,14 +92,14 @@ export function asking(database: Database, prepare: (session: Session) => Promis
         return failed('The time was over before anything was sent.')
       }
       try {
-        await session.settle()
-        await ready(session)
         for (;;) {
-          call.isSent = true
           try {
+            await ready(session)
+            if (call.isOver) return failed('The time was over before anything was sent.')
+            call.isSent = true
             return ok(await work(session))
           } catch (error) {
-            if (!conflicts.includes(stateOf(error)) || call.isOver) throw error
+            if (!retried.includes(stateOf(error)) || call.isOver) throw error
             call.isSent = false
           }
         }
@@ -142,6 +144,11 @@ export function asking(database: Database, prepare: (session: Session) => Promis
       for (const end of [...closing]) end()
     },
   }
+}
+
+/** Returns true for the errors of a pooler that does not support prepared statements. */
+export function isFromPooler(error: unknown): boolean {
+  return pooled.includes(stateOf(error))
 }
 
 /** The SQLSTATE of an error; empty for those that PostgreSQL has not sent. */

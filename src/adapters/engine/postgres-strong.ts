@@ -21,11 +21,13 @@ const never = '0'
 
 const create: Statement = {
   name: 'meldkit_create_at',
+  isWrite: true,
   text: `WITH done AS (INSERT INTO meldkit_key (key, revision, value) VALUES ($1, $4, $2) ON CONFLICT DO NOTHING RETURNING revision)
     SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
 }
 const replace: Statement = {
   name: 'meldkit_replace_at',
+  isWrite: true,
   text: `WITH done AS (UPDATE meldkit_key SET value = $2, revision = $4 WHERE key = $1 AND revision = $5 RETURNING revision)
     SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
 }
@@ -92,6 +94,8 @@ export function strongOver(
       })
       let isOver = false
       const ends = keys.map(key => on(hexOfName(key), look))
+      // A notification may have arrived between the first read and the subscription.
+      look()
       return () => {
         isOver = true
         for (const end of ends) end()

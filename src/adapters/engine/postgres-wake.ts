@@ -16,20 +16,67 @@ export interface Wake {
 /** How long after a loss it is listened again, at first and at most. */
 const againMs = { least: 50, most: 5_000 }
 
-/** After how many looks it is asked whether the connection lives. */
-const pingTicks = 10
+/** The least time between two heartbeats on the listening connection. */
+const pingMs = 10_000
 
-/** @param everyMs how often it is looked without a notification. */
-export function wake(database: Database, everyMs: number): Wake {
+/** The listening connection of one pool. It is held only while there are subscribers. */
+interface Notifications {
+  readonly on: Wake['on']
+  /** Sends a heartbeat if one is due. */
+  readonly check: () => void
+}
+
+const shared = new WeakMap<object, Notifications>()
+
+/** Returns the notifications that all engines on a pool share. */
+export function notificationsOf(pool: object, database: Database): Notifications {
+  const found = shared.get(pool) ?? notifications(database)
+  shared.set(pool, found)
+  return found
+}
+
+/** Wakes the subscribers of one engine: on a notification, and every `everyMs`. */
+export function wake(source: Notifications | undefined, everyMs: number): Wake {
+  /** The listener of each subscription, by its unsubscribe function. */
+  const looks = new Map<() => void, () => void>()
+  let isClosed = false
+  let every: ReturnType<typeof setTimeout> | undefined
+
+  function tick(): void {
+    every = setTimeout(tick, everyMs)
+    for (const look of [...looks.values()]) look()
+    source?.check()
+  }
+
+  return {
+    on(name, look) {
+      if (isClosed) return () => {}
+      if (looks.size === 0) every = setTimeout(tick, everyMs)
+      const off = source?.on(name, look)
+      const end = () => {
+        if (!looks.delete(end)) return
+        off?.()
+        if (looks.size === 0) clearTimeout(every)
+      }
+      looks.set(end, look)
+      return end
+    },
+    close() {
+      isClosed = true
+      for (const end of [...looks.keys()]) end()
+    },
+  }
+}
+
+function notifications(database: Database): Notifications {
   const looking = new Map<string, Set<() => void>>()
   let session: Session | undefined
   let isListening = false
-  let isClosed = false
   let failures = 0
-  let every: ReturnType<typeof setTimeout> | undefined
   let retry: ReturnType<typeof setTimeout> | undefined
-  let isAsked = false
-  let ticks = 0
+  /** The session that has not answered its heartbeat yet. */
+  let asked: Session | undefined
+  let pingedMs = 0
   /** Of several that were begun the last one counts, and none after a rest. */
   let attempts = 0
 
@@ -45,7 +92,7 @@ export function wake(database: Database, everyMs: number): Wake {
     session?.end(true)
     session = undefined
     isListening = false
-    if (isClosed || looking.size === 0) return
+    if (looking.size === 0) return
     const waitMs = Math.min(againMs.least * (1 << Math.min(failures++, 10)), againMs.most)
     clearTimeout(retry)
     retry = setTimeout(() => void listen(), waitMs)
@@ -53,13 +100,14 @@ export function wake(database: Database, everyMs: number): Wake {
 
   /** Listens before it looks, so that nothing falls between. */
   async function listen(): Promise<void> {
-    if (isListening || isClosed || looking.size === 0) return
+    if (isListening || looking.size === 0) return
     isListening = true
     const mine = ++attempts
     try {
       const next = await database.connect()
       if (mine !== attempts) return next.end(false)
       session = next
+      pingedMs = performance.now()
       await next.listen(channel, heard, () => session === next && lost())
       if (mine !== attempts) return next.end(true)
       failures = 0
@@ -71,28 +119,21 @@ export function wake(database: Database, everyMs: number): Wake {
 
   /** A connection that died in silence would never say so. */
   async function ping(of: Session): Promise<void> {
-    if (isAsked) return of === session ? lost() : undefined
-    isAsked = true
+    if (asked === of) return lost()
+    asked = of
+    pingedMs = performance.now()
     try {
       await of.ask({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
     } catch {
       // Its end is told, too.
     }
-    isAsked = false
-  }
-
-  function tick(): void {
-    lookAll()
-    if (session !== undefined && ++ticks % pingTicks === 0) void ping(session)
-    every = setTimeout(tick, everyMs)
+    if (asked === of) asked = undefined
   }
 
   return {
     on(name, look) {
-      if (isClosed) return () => {}
       const all = looking.get(name) ?? new Set()
       looking.set(name, all.add(look))
-      every ??= setTimeout(tick, everyMs)
       void listen()
       return () => {
         if (!all.delete(look)) return
@@ -100,18 +141,15 @@ export function wake(database: Database, everyMs: number): Wake {
         if (looking.size === 0) rest()
       }
     },
-    close() {
-      isClosed = true
-      looking.clear()
-      rest()
+    check() {
+      if (session !== undefined && performance.now() - pingedMs >= pingMs) void ping(session)
     },
   }
 
   /** Nobody waits for anything: the connection is given back, and the process may end. */
   function rest(): void {
     clearTimeout(retry)
-    clearTimeout(every)
-    every = undefined
+    failures = 0
     attempts++
     const last = session
     session = undefined

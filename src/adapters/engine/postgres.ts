@@ -10,13 +10,14 @@ import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { copiesOver } from './postgres-copies'
 import { relayOver } from './postgres-relay'
 import { migrate } from './postgres-schema'
-import { type Ask, asking, type Database, type Session, type Statement } from './postgres-session'
+import { type Ask, asking, type Database, isFromPooler, type Session } from './postgres-session'
 import { strongOver, updateAll } from './postgres-strong'
 import { updatesOn } from './postgres-updates'
-import { wake } from './postgres-wake'
+import { notificationsOf, type Wake, wake } from './postgres-wake'
 
 /** What of a pool of the package `pg` is used. */
 export interface PostgresPool {
+  readonly options?: { readonly max?: number | undefined }
   connect(): Promise<PostgresClient>
   on(event: 'error', listener: (error: Error) => void): unknown
   removeListener(event: 'error', listener: (error: Error) => void): unknown
@@ -46,11 +47,13 @@ export interface PostgresOptions {
   /**
    * When a write counts as done, as the setting `synchronous_commit` of PostgreSQL says: on the disk of the primary server alone, or
    * received, written or shown by its synchronous standbys, too. What the server is set to if left out; `off` would promise what may
-   * be lost, and is none of these. It stays set on connections of the pool: what else the application asks them for takes it over.
+   * be lost, and is none of these. It applies to Meldkit's own transactions only.
    */
   readonly synchronousCommit?: 'local' | 'remote_write' | 'on' | 'remote_apply'
   /** How often it is looked for changes when no notification comes, as behind a pooler that does not pass them on; 1,000 if left out. */
   readonly lookMs?: number
+  /** Set it to `false` behind a pooler in transaction mode: the engine then only polls, and holds no connection. Default `true`. */
+  readonly listen?: boolean
   /** What follows `postgres` in status and messages, such as the name of the server; nothing if left out. */
   readonly label?: string
 }
@@ -67,8 +70,8 @@ export interface PostgresStrongOptions extends PostgresOptions {
 /**
  * Strong data in PostgreSQL: linearizable on its primary server, also over several keys at once.
  *
- * An update that nobody else came before costs one round trip, else one more for each who did. One connection more is held while
- * something is watched.
+ * An update that nobody else came before costs one round trip, else one more for each who did. All engines on a pool share
+ * one listening connection.
  *
  * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
  *
@@ -89,14 +92,14 @@ export function postgresStrong(
   database: PostgresPool | PostgresInProcess,
   options: PostgresStrongOptions = {},
 ): StrongEngine {
-  const { lookMs = 1000, copies = [] } = options
+  const { copies = [] } = options
   const label = labelOf(options)
   const from = databaseOf(database, options)
   const primary = asking(from, migrate)
   // A standby takes the tables over from the primary server.
   const standbys = copies.map(pool => asking(poolOf(pool, {}), async () => {}))
   const updates = updatesOn(database, options.synchronousCommit, () => asking(databaseOf(database, options), migrate), updateAll) // biome-ignore format: one line
-  const engine = strongOver(label, primary, wake(from, lookMs), updates, standbys.length > 0 ? copiesOver(primary, standbys) : undefined) // biome-ignore format: one line
+  const engine = strongOver(label, primary, wakeOf(database, from, options), updates, standbys.length > 0 ? copiesOver(primary, standbys) : undefined) // biome-ignore format: one line
   return {
     ...engine,
     async close() {
@@ -107,7 +110,7 @@ export function postgresStrong(
 }
 
 /**
- * A stream in PostgreSQL, for eventual and causal data. One connection is held by each store that follows it.
+ * A stream in PostgreSQL, for eventual and causal data. All engines on a pool share one listening connection.
  *
  * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
  *
@@ -124,9 +127,8 @@ export function postgresStrong(
  * ```
  */
 export function postgresRelay(database: PostgresPool | PostgresInProcess, options: PostgresOptions = {}): RelayEngine {
-  const { lookMs = 1000 } = options
   const from = databaseOf(database, options)
-  return relayOver(labelOf(options), asking(from, migrate), wake(from, lookMs))
+  return relayOver(labelOf(options), asking(from, migrate), wakeOf(database, from, options))
 }
 
 /** The system comes first, as with all engines: telemetry tells them apart by it. */
@@ -139,11 +141,12 @@ function databaseOf(database: PostgresPool | PostgresInProcess, options: Postgre
   return 'connect' in database ? poolOf(database, options) : inProcess(database)
 }
 
-const setCommit: Statement = {
-  name: 'meldkit_commit',
-  text: "SELECT set_config('synchronous_commit', $1, false)",
+function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, options: PostgresOptions): Wake {
+  const { lookMs = 1000, listen = true } = options
+  // Listening on the only connection of a pool would block every query.
+  const isSingle = 'connect' in database && database.options?.max === 1
+  return wake(listen && !isSingle ? notificationsOf(database, from) : undefined, lookMs)
 }
-const resetCommit: Statement = { name: 'meldkit_usual_commit', text: 'RESET synchronous_commit' }
 
 /** What PostgreSQL names when it gives up waiting for standbys: the write is done here, and perhaps nowhere else. */
 const givenUp = 'SyncRepWaitForLSN'
@@ -151,7 +154,6 @@ const givenUp = 'SyncRepWaitForLSN'
 /** What is known of a client, which serves one session after another, and perhaps several engines. */
 interface Known {
   isDoubtful: boolean
-  synchronousCommit: PostgresOptions['synchronousCommit']
 }
 
 /** Each is listened to once, whoever uses it. */
@@ -160,7 +162,7 @@ const clients = new WeakMap<PostgresClient, Known>()
 function knownOf(client: PostgresClient): Known {
   const known = clients.get(client)
   if (known !== undefined) return known
-  const next: Known = { isDoubtful: false, synchronousCommit: undefined }
+  const next: Known = { isDoubtful: false }
   client.on('error', ignore)
   client.on('notice', ({ routine }) => {
     next.isDoubtful ||= routine === givenUp
@@ -176,36 +178,54 @@ const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) =>
   return () => void pool.removeListener('error', tell)
 })
 
+/** Pools behind a pooler that does not support prepared statements. They get unnamed ones. */
+const unprepared = new WeakSet<PostgresPool>()
+
 function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Database {
+  if (![undefined, 'local', 'remote_write', 'on', 'remote_apply'].includes(synchronousCommit))
+    throw new RangeError(`synchronousCommit must be local, remote_write, on or remote_apply, got ${synchronousCommit}.`)
   const unsubscribe = onPoolError(pool, ignore)
   return {
     async connect() {
       const client = await pool.connect()
-      return sessionOf(client, knownOf(client), synchronousCommit)
+      if ('native' in client && (synchronousCommit ?? 'local') !== 'local') {
+        client.release()
+        throw new Error('pg.native cannot report that standbys missed a write. Use pg.Pool with synchronousCommit.')
+      }
+      return sessionOf(pool, client, synchronousCommit)
     },
     close: unsubscribe,
   }
 }
 
-function sessionOf(client: PostgresClient, known: Known, synchronousCommit: Known['synchronousCommit']): Session {
+function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresOptions['synchronousCommit']): Session {
   let isEnded = false
+  const known = knownOf(client)
   known.isDoubtful = false
-  const ask: Ask = async ({ name, text }, values) => {
-    const { rows } = await client.query({ name, text, values: [...values] })
-    if (known.isDoubtful) throw new Error('The write is on the primary server, and not known to be on its standbys.')
-    return rows as never
+  // Both settings end with the transaction, since a pooler may give the connection to another application after it.
+  // The first lets the warning about standbys through.
+  const settings = `SELECT set_config('client_min_messages', 'warning', true)${commit ? ` || set_config('synchronous_commit', '${commit}', true)` : ''}`
+  const ask: Ask = async ({ name, text, isWrite }, values) => {
+    try {
+      const { rows } = await client.query({
+        ...(!unprepared.has(pool) && { name: isWrite ? `${name}_${commit ?? 'default'}` : name }),
+        // PostgreSQL runs this subquery once and first, even if the statement returns no row.
+        text: isWrite ? `${text} WHERE (${settings}) <> ''` : text,
+        values: [...values],
+      })
+      if (known.isDoubtful) throw new Error('The write is on the primary server, and not known to be on its standbys.')
+      return rows as never
+    } catch (error) {
+      if (isFromPooler(error)) unprepared.add(pool)
+      throw error
+    }
   }
   const plain = (text: string) => client.query({ text })
   return {
     ask,
-    async settle() {
-      if (known.synchronousCommit === synchronousCommit) return
-      await (synchronousCommit === undefined ? ask(resetCommit, []) : ask(setCommit, [synchronousCommit]))
-      known.synchronousCommit = synchronousCommit
-    },
     async together(work, isolation = 'SERIALIZABLE') {
-      await plain(`BEGIN ISOLATION LEVEL ${isolation}`)
       try {
+        await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${settings}`)
         const result = await work(ask)
         await plain('COMMIT')
         if (known.isDoubtful)
@@ -234,7 +254,6 @@ function inProcess(database: PostgresInProcess): Database {
     async connect() {
       let off = async () => {}
       return {
-        settle: async () => {},
         ask: async ({ text }, values) => (await database.query(text, [...values])).rows as never,
         together: (work, isolation = 'SERIALIZABLE') =>
           database.transaction(async inside => {
