@@ -10,7 +10,7 @@ import type { RelayListener } from 'meldkit/store'
 import { afterEach, expect, test, vi } from 'vitest'
 import { answers } from '../../src/adapters/engine/answers'
 import type { Session } from '../../src/adapters/engine/postgres-session'
-import { wake } from '../../src/adapters/engine/postgres-wake'
+import { notificationsOf, wake } from '../../src/adapters/engine/postgres-wake'
 import { heldTimers } from '../support/timers'
 
 const listener: RelayListener = { message() {}, gap() {}, connected() {} }
@@ -118,7 +118,7 @@ test('PostgreSQL is left alone when nobody waits for anything any more', async (
   const timers = heldTimers(ms => ms === 20_001)
   const end = vi.fn()
   const session = { listen: async () => {}, ask: async () => [], end } as unknown as Session
-  const all = wake({ connect: async () => session, close: async () => {} }, 20_001)
+  const all = wake(notificationsOf({}, { connect: async () => session, close: async () => {} }), 20_001)
   const off = all.on('a', () => {})
   await new Promise(resolve => setImmediate(resolve))
   expect([timers.count(), end.mock.calls.length]).toEqual([1, 0])
