@@ -171,3 +171,17 @@ test('pg.native is refused when a write must reach standbys', async () => {
 test('an invalid synchronousCommit is refused at once', () => {
   expect(() => postgresRelay(new FakePool(), { synchronousCommit: 'off' as never })).toThrow('must be local,')
 })
+
+test(
+  'a relay that does not listen reads its own message without waiting for the next poll',
+  inVirtualTime(async ({ pass }) => {
+    const pool = new FakePool()
+    const relay = postgresRelay(pool, { listen: false })
+    await relay.follow('x', undefined, listener)
+    await pass(0)
+    pool.statements.length = 0
+    await relay.publish('x', Uint8Array.of(1), deadline)
+    await pass(0)
+    expect([pool.statements.at(-1), pool.taken.size]).toEqual([expect.stringContaining('AS digest'), 0])
+  }),
+)

@@ -63,6 +63,7 @@ export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngin
         return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
       return write(async ({ ask }) => {
         const [row] = await ask(append, [bytesOfName(stream), message, hexOfName(stream)])
+        wake.wrote(hexOfName(stream))
         return String(row?.position)
       }, deadline)
     },

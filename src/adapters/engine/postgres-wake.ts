@@ -10,6 +10,8 @@ import type { Database, Session } from './postgres-session'
 export interface Wake {
   /** Calls `look` when something under this name may have changed. Gives back what ends that. */
   readonly on: (name: string, look: () => void) => () => void
+  /** Reports the engine's own write. Without notifications, its subscribers would wait for the next poll. */
+  readonly wrote: (name: string) => void
   readonly close: () => void
 }
 
@@ -37,14 +39,14 @@ export function notificationsOf(pool: object, database: Database): Notifications
 
 /** Wakes the subscribers of one engine: on a notification, and every `everyMs`. */
 export function wake(source: Notifications | undefined, everyMs: number): Wake {
-  /** The listener of each subscription, by its unsubscribe function. */
-  const looks = new Map<() => void, () => void>()
+  /** Each subscription, by its unsubscribe function. */
+  const looks = new Map<() => void, { readonly name: string; readonly look: () => void }>()
   let isClosed = false
   let every: ReturnType<typeof setTimeout> | undefined
 
   function tick(): void {
     every = setTimeout(tick, everyMs)
-    for (const look of [...looks.values()]) look()
+    for (const { look } of [...looks.values()]) look()
     source?.check()
   }
 
@@ -58,8 +60,11 @@ export function wake(source: Notifications | undefined, everyMs: number): Wake {
         off?.()
         if (looks.size === 0) clearTimeout(every)
       }
-      looks.set(end, look)
+      looks.set(end, { name, look })
       return end
+    },
+    wrote(name) {
+      if (source === undefined) for (const each of [...looks.values()]) if (each.name === name) each.look()
     },
     close() {
       isClosed = true
