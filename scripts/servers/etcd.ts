@@ -17,9 +17,11 @@ export interface EtcdOptions {
   readonly size?: number
   /** Where the others reach a server that listens for them at this port: that of a proxy, to cut what comes to it from them. */
   readonly peerPort?: (listening: number) => Promise<number>
+  /** More command-line options, without their dashes. */
+  readonly flags?: Readonly<Record<string, string>>
 }
 
-export function startEtcd({ size = 3, peerPort }: EtcdOptions = {}): Promise<EtcdCluster> {
+export function startEtcd({ size = 3, peerPort, flags }: EtcdOptions = {}): Promise<EtcdCluster> {
   return startGroup<EtcdCluster>('etcd', async pen => {
     const ports = await freePorts(2 * size)
     const members = await Promise.all(
@@ -44,6 +46,7 @@ export function startEtcd({ size = 3, peerPort }: EtcdOptions = {}): Promise<Etc
         'heartbeat-interval': '50',
         'election-timeout': '500',
         'log-level': 'warn',
+        ...flags,
       }
       return pen.add({
         name,

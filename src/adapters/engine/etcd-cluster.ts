@@ -25,7 +25,10 @@ export interface EtcdOptions {
 }
 
 /** The client of one server. */
-export type EtcdClient = client.Etcd3
+export interface EtcdClient {
+  readonly kv: client.KVClient
+  readonly watchClient: client.WatchClient
+}
 export type EtcdResponse = client.ITxnResponse
 export type EtcdWatchResponse = client.IWatchResponse
 
@@ -50,52 +53,114 @@ export interface EtcdCluster {
 /** How often all servers are tried when none can be reached, and the first pause between two rounds. */
 const roundsMax = 4
 const pauseMs = 20
+/** A retry with less time than this could only time out. */
+const retryMsMin = 10
+/** Calls share a login, so its deadline has bounds of its own. */
+const [loginMsMin, loginMsMax] = [1000, 5000]
 
 /** The client takes a policy for each call; this one makes it once. */
 type Policy = NonNullable<NonNullable<client.IOptions['faultHandling']>['global']>
 const once = { execute: async (run: (context: object) => unknown) => run({}) } as unknown as Policy
 
+/**
+ * Returns the client of one server. It logs in by itself: the login of etcd3 has no deadline, keeps a dead connection, and misses
+ * some kinds of stale token.
+ */
+function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
+  const driver = new client.Etcd3({
+    hosts: [host],
+    faultHandling: { global: once, host: () => once },
+    // A connection of its own: one that hangs is left behind when the client makes another.
+    grpcOptions: { 'grpc.max_receive_message_length': -1, 'grpc.use_local_subchannel_pool': 1 },
+    ...(credentials && { credentials }),
+  })
+  const { pool } = driver as unknown as { readonly pool: client.ICallable<unknown> }
+  let login: Promise<void> | undefined
+  let token: string | undefined
+  let isLoggedIn = false
+  const calls: client.ICallable<unknown> = {
+    callOptionsFactory: undefined,
+    markFailed: (resource, error) => pool.markFailed(resource, error),
+    withConnection: (service, use) =>
+      pool.withConnection(service, connection => {
+        if (token !== undefined) connection.metadata.set('token', token)
+        return use(connection)
+      }),
+    // Not the pool's own `exec`, which would repeat a call with the same invalid token.
+    exec: (service, method, request, options) =>
+      calls.withConnection(service, ({ client: stub, metadata }) => {
+        const used = token
+        return new Promise((resolve, reject) =>
+          Reflect.get(stub, method).call(stub, request, metadata, options, (error: Error | null, answer: never) => {
+            if (!error) return resolve(answer)
+            if (staleToken.test(error.message) && token === used && isLoggedIn) [login, isLoggedIn] = [undefined, false]
+            reject(client.castGrpcError(error))
+          }),
+        )
+      }),
+  }
+  return {
+    kv: new client.KVClient(calls),
+    watchClient: new client.WatchClient(calls),
+    async logIn(ms: number): Promise<void> {
+      if (auth === undefined) return
+      const deadline = Date.now() + Math.min(Math.max(ms, loginMsMin), loginMsMax)
+      login ??= driver.auth
+        .authenticate({ name: auth.username, password: auth.password }, { deadline })
+        .catch(error => {
+          if (reasonOf(error).includes('authentication is not enabled')) return undefined
+          login = undefined
+          throw error
+        })
+        .then(answer => {
+          ;[token, isLoggedIn] = [answer?.token, true]
+        })
+      await login
+    },
+    close: () => driver.close(),
+  }
+}
+
 /** Connects when it is first asked. */
-export function etcdCluster({ hosts, auth, credentials }: EtcdOptions): EtcdCluster {
+export function etcdCluster(options: EtcdOptions): EtcdCluster {
+  const { hosts, auth } = options
+  invariant(hosts.length > 0, 'argument', () => 'etcd: hosts is empty. Name at least one server.')
   // Its client would look for a server of that name, and say so in its errors.
   invariant(!hosts.some(host => host.includes('@')), 'argument', () => {
     return 'etcd: hosts cannot contain a user and a password. Pass them as auth: { username, password }.'
   })
-  const servers = hosts.map(
-    host =>
-      new client.Etcd3({
-        hosts: [host],
-        faultHandling: { global: once, host: () => once },
-        // A connection of its own: one that hangs is left behind when the client makes another.
-        grpcOptions: { 'grpc.max_receive_message_length': -1, 'grpc.use_local_subchannel_pool': 1 },
-        ...(auth && { auth }),
-        ...(credentials && { credentials }),
-      }),
-  )
+  const servers = hosts.map(host => etcdServer(host, options))
   const { within, pause, isClosed, close } = answers()
   let asked = 0
-  const server = () => servers[asked % servers.length] as EtcdClient
+  const server = () => servers[asked % servers.length] as (typeof servers)[number]
 
   async function call<T>(ask: Ask<T>, { deadlineMs }: EngineDeadline, isRead: boolean): Promise<EngineOutcome<T>> {
     const endMs = performance.now() + deadlineMs
+    const leftMs = () => endMs - performance.now()
+    // A server that hangs leaves time for another one, where that does no harm.
+    const shareMs = () => (servers.length > 1 ? Math.max(leftMs() / 2, Math.min(leftMs(), 50)) : leftMs())
     let reason = 'The time was over before anything was sent.'
     for (let tried = 1; ; tried++) {
-      const leftMs = endMs - performance.now()
       if (isClosed()) return failed('The engine is closed.')
-      if (leftMs <= 0 || tried > roundsMax * servers.length) return failed(reason)
-      // A server that hangs leaves time for another one, where that does no harm.
-      const ms = isRead && servers.length > 1 ? Math.max(leftMs / 2, Math.min(leftMs, 50)) : leftMs
-      const now = asked
+      if (leftMs() <= (tried > 1 ? retryMsMin : 0) || tried > roundsMax * servers.length) return failed(reason)
+      const [now, chosen] = [asked, server()]
+      let isSent = false
       try {
-        return ok(await within(ms, () => ask(server(), { deadline: Date.now() + ms })))
+        if (auth) await within(shareMs(), () => chosen.logIn(shareMs()))
+        const ms = isRead ? shareMs() : leftMs()
+        isSent = true
+        return ok(await within(ms, () => ask(chosen, { deadline: Date.now() + ms })))
       } catch (error) {
-        reason = reasonOf(error)
-        if (isRefusal(error)) return failed(reason)
+        const text = reasonOf(error)
+        // A timeout does not replace the reason that a server gave.
+        if (text.includes('etcdserver:') || !reason.includes('etcdserver:')) reason = text
+        if (auth && staleToken.test(text)) continue
+        if (isRefusal(error) || (isRead && isFull(text))) return failed(text)
         if (asked === now) asked++
-        if (!isRead && !isUnsent(error)) return { kind: 'unknown', reason }
+        if (isSent && !isRead && !isUnsent(error)) return { kind: 'unknown', reason: text }
       }
       const round = Math.floor(tried / servers.length)
-      if (tried % servers.length === 0) await pause(Math.min(pauseMs * 2 ** round, endMs - performance.now()))
+      if (tried % servers.length === 0) await pause(Math.min(pauseMs * 2 ** round, leftMs()))
     }
   }
 
@@ -117,6 +182,12 @@ export function etcdCluster({ hosts, auth, credentials }: EtcdOptions): EtcdClus
   }
 }
 
+/** etcd checks the token before it applies anything. A JWT gets old with each change to users or roles. */
+const staleToken = /invalid auth token|revision (of auth store|in header) is old|user name is empty/
+
+/** Returns true if the quota is used up. A write with this error may still have been applied. */
+export const isFull = (reason: string): boolean => reason.includes('database space exceeded')
+
 /** Whether etcd, or the client before it sent anything, has refused it for good: another try would end the same way. */
 function isRefusal(error: unknown): boolean {
   return [
@@ -129,13 +200,15 @@ function isRefusal(error: unknown): boolean {
   ].some(kind => error instanceof kind)
 }
 
-/** Whether it never was on its way, or was too large to be looked at. The client says that in its text only. */
+/** Whether it never was on its way, or the server turned it away unread. The client says that in its text only. */
 function isUnsent(error: unknown): boolean {
   const texts = [
     'No connection established',
     'call started',
     'Name resolution failed',
     'received message larger than max',
+    'etcdserver: too many requests',
+    'not supported for learner',
   ]
   return error instanceof client.ClientClosedError || texts.some(text => reasonOf(error).includes(text))
 }

@@ -7,7 +7,7 @@
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineEntry, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
-import { type EtcdCluster, type EtcdOptions, type EtcdResponse, etcdCluster } from './etcd-cluster'
+import { type EtcdCluster, type EtcdOptions, type EtcdResponse, etcdCluster, isFull } from './etcd-cluster'
 import { type EtcdState, watchEtcd } from './etcd-watch'
 
 export type { EtcdOptions } from './etcd-cluster'
@@ -94,7 +94,17 @@ async function compareAndSet(
         : { request_put: { key: keyOf(key), value: Buffer.from(value) } },
     ),
   }
+  const endMs = performance.now() + deadlineMs
   const outcome = await cluster.write((server, call) => server.kv.txn(request, call), { deadlineMs })
+  // etcd applies a write that crosses the quota, and then reports the same error as for one that it refuses. Only the key can tell.
+  const put = writes.find(({ value }) => value !== undefined)
+  if (outcome.kind === 'unknown' && isFull(outcome.reason) && put !== undefined) {
+    // Not a transaction: a full etcd 3.4 refuses those even if they only read.
+    const now = await cluster.read((server, call) => server.kv.range({ key: keyOf(put.key), keys_only: true }, call), {
+      deadlineMs: endMs - performance.now(),
+    })
+    if (now.kind === 'ok' && (now.value.kvs[0]?.mod_revision ?? '0') === put.revision) return failed(outcome.reason)
+  }
   if (outcome.kind !== 'ok') return outcome
   const { succeeded, header } = outcome.value
   if (!succeeded) return ok({ kind: 'changed' })
