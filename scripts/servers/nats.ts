@@ -18,6 +18,8 @@ export interface NatsOptions {
   readonly size?: number
   /** The largest message that it takes. Default 1 MiB, as that of NATS. */
   readonly messageBytesMax?: number
+  /** The space that each server has for streams. Default 1 GB. */
+  readonly storeBytesMax?: number
 }
 
 interface Member {
@@ -27,7 +29,7 @@ interface Member {
   readonly route: number
 }
 
-export function startNats({ size = 3, messageBytesMax = 1024 * 1024 }: NatsOptions = {}): Promise<NatsCluster> {
+export function startNats({ size = 3, ...limits }: NatsOptions = {}): Promise<NatsCluster> {
   return startGroup<NatsCluster>('nats', async pen => {
     const ports = await freePorts(3 * size)
     const token = basename(pen.folder)
@@ -39,7 +41,7 @@ export function startNats({ size = 3, messageBytesMax = 1024 * 1024 }: NatsOptio
     const nodes = members.map(member => {
       const { name, client, monitor } = member
       const file = join(pen.folder, `${name}.conf`)
-      writeFileSync(file, configuration(member, members, pen.folder, messageBytesMax))
+      writeFileSync(file, configuration(member, members, pen.folder, limits))
       const node = pen.add({
         name: name.slice(0, -token.length - 1),
         address: `127.0.0.1:${client}`,
@@ -65,7 +67,8 @@ export function startNats({ size = 3, messageBytesMax = 1024 * 1024 }: NatsOptio
   })
 }
 
-function configuration(member: Member, members: readonly Member[], folder: string, messageBytesMax: number): string {
+function configuration(member: Member, members: readonly Member[], folder: string, limits: NatsOptions): string {
+  const { messageBytesMax = 1024 * 1024, storeBytesMax = 1e9 } = limits
   const { name, client, monitor, route } = member
   const routes = members.filter(other => other !== member).map(other => `"nats://127.0.0.1:${other.route}"`)
   // Clients are not told of the other servers: a test that puts a proxy between must not be passed by.
@@ -77,7 +80,7 @@ function configuration(member: Member, members: readonly Member[], folder: strin
     listen: "127.0.0.1:${client}"
     http: "127.0.0.1:${monitor}"
     max_payload: ${messageBytesMax}
-    jetstream { store_dir: "${join(folder, name)}", max_file_store: 1G, max_memory_store: 256M }
+    jetstream { store_dir: "${join(folder, name)}", max_file_store: ${storeBytesMax}, max_memory_store: 256M }
     ${members.length === 1 ? '' : cluster}
   `
 }

@@ -9,8 +9,8 @@ import { type NatsLink, timeLeft } from './nats-link'
 import { isLost, messagesFrom, placeAfter, positionText, type StreamPlace, type StreamPosition } from './nats-stream'
 import { again } from './polling'
 
-/** How many messages are asked for at once at most. */
-const atOnceMax = 16
+/** How many messages are asked for at once at most, and about how many bytes. */
+const [atOnceMax, atOnceBytes] = [16, 1024 * 1024]
 /** How often it is looked for messages when none are told of, and how long an answer may take. */
 const lookMs = 1000
 const answerMs = 3000
@@ -69,7 +69,11 @@ export function followStream(
         : start
     if (next.kind === 'ok') tellConnected(true)
     else tellConnected(false, next.reason)
-    if (next.kind !== 'ok' || start.kind !== 'ok') return false
+    if (next.kind !== 'ok' || start.kind !== 'ok') {
+      // Several large messages may never arrive in time together.
+      atOnce = 1
+      return false
+    }
     // A server that was away may have come back with another stream, so these may not be the next ones.
     if (sureSince !== link.breaks()) {
       await doubt()
@@ -86,7 +90,8 @@ export function followStream(
       at = { born, seq, storedMs }
       await listener.message(data, positionText(at))
     }
-    atOnce = next.value.length === atOnce ? Math.min(2 * atOnce, atOnceMax) : 1
+    const largest = Math.max(1, ...next.value.map(({ data }) => data.length))
+    atOnce = next.value.length === atOnce ? Math.min(2 * atOnce, atOnceMax, Math.ceil(atOnceBytes / largest)) : 1
     return next.value.length > 0
   }
 

@@ -13,6 +13,7 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream'
 import { type ConnectionOptions, connect, headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
+import { invariant } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import { answers } from './answers'
@@ -28,7 +29,7 @@ export interface NatsOptions {
    * afterwards. Default 3; a server that is alone takes 1 only.
    */
   readonly replicas?: number
-  /** `max_payload` of the servers, if it is another than the 1 MiB that NATS has by default. */
+  /** The largest message to send. Default 1 MiB. A smaller `max_payload` or `max_msg_size` of the servers is respected. */
   readonly payloadBytesMax?: number
   /** What else the client takes: user, token, TLS, authenticator. */
   readonly connection?: ConnectionOptions
@@ -51,12 +52,12 @@ export interface NatsLink {
   readonly name: string
   /** On how many servers what is made here is kept. */
   readonly replicas: number
-  /** The largest payload without its headers. */
-  readonly bytesMax: number
-  /** Asks something without an effect, or whose effect does no harm twice, again if need be. */
-  readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
-  /** Asks something that has an effect: again only what nobody has heard. */
-  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
+  /** Returns the largest payload without its headers. It may shrink once the server is known. */
+  readonly bytesMax: () => number
+  /** Asks something without an effect, or whose effect does no harm twice, again if there is no answer after `patienceMs`. */
+  readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline, patienceMs?: number) => Promise<Ok<T> | Failed>
+  /** Asks something that has an effect: again only what nobody has heard. `isSingle` says that the stream has one replica. */
+  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline, isSingle: boolean) => Promise<EngineOutcome<T>>
   /** Calls `heard` when somebody has told something, which may be lost, and when the connection broke or is back. */
   readonly listen: (subject: string, heard: () => void) => () => void
   readonly tell: (subject: string) => void
@@ -74,9 +75,13 @@ const firstMs = 250
 /** A connection is given up when so many pings in a row were not answered. */
 const [pingMs, pingsMax] = [2000, 2]
 
+/** Leaves room for headers, which count too. The minimum keeps room for content in the parts of a long message. */
+const payloadOf = (limit: number): number => Math.max(limit - 1024, 768)
+
 /** Connects when it is first asked, and again for ever. */
 export function natsLink(options: NatsOptions): NatsLink {
   const { servers, name = 'meldkit', replicas = 3, payloadBytesMax = 1024 * 1024, connection } = options
+  invariant(/^[^\s.*>/\\]+$/.test(name), 'argument', () => `NATS: name "${name}" must be letters, digits, - and _.`)
   const { within, interrupt, pause, isClosed, close } = answers()
   const listeners = new Set<() => void>()
   let isOpen: (made: NatsConnection) => void
@@ -94,7 +99,7 @@ export function natsLink(options: NatsOptions): NatsLink {
       // Else it gives up for ever when it is refused twice, as while a user is changed.
       ignoreAuthErrorAbort: true,
       ...connection,
-      ...{ servers: [...servers], maxReconnectAttempts: -1 },
+      ...{ servers: [...servers], reconnect: true, maxReconnectAttempts: -1, noEcho: false },
     })
     if (isClosed()) {
       await made.close()
@@ -130,21 +135,38 @@ export function natsLink(options: NatsOptions): NatsLink {
     return found
   }
 
-  async function call<T>(ask: Ask<T>, { deadlineMs }: EngineDeadline, isRead: boolean): Promise<EngineOutcome<T>> {
+  async function call<T>(
+    ask: Ask<T>,
+    { deadlineMs }: EngineDeadline,
+    startMs: number,
+    isOpenAfter: (error: unknown) => boolean,
+  ): Promise<EngineOutcome<T>> {
     const endMs = performance.now() + deadlineMs
     const leftMs = () => endMs - performance.now()
     let reason = 'The time was over before anything was sent.'
-    for (let patienceMs = firstMs; !isClosed() && leftMs() > 0; patienceMs *= 2) {
+    let isServersReason = false
+    // A late answer still counts: on a slow connection each retry waits behind it.
+    let answered: (answer: T) => void
+    const answer = new Promise<T>(resolve => {
+      answered = resolve
+    })
+    for (let patienceMs = startMs; !isClosed() && leftMs() > 0; patienceMs *= 2) {
       let isSent = false
       try {
         const found = await connected(leftMs())
         isSent = true
-        const ms = isRead ? Math.min(leftMs(), patienceMs) : leftMs()
-        return ok(await within(ms, () => ask(found, ms)))
+        const attempt = () => ask(found, leftMs()).then(answered)
+        return ok(
+          await within(Math.min(leftMs(), patienceMs), () => Promise.race([answer, attempt().then(() => answer)])),
+        )
       } catch (error) {
-        reason = `NATS: ${error instanceof Error ? error.message : String(error)}`
-        if (isRefusal(error)) return failed(reason)
-        if (isSent && !isRead && !isUnheard(error)) return { kind: 'unknown', reason }
+        const text = `NATS: ${error instanceof Error ? error.message : String(error)}`
+        if (isSent && isOpenAfter(error)) return { kind: 'unknown', reason: text }
+        // Reads retry for space: a cluster that is starting lacks it only until more servers have joined.
+        if (isRefusal(error) || (isFull(error) && startMs === Infinity)) return failed(text)
+        // A timeout does not replace the reason that a server gave.
+        if (error instanceof JetStreamApiError || !isServersReason) reason = text
+        isServersReason ||= error instanceof JetStreamApiError
       }
       await pause(Math.min(pauseMs, leftMs()))
     }
@@ -154,13 +176,14 @@ export function natsLink(options: NatsOptions): NatsLink {
   return {
     name,
     replicas,
-    // Headers count, too.
-    bytesMax: payloadBytesMax - 1024,
-    async read(ask, deadline) {
-      const outcome = await call(ask, deadline, true)
+    bytesMax: () => payloadOf(Math.min(payloadBytesMax, current?.info?.max_payload ?? payloadBytesMax)),
+    async read(ask, deadline, patienceMs = firstMs) {
+      const outcome = await call(ask, deadline, patienceMs, () => false)
       return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
     },
-    write: (ask, deadline) => call(ask, deadline, false),
+    // Each replica checks its own space, so another one may have stored what the leader refused.
+    write: (ask, deadline, isSingle) =>
+      call(ask, deadline, Infinity, error => (isFull(error) ? !isSingle : !isRefusal(error) && !isUnheard(error))),
     listen(subject, heard) {
       if (isClosed()) return () => {}
       listeners.add(heard)
@@ -187,10 +210,18 @@ export function natsLink(options: NatsOptions): NatsLink {
   }
 }
 
-/** The server has refused it for good: 400 to 499, as in HTTP. */
+/** Returns true if a retry would end the same way: the client did not send it, or the server refused it. */
 function isRefusal(error: unknown): boolean {
-  return error instanceof JetStreamApiError && error.status < 500
+  if (error instanceof JetStreamApiError)
+    return error.status < 500 || /^maximum (bytes|messages).* exceeded|message too? large/.test(error.message)
+  return (
+    error instanceof Error &&
+    (error.name === 'InvalidArgumentError' || /^Permissions Violation for Publish/.test(error.message))
+  )
 }
+
+/** Returns true if the server (10023) or the account (10002) has no space left. */
+const isFull = (error: unknown): boolean => error instanceof JetStreamApiError && [10023, 10002].includes(error.code)
 
 /** Nobody was there to hear it, as while a leader is elected. */
 const isUnheard = (error: unknown): boolean => error instanceof Error && error.name === 'JetStreamNotEnabled'
@@ -201,14 +232,19 @@ export interface StreamMaker {
   readonly ensure: (deadline: EngineDeadline) => Promise<Ok<StreamFound> | Failed>
   /** It is not there any more. */
   readonly forget: () => void
+  /** Returns the largest payload that both the server and the stream take. */
+  readonly bytesMax: () => number
+  /** Appends a message to the stream, after `ensure`. */
+  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
 }
 
 export function streamOf(
-  { read, replicas, breaks }: NatsLink,
+  { read, write, bytesMax, replicas, breaks }: NatsLink,
   config: Partial<StreamConfig> & { readonly name: string },
 ): StreamMaker {
   let done: Ok<StreamFound> | undefined
-  let doneAt = 0
+  /** The count of breaks when it was found; undefined if it must be looked up again. */
+  let doneAt: number | undefined
   const add = async ({ manager }: NatsClient): Promise<StreamFound> => {
     const find = () =>
       manager.streams.info(config.name).catch(error => {
@@ -231,7 +267,17 @@ export function streamOf(
       return outcome
     },
     forget() {
-      done = undefined
+      doneAt = undefined
+    },
+    bytesMax() {
+      const limit = done?.value.config.max_msg_size ?? 0
+      return limit > 0 ? Math.min(bytesMax(), payloadOf(limit)) : bytesMax()
+    },
+    async write(ask, deadline) {
+      const outcome = await write(ask, deadline, done?.value.config.num_replicas === 1)
+      // Its `max_msg_size` was lowered.
+      if (outcome.kind === 'failed' && /exceeds maximum|too? large/.test(outcome.reason)) doneAt = undefined
+      return outcome
     },
   }
 }

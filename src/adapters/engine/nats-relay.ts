@@ -26,9 +26,11 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
     const left = timeLeft(deadline)
     const stream = await made.ensure(left())
     if (stream.kind !== 'ok') return stream
+    if (message.length > made.bytesMax())
+      return failed(`A message has at most ${made.bytesMax()} bytes, got ${message.length}.`)
     const append = async ({ jetstream }: NatsClient, timeout: number) =>
       jetstream.publish(subject, message, { timeout })
-    const outcome = await link.write(append, left())
+    const outcome = await made.write(append, left())
     if (outcome.kind !== 'failed') link.tell(news)
     return outcome.kind === 'ok' ? ok(positionText({ born: birthOf(stream.value), seq: outcome.value.seq })) : outcome
   }
@@ -42,12 +44,10 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
   return {
     capability: 'relay',
     label,
-    messageBytesMax: link.bytesMax,
-    async publish(stream, message, deadline) {
-      if (message.length > link.bytesMax)
-        return failed(`A message has at most ${link.bytesMax} bytes, got ${message.length}.`)
-      return publish(stream, message.slice(), deadline)
+    get messageBytesMax() {
+      return [...places.values()].reduce((least, { made }) => Math.min(least, made.bytesMax()), link.bytesMax())
     },
+    publish: async (stream, message, deadline) => publish(stream, message.slice(), deadline),
     follow: async (stream, after, listener) => followStream(link, placeOf(stream), after, listener),
     ...snapshotsOver(link, label, { drop, isWhole: (client, stream) => isWhole(client, placeOf(stream)) }),
     close: link.close,

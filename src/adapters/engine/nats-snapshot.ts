@@ -32,16 +32,19 @@ interface Messages {
   readonly isWhole: (client: NatsClient, stream: string) => Promise<boolean>
 }
 
+/** How long one part may take before it is requested again. */
+const partMs = 4000
+
 /** Keeps and loads the snapshots of streams. */
 export function snapshotsOver(
   link: NatsLink,
   label: string,
   { drop, isWhole }: Messages,
 ): Pick<RelayEngine, 'saveSnapshot' | 'loadSnapshot'> {
-  const { name, bytesMax } = link
+  const { name } = link
   const heads = strongOver(link, label, 'snapshot')
   const partsStream = `${name}-parts`
-  const { ensure, forget } = streamOf(link, { name: partsStream, subjects: [`${name}.parts.>`] })
+  const { ensure, forget, bytesMax } = streamOf(link, { name: partsStream, subjects: [`${name}.parts.>`] })
   const partsOf = (stream: string) => `${name}.parts.${Buffer.from(stream).toString('base64url')}`
 
   async function readHead(stream: string, deadline: EngineDeadline) {
@@ -51,33 +54,34 @@ export function snapshotsOver(
     return ok({ revision, head: value && (JSON.parse(new TextDecoder().decode(value)) as Head) })
   }
 
-  /** Undefined when a part is not there. */
-  async function loadParts(
-    client: NatsClient,
-    stream: string,
-    { id, parts, upTo }: Saved,
-  ): Promise<RelaySnapshot | undefined> {
+  /** Resolves to undefined when a part is missing. */
+  async function loadParts(stream: string, { id, parts, upTo }: Saved, left: () => EngineDeadline) {
     const found: Uint8Array[] = []
     for (let at = 0; at < parts; at++) {
-      const part = await lastOf(client, partsStream, `${partsOf(stream)}.${id}.${at}`).catch(error => {
-        if (error.status === 404) return null
-        throw error
-      })
-      if (part === null) return undefined
-      found.push(part.data)
+      const load = (client: NatsClient) =>
+        lastOf(client, partsStream, `${partsOf(stream)}.${id}.${at}`).catch(error => {
+          if (error.status === 404) return null
+          throw error
+        })
+      const part = await link.read(load, left(), partMs)
+      if (part.kind !== 'ok') return part
+      if (part.value === null) return ok(undefined)
+      found.push(part.value.data)
     }
-    return { bytes: new Uint8Array(Buffer.concat(found)), upTo }
+    return ok({ bytes: new Uint8Array(Buffer.concat(found)), upTo })
   }
 
-  /** Gives the number of the first part. */
-  async function writeParts(client: NatsClient, stream: string, id: string, bytes: Uint8Array): Promise<number> {
-    let first = 0
-    for (let at = 0; at * bytesMax < bytes.length; at++) {
-      const part = bytes.subarray(at * bytesMax, (at + 1) * bytesMax)
-      const { seq } = await client.jetstream.publish(`${partsOf(stream)}.${id}.${at}`, part)
-      if (at === 0) first = seq
+  /** Resolves to the count of parts and the number of the first. A part that is stored twice does no harm. */
+  async function writeParts(stream: string, id: string, bytes: Uint8Array, left: () => EngineDeadline) {
+    let [first, parts] = [0, 0]
+    for (let from = 0; from < bytes.length; parts++) {
+      const [subject, part] = [`${partsOf(stream)}.${id}.${parts}`, bytes.subarray(from, from + bytesMax())]
+      const sent = await link.read(({ jetstream }) => jetstream.publish(subject, part), left(), partMs)
+      if (sent.kind !== 'ok') return sent
+      first ||= sent.value.seq
+      from += part.length
     }
-    return first
+    return ok({ first, parts })
   }
 
   async function save(stream: string, { bytes, upTo }: RelaySnapshot, left: () => EngineDeadline) {
@@ -87,14 +91,11 @@ export function snapshotsOver(
       const { revision, head } = known.value
       if (head !== undefined && !isAfter(upTo, head.upTo)) return ok(undefined)
       const id = `${upTo}-${Math.random().toString(36).slice(2)}`
-      const first = await link.read(client => writeParts(client, stream, id, bytes), left())
-      if (first.kind !== 'ok') {
-        // Perhaps their stream is not there any more.
-        forget()
-        return first
-      }
+      const stored = await writeParts(stream, id, bytes, left)
+      if (stored.kind !== 'ok') return stored
+      const { first, parts } = stored.value
       const before = head && { upTo: head.upTo, parts: head.parts, id: head.id, first: head.first }
-      const next: Head = { upTo, id, parts: Math.ceil(bytes.length / bytesMax), first: first.value, before }
+      const next: Head = { upTo, id, parts, first, before }
       const write = { key: stream, revision, value: new TextEncoder().encode(JSON.stringify(next)) }
       const written = await heads.compareAndSet([write], left())
       if (written.kind !== 'ok') return written
@@ -103,7 +104,7 @@ export function snapshotsOver(
       await link.read(async client => {
         if (head !== undefined) await drop(client, stream, head.upTo)
         // A stream that has lost its end gives numbers a second time, so the new parts may be before the old ones.
-        const keptFrom = Math.min(first.value, before?.first ?? first.value)
+        const keptFrom = Math.min(first, before?.first ?? first)
         // Before the first number is nothing; a server that is asked for that removes all.
         if (keptFrom > 1)
           await client.manager.streams.purge(partsStream, { filter: `${partsOf(stream)}.>`, seq: keptFrom })
@@ -122,6 +123,8 @@ export function snapshotsOver(
   return {
     async saveSnapshot(stream, snapshot, deadline) {
       const left = timeLeft(deadline)
+      // The stream of parts may be gone, or have another limit.
+      forget()
       const prepared = await ensure(left())
       return prepared.kind === 'ok' ? save(stream, snapshot, left) : prepared
     },
@@ -136,7 +139,7 @@ export function snapshotsOver(
         const isLost = head.id === missing
         const wanted = isLost ? head.before : head
         if (wanted === undefined) return withoutSnapshot(stream, left())
-        const loaded = await link.read(client => loadParts(client, stream, wanted), left())
+        const loaded = await loadParts(stream, wanted, left)
         if (loaded.kind !== 'ok' || loaded.value !== undefined) return loaded
         if (isLost) return failed(lostText(stream))
         missing = head.id

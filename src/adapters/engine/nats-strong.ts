@@ -35,7 +35,7 @@ interface Life {
 /** The strong engine of a connection; `kind` keeps the keys of several apart. */
 export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapshot' = 'key'): StrongEngine {
   const stream = `${link.name}-values`
-  const { ensure } = streamOf(link, { name: stream, subjects: [`${link.name}.values.>`], allow_rollup_hdrs: true })
+  const made = streamOf(link, { name: stream, subjects: [`${link.name}.values.>`], allow_rollup_hdrs: true })
   let life: Life = { born: 0, breaks: 0, known: new Map() }
   /** How many writes of a key were made here. */
   const writes = new Map<string, number>()
@@ -54,7 +54,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
 
   /** The stream as it is now; it is made where there is none. */
   async function prepare(deadline: EngineDeadline) {
-    const found = await ensure(deadline)
+    const found = await made.ensure(deadline)
     if (found.kind !== 'ok') return found
     const [born, breaks] = [birthOf(found.value), link.breaks()]
     if (born !== life.born || breaks !== life.breaks) life = { born, breaks, known: new Map() }
@@ -92,13 +92,18 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     const left = timeLeft(deadline)
     const prepared = await prepare(left())
     if (prepared.kind !== 'ok') return prepared
+    if (value !== undefined && value.length > made.bytesMax()) {
+      // The limit of the stream may be raised before the next write.
+      made.forget()
+      return failed(`A value has at most ${made.bytesMax()} bytes, got ${value.length} for ${key}.`)
+    }
     const now = prepared.value
     const place = placeOf(key)
     const { born, seq: replaces } = positionIn(revision)
     // Refused without a message, where it is known here that it would not count.
     if (revision !== absent && born !== now.born) return ok({ kind: 'changed' })
     if ((now.known.get(key)?.seq ?? 0) > replaces) return ok({ kind: 'changed' })
-    const appended = await link.write((client, ms) => appendValue(client, place, { replaces, value }, ms), left())
+    const appended = await made.write((client, ms) => appendValue(client, place, { replaces, value }, ms), left())
     if (appended.kind === 'failed') return appended
     link.tell(place.news)
     if (appended.kind !== 'ok') return appended
@@ -145,15 +150,14 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     capability: 'strong',
     label,
     isTransactional: false,
-    valueBytesMax: link.bytesMax,
+    get valueBytesMax() {
+      return made.bytesMax()
+    },
     read,
     async compareAndSet(writes, deadline) {
       const [write] = writes
       if (write === undefined || writes.length > 1)
         return failed(`NATS changes one key at a time, got ${writes.length}. Take etcd or PostgreSQL for several.`)
-      const size = write.value?.length ?? 0
-      if (size > link.bytesMax)
-        return failed(`A value has at most ${link.bytesMax} bytes, got ${size} for ${write.key}.`)
       return swap({ ...write, value: write.value?.slice() }, deadline)
     },
     watch,
