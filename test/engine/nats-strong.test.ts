@@ -14,7 +14,7 @@ interface Stored {
 test('a client that remembers a lost value sees what all others see, once the servers are back', async () => {
   let messages: readonly Stored[] = []
   const streams = {
-    info: async () => ({ created: '2026-01-01' }),
+    info: async () => ({ created: '2026-01-01', config: {} }),
     getMessage: async (_: string, { seq }: { readonly seq: number }) => messages.find(each => each.seq >= seq) ?? null,
   }
   const publish = async (subject: string, data = new Uint8Array(), { headers }: { headers: Stored['header'] }) => {
@@ -26,7 +26,7 @@ test('a client that remembers a lost value sees what all others see, once the se
   let breaks = 0
   const ask = async (asked: (client: NatsClient, ms: number) => Promise<unknown>) => ({ kind: 'ok', value: await asked(client, 1000) }) // biome-ignore format: one line
   const link = {
-    ...{ name: 'x', replicas: 1, bytesMax: 1000, read: ask, write: ask, tell() {} },
+    ...{ name: 'x', replicas: 1, bytesMax: () => 1000, read: ask, write: ask, tell() {} },
     breaks: () => breaks,
   } as unknown as NatsLink
 

@@ -99,5 +99,7 @@ describe.skipIf(!haveServers('etcd'))('etcd', () => {
     expect(keys.filter((_, at) => outcomes[at]?.kind !== 'failed').sort()).toEqual(stored)
     const full = { kind: 'failed', reason: expect.stringContaining('database space exceeded') }
     expect(await engine.compareAndSet(put('last', 1_000_000), deadline)).toEqual(full)
+    // The last retry of a store has almost no time left.
+    expect(await engine.compareAndSet(put('last'), { deadlineMs: 0.5 })).toEqual(full)
   })
 })

@@ -82,7 +82,7 @@ describe.skipIf(!haveServers('nats'))('NATS', () => {
   test('a late answer counts, although the request was repeated', async () => {
     const { link } = await start({})
     let attempts = 0
-    const ask = () => (++attempts === 1 ? delay(100).then(() => 'late') : new Promise(() => {}))
-    expect(await link.read(ask, deadline, 1)).toEqual({ kind: 'ok', value: 'late' })
+    const ask = () => (++attempts === 1 ? delay(350).then(() => 'late') : new Promise(() => {}))
+    expect(await link.read(ask, deadline)).toEqual({ kind: 'ok', value: 'late' })
   })
 })

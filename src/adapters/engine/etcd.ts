@@ -15,6 +15,9 @@ export type { EtcdOptions } from './etcd-cluster'
 /** etcd takes requests of 1.5 MiB unless it is told otherwise. */
 const valueBytesMax = 1024 * 1024
 
+/** After a full etcd refused a write, for `fullMs` no write is sent that has less than `fullWriteMs` left. */
+const [fullMs, fullWriteMs] = [2000, 500]
+
 /** How long a watch waits for one read. */
 const watchReadMs = 3000
 
@@ -39,6 +42,7 @@ export function etcd(options: EtcdOptions): StrongEngine {
   const cluster = etcdCluster(options)
   const read = (keys: readonly string[], deadlineMs: number) =>
     cluster.read((server, call) => server.kv.txn(readsOf(keys), call), { deadlineMs })
+  let full = { reason: '', untilMs: 0 }
   return {
     capability: 'strong',
     label: `etcd ${options.hosts.join(' ')}`,
@@ -48,7 +52,14 @@ export function etcd(options: EtcdOptions): StrongEngine {
       const outcome = await read(keys, deadlineMs)
       return outcome.kind === 'ok' ? ok(stateOf(keys, outcome.value).entries) : outcome
     },
-    compareAndSet: (writes, deadline) => compareAndSet(cluster, writes, deadline.deadlineMs),
+    async compareAndSet(writes, { deadlineMs }) {
+      // A retry that runs out of time would turn a certain failure into `unknown`.
+      if (deadlineMs < fullWriteMs && performance.now() < full.untilMs) return failed(full.reason)
+      const outcome = await compareAndSet(cluster, writes, deadlineMs)
+      if (outcome.kind === 'ok') full.untilMs = 0
+      else if (isFull(outcome.reason)) full = { reason: outcome.reason, untilMs: performance.now() + fullMs }
+      return outcome
+    },
     watch(keys, changed) {
       const now = async () => {
         const outcome = await read(keys, watchReadMs)

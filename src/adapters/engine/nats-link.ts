@@ -162,8 +162,9 @@ export function natsLink(options: NatsOptions): NatsLink {
       } catch (error) {
         const text = `NATS: ${error instanceof Error ? error.message : String(error)}`
         if (isSent && isOpenAfter(error)) return { kind: 'unknown', reason: text }
-        // Reads retry for space: a cluster that is starting lacks it only until more servers have joined.
-        if (isRefusal(error) || (isFull(error) && startMs === Infinity)) return failed(text)
+        // A starting cluster lacks space until more servers have joined, so reads retry for half of their time.
+        if (isRefusal(error) || (isFull(error) && (startMs === Infinity || leftMs() < deadlineMs / 2)))
+          return failed(text)
         // A timeout does not replace the reason that a server gave.
         if (error instanceof JetStreamApiError || !isServersReason) reason = text
         isServersReason ||= error instanceof JetStreamApiError
