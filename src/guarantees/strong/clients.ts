@@ -11,13 +11,14 @@ import { operationIdParts } from '../../core/base/operation-id'
 import type { ChangeFilter } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
-import { applyOnce, type CasState } from '../../quorum/cas-state'
+import { applyOnce, type CasRow, type CasState } from '../../quorum/cas-state'
 import { deny, isOfOtherEpoch } from '../membership/operations'
 import { filteredChange, isReadOnly, retypingChange, standingOf } from './change-filter'
 import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './client-queue'
 import { passesBack, passesOn } from './forward'
 import type { StrongMessage } from './messages'
 import type { RegisterValue } from './register-value'
+import { trimRows } from './results'
 import type { QueuedClient, StrongContext, StrongSettings } from './state'
 
 /** Does what a peer without a vote asks for. False for any other message. */
@@ -134,8 +135,9 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
     return
   }
   const value = data.length > 0 || asked.version > found.version ? asked.value : found.value
-  // The newest row is that of the change.
-  const change = () => ({ value, result: asked.rows.at(-1)?.result })
+  // The newest row is that of the change. It stays as the peer sent it.
+  const trimOthers = (rows: readonly CasRow[]) => [...trimRows(rows, value).slice(0, -1), ...rows.slice(-1)]
+  const change = () => ({ value, result: asked.rows.at(-1)?.result, trimRows: trimOthers })
   const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })
   if (applied.kind === 'done') add(false, applied.state)
   else refuse(context, key, client)

@@ -31,6 +31,8 @@ export interface Running {
 
 /** What an operation works with: the registers that it concerns. */
 export interface Registers {
+  /** Returns the engine's limit for one register. */
+  readonly bytesMax: () => number
   readonly placeOf: (name: string) => number
   /** As this store has left them, if nobody is known to have come since. */
   readonly remembered: () => readonly Register[] | undefined
@@ -69,12 +71,14 @@ export async function runUpdate(
   const { read, write, pause, random } = registers
   let found = run.isRetry ? undefined : registers.remembered()
   let isFresh = false
+  let mayBeDone = run.isRetry
   let sent: readonly Register[] | undefined
   for (let troubles = 0; !run.isOver; ) {
     if (found === undefined && registers.update !== undefined) {
       const locked = await runLocked(run, make, registers, sent)
       if (locked.outcome !== undefined) return locked.outcome
       sent = locked.sent
+      mayBeDone = true
       await pause(backOffMs(failureMs, ++troubles, random()))
       continue
     }
@@ -87,7 +91,7 @@ export async function runUpdate(
       continue
     }
     if (sent !== undefined && isAnother(found, sent)) run.isOpen = run.isRetry
-    const next = nextOf(run, make, found, registers.placeOf)
+    const next = nextOf(run, make, found, registers)
     if (next.writes === undefined && (isFresh || next.outcome.kind !== 'ok')) return next.outcome
     sent = found
     found = undefined
@@ -99,6 +103,9 @@ export async function runUpdate(
     if (swap.kind === 'ok' && swap.value.kind === 'swapped') return next.outcome
     // What was sent before it may still be under way, or be what has changed the register.
     if (swap.kind !== 'unknown') run.isOpen = wasOpen
+    mayBeDone ||= swap.kind === 'unknown'
+    // No attempt has taken effect, so rows that were dropped meanwhile are not its own.
+    if (!mayBeDone) run.since = undefined
     // Whoever has failed often goes before others: its pauses become shorter again.
     if (++troubles > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(troubles - 1, 10 - troubles)), random()))
   }
@@ -109,20 +116,20 @@ export async function runUpdate(
 async function runLocked(
   run: Running & { readonly id: OperationId },
   make: RegisterChange,
-  { update, placeOf }: Registers,
+  registers: Registers,
   sent: readonly Register[] | undefined,
 ): Promise<{ readonly outcome?: Outcome<NodeReply>; readonly sent: readonly Register[] | undefined }> {
   let next: ReturnType<typeof nextOf> | undefined
   let thrown: { readonly error: unknown } | undefined
   let found = sent
   let wasOpen = run.isOpen
-  const swap = await update?.(now => {
+  const swap = await registers.update?.(now => {
     if (sent !== undefined && isAnother(now, sent)) wasOpen = run.isRetry
     run.isOpen = wasOpen
     if (run.isOver) return undefined
     found = now
     try {
-      next = nextOf(run, make, now, placeOf)
+      next = nextOf(run, make, now, registers)
     } catch (error) {
       thrown = { error }
       return undefined
@@ -151,7 +158,7 @@ function nextOf(
   run: Running & { readonly id: OperationId },
   make: RegisterChange,
   found: readonly Register[],
-  placeOf: (name: string) => number,
+  { placeOf, bytesMax }: Registers,
 ): { readonly outcome: Outcome<NodeReply>; readonly writes: readonly EngineWrite[] | undefined } {
   run.since ??= found.map(({ state }) => state.places)
   const applied = changed(found, { id: run.id, make, since: run.since, placeOf })
@@ -161,7 +168,7 @@ function nextOf(
     if (each.kind === 'lost') return { outcome: unknown(run.id, each.reason), writes: undefined }
     const { entry, state } = found[at] as Register
     isSame &&= each.state.value === state.value
-    writes.push({ key: entry.key, revision: entry.revision, value: bytesOfRegister(each.state) })
+    writes.push({ key: entry.key, revision: entry.revision, value: bytesOfRegister(each.state, bytesMax()) })
   }
   const first = applied[0] as Extract<(typeof applied)[number], { kind: 'done' }>
   const outcome = ok<NodeReply>({ kind: 'updated', result: first.result, version: first.version })

@@ -5,12 +5,13 @@
  * are changed as one where the engine has transactions: then the operation stands in each of them.
  */
 import type { OperationId } from '../../core/base/operation-id'
-import { type Applied, applyOnce, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
 import type { EngineEntry } from '../../store/engine-adapter'
 import { decodeRegister, encodeRegister } from './codec'
 import type { RegisterChange } from './messages'
 import type { RegisterValue } from './register-value'
 import { checkData, fieldOfEntry } from './register-value'
+import { trimRows, withinBytes } from './results'
 
 /** A register with what the engine says of it. */
 export interface Register {
@@ -36,8 +37,19 @@ export function registerOf(entry: EngineEntry): Register {
   return { entry, state: entry.value === undefined ? emptyCasState() : decodeRegister(entry.value) }
 }
 
-/** The bytes of a register for the engine. */
-export const bytesOfRegister = encodeRegister
+/** Returns the bytes of a register. Near the engine's limit the results make room for the value, and then the oldest rows. */
+export function bytesOfRegister(state: CasState<RegisterValue>, bytesMax: number): Uint8Array {
+  let bytes = encodeRegister(state)
+  if (bytes.length <= bytesMax) return bytes
+  let { dropped } = state
+  for (let rows = withinBytes(state.rows, 0); ; ) {
+    bytes = encodeRegister({ ...state, dropped, rows })
+    if (bytes.length <= bytesMax || rows.length <= 1) return bytes
+    const spare = Math.ceil(rows.length / 4)
+    dropped = (rows[spare - 1] as CasRow).place
+    rows = rows.slice(spare)
+  }
+}
 
 /** The data of all registers, by name. */
 export function dataOf(registers: readonly Register[]): RegisterValue {
@@ -56,10 +68,10 @@ export function changed(registers: readonly Register[], change: Change): readonl
       (value = {}, version) => {
         made ??= make(before, version)
         const result = checkData({ result: made.result ?? null }).result
-        if (made.data === before) return { value: state.value, result }
+        if (made.data === before) return { value: state.value, result, trimRows }
         const next =
           registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)
-        return { value: next === value ? state.value : checkData(next), result }
+        return { value: next === value ? state.value : checkData(next), result, trimRows }
       },
       { id, since: since[at] as number, rowsMax },
     ),

@@ -83,6 +83,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     const deadline = () => ({ deadlineMs: Math.max(1, Math.min(answerMs, endMs - clock.monotonicMs())) })
     return {
       random,
+      bytesMax: () => engine.valueBytesMax,
       placeOf: name => keys.indexOf(plan.agreed.find(place => place.name === name)?.key ?? ''),
       pause: ms => new Promise<void>(resolve => void clock.after(ms, resolve, false)),
       remembered() {

@@ -2,8 +2,10 @@
  * The handles of strong data: what they ask of the members, and what they make of the answer.
  */
 
+import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
-import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
 import { checkValue } from '../../core/codec/check-value'
 import type { Json } from '../../core/codec/value'
 import type { NodeReply } from '../../node/node-event'
@@ -30,6 +32,8 @@ import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
 import type { RegisterValue } from './register-value'
 import { checkData, checkSize, datumIn, isPlainDatum } from './register-value'
+import { keepRuns, takeRuns, withDigest } from './result-recovery'
+import { isDigest } from './results'
 
 /** What a recipe for strong data may return: it is kept with the register, so that a resumed change is answered as the first was. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
@@ -106,12 +110,13 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): Me
     async update(f, options) {
       checkFunction(`${place.label}.update`, f)
       const run = watched(`${place.label}.update`, f)
-      return update(context, [place], options, data => {
+      const change = (data: RegisterValue) => {
         const versions = isPlainDatum(place.type) ? undefined : versionsKnownTo(context.state())
         const value = checkedFor(place.label, atOnce(run(valueIn(place, data, versions) as V)))
         const next = withValue(place, data, value as Json, versions)
         return { data: next, result: valueIn(place, next, versions) }
-      }) as Promise<Outcome<V>>
+      }
+      return update(context, [place], options, change, data => shown(context, place, data)) as Promise<Outcome<V>>
     },
   }
 }
@@ -159,7 +164,7 @@ export async function updateGroup(
   const versions = () => versionsKnownTo(context.state())
   const valuesIn = (data: RegisterValue) =>
     Object.fromEntries(places.map(place => [place.label, valueIn(place, data, versions())]))
-  return update(context, places, options, data => {
+  const change = (data: RegisterValue) => {
     const changed = atOnce(run(valuesIn(data)))
     let next = data
     for (const place of places) {
@@ -168,7 +173,8 @@ export async function updateGroup(
         next = withValue(place, next, checkedFor(name, changed[name]) as Json, versions())
     }
     return { data: next, result: valuesIn(next) }
-  })
+  }
+  return update(context, places, options, change, valuesIn)
 }
 
 function checkedFor<V>(name: string, value: V): V {
@@ -229,14 +235,17 @@ async function readCopy(
 
 /**
  * Changes registers. What `change` throws is thrown, and has changed nothing; but where an earlier run may have changed something, the
- * outcome says so.
+ * outcome says so. `resultIn` returns the result of the change that left some data, if the data tells it.
  */
 async function update(
   context: StoreContext,
   places: readonly StrongField[],
   options: AskOptions = {},
   change: (data: RegisterValue) => { readonly data: RegisterValue; readonly result: unknown },
+  resultIn?: (data: RegisterValue) => unknown,
 ): Promise<Outcome<unknown>> {
+  const startMs = context.clock.monotonicMs()
+  const runs = takeRuns(context, options.operation)
   let thrown: { readonly error: unknown } | undefined
   let mayHold = options.operation !== undefined
   const guarded: RegisterChange = data => {
@@ -248,6 +257,7 @@ async function update(
       // An engine has limits of its own, and says so.
       if (context.strong === undefined) checkSize(data, checked)
       mayHold = true
+      if (result !== undefined) runs.push([result])
       // A register keeps null, and no undefined.
       return { data: checked, result: result === undefined ? [] : [result] }
     } catch (error) {
@@ -259,13 +269,31 @@ async function update(
   const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
   const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
   const outcome = await ask(context, keys, guarded, otherwise, options)
-  const result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
+  if (outcome.kind === 'unknown') keepRuns(context, outcome.operation, runs)
+  let result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
+  if (isDigest(result)) {
+    const digest = result
+    result = withDigest(digest, runs)
+    if (result === undefined && resultIn !== undefined) {
+      const { deadline, signal } = options
+      const leftMs = deadline && Math.max(0, duration(deadline) - (context.clock.monotonicMs() - startMs))
+      const rest = { ...(signal && { signal }), ...(leftMs !== undefined && { deadline: leftMs }) }
+      const now = await ask(context, keys, undefined, 'fail', rest)
+      if (now.kind !== 'ok') return unknown(options.operation as OperationId, now.reason)
+      if (now.value.kind === 'data') result = withDigest(digest, [[resultIn(now.value.data)]])
+    }
+    // Only a resumed operation gets here: any other has its result among its runs.
+    if (result === undefined) return unknown(options.operation as OperationId, resultDropped)
+  }
   if (result !== undefined) return mapOutcome(outcome, () => result[0])
   if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
     return failureOf((thrown as { readonly error: unknown }).error)
   if (outcome.kind !== 'ok') return outcome
   return failed('Its function threw when it was tried before, so nothing was changed. Begin another operation.')
 }
+
+const resultDropped =
+  'The operation was applied, but its result is no longer stored. Do not repeat it. Read the field for its current value.'
 
 /** What the run gave that counted; undefined when it threw. */
 function resultOf(reply: NodeReply): readonly unknown[] | undefined {

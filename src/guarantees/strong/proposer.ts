@@ -32,6 +32,7 @@ import { changeOfMembers, renewal } from './members-register'
 import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import { checkData } from './register-value'
+import { trimRows } from './results'
 import { mayGiveWay, roundOn } from './round'
 import type { Ended, StrongContext } from './state'
 import {
@@ -170,7 +171,8 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
   if (work.kind === 'update') {
     return (value = {}, version) => {
       const { data, result } = work.change(value, version)
-      return { value: data === value ? value : checkData(data), result: checkData({ result: result ?? null }).result }
+      const next = data === value ? value : checkData(data)
+      return { value: next, result: checkData({ result: result ?? null }).result, trimRows }
     }
   }
   if (work.kind === 'renew') return renewal(context.members)

@@ -1,0 +1,34 @@
+/**
+ * Finds the result of an operation that was applied, when the register has only its digest (`results.ts`).
+ */
+import type { OperationId } from '../../core/base/operation-id'
+import { checkValue } from '../../core/codec/check-value'
+import { valuesEqual } from '../../core/codec/value'
+import { type Digest, digestOf } from './results'
+
+/** What the function of an operation returned in its runs, each in the form that a register stores. */
+export type Runs = (readonly unknown[])[]
+
+/** A store remembers the runs of this many operations with an unknown outcome. */
+const operationsMax = 32
+const unresolved = /* @__PURE__ */ new WeakMap<object, Map<OperationId, Runs>>()
+
+/** Returns the earlier runs of a resumed operation, and forgets them. */
+export function takeRuns(store: object, operation: OperationId | undefined): Runs {
+  const known = unresolved.get(store)
+  const runs = operation && known?.get(operation)
+  if (operation) known?.delete(operation)
+  return runs || []
+}
+
+/** Remembers the last runs of an operation until it is resumed. */
+export function keepRuns(store: object, operation: OperationId, runs: Runs): void {
+  const known = unresolved.get(store) ?? new Map<OperationId, Runs>()
+  unresolved.set(store, known.set(operation, runs.slice(-4)))
+  if (known.size > operationsMax) known.delete(known.keys().next().value as OperationId)
+}
+
+/** Returns the candidate that has this digest. */
+export function withDigest(digest: Digest, candidates: Runs): readonly unknown[] | undefined {
+  return candidates.map(each => checkValue(each)).find(each => valuesEqual(digestOf(each), digest))
+}

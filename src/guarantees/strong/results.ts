@@ -1,0 +1,62 @@
+/**
+ * Limits the bytes that the results of past operations take in a register.
+ *
+ * A result that does not fit is replaced by its digest. Its row stays, so the operation is still applied only once. The caller
+ * recognises its result by the digest (`result-recovery.ts`). A digest is plain data, so release 4cafbd4 reads and keeps it.
+ */
+import { checksum, uint32At } from '../../core/codec/checksum'
+import { sizeOfValue } from '../../core/codec/size-writer'
+import { messageBytesDefault } from '../../node/sync/item-size'
+import { checked } from '../../node/wire/blobs'
+import type { CasRow } from '../../quorum/cas-state'
+
+/** Stands for a result that is no longer stored. The results of handles are arrays or null, so none looks like it. */
+export interface Digest {
+  readonly digest: readonly [number, number]
+}
+
+/** The bytes for all results of a register. */
+const resultBytesMax = 16 * 1024
+/** A result up to this size always stays: a digest would save nothing. */
+const smallBytes = 16
+
+const bytesOf = (result: unknown): Uint8Array => checked(0, to => to.head.value(result))
+
+/** Returns true if a stored result is a digest. */
+export const isDigest = (result: unknown): result is Digest => Array.isArray((result as Digest | null)?.digest)
+
+/** Returns a 64-bit digest of a canonical result. */
+export function digestOf(result: unknown, bytes = bytesOf(result)): Digest {
+  return { digest: [uint32At(bytes, 0), checksum(bytes, 0, bytes.length, 1)] }
+}
+
+/** Keeps the newest results that fit into `bytesMax`, and those that `mustKeep` names. */
+export function withinBytes(
+  rows: readonly CasRow[],
+  bytesMax: number,
+  mustKeep?: (row: CasRow) => boolean,
+): readonly CasRow[] {
+  let left = bytesMax
+  const kept = rows.toReversed().map(row => {
+    if (isDigest(row.result) || sizeOfValue(row.result) <= smallBytes) return row
+    const bytes = bytesOf(row.result)
+    if (bytes.length > left) return mustKeep?.(row) ? row : { ...row, result: digestOf(row.result, bytes) }
+    left -= bytes.length
+    return row
+  })
+  return kept.reverse()
+}
+
+/**
+ * Returns the rows to store beside a value.
+ *
+ * Release 4cafbd4 stores large results and cannot recover one from a digest. Such a result outlasts one more write, in case its
+ * writer is still retrying, unless it is much larger than the value.
+ */
+export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasRow[] {
+  return withinBytes(rows, resultBytesMax, ({ place, result }) => {
+    if (place + 1 !== rows.at(-1)?.place) return false
+    const valueBytes = sizeOfValue(value)
+    return sizeOfValue(result) <= Math.min(2 * valueBytes, messageBytesDefault - valueBytes)
+  })
+}
