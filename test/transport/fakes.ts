@@ -35,8 +35,8 @@ export function fakeChannels() {
   return { BroadcastChannel, count: () => open.size }
 }
 
-/** Sockets to a server that accepts, refuses or ignores every attempt. */
-export function fakeSockets(server: 'open' | 'refused' | 'silent') {
+/** Sockets to a server that accepts, refuses or ignores every attempt. `error` refuses without a `close` event. */
+export function fakeSockets(server: 'open' | 'refused' | 'silent' | 'error') {
   const all: WebSocket[] = []
   class WebSocket {
     readonly madeMs = performance.now()
@@ -46,10 +46,11 @@ export function fakeSockets(server: 'open' | 'refused' | 'silent') {
     onopen: ((event: never) => void) | null = null
     onclose: ((event: never) => void) | null = null
     onmessage = null
-    onerror = null
+    onerror: ((event: never) => void) | null = null
     constructor() {
       all.push(this)
       if (server === 'open') setImmediate(() => this.onopen?.({} as never))
+      if (server === 'error') setImmediate(() => this.onerror?.({} as never))
       if (server === 'refused') this.close()
     }
     send(): void {

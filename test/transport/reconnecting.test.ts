@@ -218,6 +218,18 @@ test(
 describe('a WebSocket client', () => {
   const host = () => recordingHost('a', { random: () => 0xffffffff }).host
 
+  test(
+    'retries after an error that no close follows',
+    inVirtualTime(async time => {
+      const { WebSocket, all } = fakeSockets('error')
+      const stop = await webSocket('ws://fake', { ...backoff, WebSocket }).start(host())
+      await time.pass(0)
+      await time.pass(1024)
+      expect(gapsOf(all.map(({ madeMs }) => madeMs))).toEqual([1024])
+      await stop()
+    }),
+  )
+
   test.each([
     [{}, 10_000],
     [{ connectMs: 700 }, 700],

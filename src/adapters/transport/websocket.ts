@@ -237,8 +237,10 @@ function followSocket(
   }
   socket.onclose = ({ reason, code }: { readonly reason: string; readonly code: number }) =>
     end(escapeControls(reason) || 'the connection was lost', code)
-  // What went wrong is in no event of a browser; the closing that follows is what counts.
-  socket.onerror = () => {}
+  // Some releases of Node 22 fire no `close` after a failed attempt. On an open socket, the `close` that follows has the reason.
+  socket.onerror = () => {
+    if (openedAt === undefined) end('no connection')
+  }
   return {
     end,
     doubt(event) {
