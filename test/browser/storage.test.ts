@@ -70,3 +70,28 @@ test('who no longer waits does not take the lock away from who does', async () =
   await first.close()
   await (await handed).close()
 })
+
+const done = <T>(request: IDBRequest<T>) =>
+  new Promise<T>((resolve, reject) => {
+    request.addEventListener('success', () => resolve(request.result))
+    for (const type of ['error', 'blocked']) request.addEventListener(type, () => reject(new Error(type)))
+  })
+
+test('an open storage does not block the deletion of its database, and its next write fails', async () => {
+  const name = fresh('deleted')
+  const session = await sessionOf(indexedDbStorage(name))
+  await done(indexedDB.deleteDatabase(`meldkit ${name}`))
+  await expect(session.write([{ key: 'a', value: bytes(1) }])).rejects.toMatchObject({ code: 'failed' })
+  await session.close()
+})
+
+test('a database without the object store gets it, once other code has closed its connection', async () => {
+  const name = fresh('foreign')
+  const foreign = await done(indexedDB.open(`meldkit ${name}`))
+  await expect(indexedDbStorage(name).open()).rejects.toThrow('Close that connection')
+  foreign.close()
+  await navigator.locks.request(`meldkit ${name}`, async () => {})
+  const session = await sessionOf(indexedDbStorage(name))
+  await session.write([{ key: 'a', value: bytes(1) }])
+  await session.close()
+})

@@ -189,6 +189,9 @@ interface Request<Result> {
   onerror: (() => void) | null
 }
 interface Database {
+  readonly version: number
+  readonly objectStoreNames: { contains(name: string): boolean }
+  onversionchange: (() => void) | null
   createObjectStore(name: string): unknown
   transaction(name: string, mode: string, options?: object): Transaction
   close(): void
@@ -206,7 +209,7 @@ interface Transaction {
   onabort: (() => void) | null
 }
 interface Factory {
-  open(name: string, version: number): Request<Database> & { onupgradeneeded: (() => void) | null }
+  open(name: string, version?: number): Request<Database> & Record<'onupgradeneeded' | 'onblocked', (() => void) | null>
 }
 
 const storeName = 'records'
@@ -218,9 +221,11 @@ function indexedDbLevel(name: string, durability: string): LevelLike {
     async open() {
       const factory = (globalThis as { indexedDB?: Factory }).indexedDB
       if (factory === undefined) throw new Error('there is no IndexedDB')
-      const request = factory.open(name, 1)
-      request.onupgradeneeded = () => request.result.createObjectStore(storeName)
-      database = await resultOf(request)
+      database = await connect(factory, name)
+      if (database.objectStoreNames.contains(storeName)) return
+      // Other code has created the database by opening it. Only an upgrade can add an object store.
+      database.close()
+      database = await connect(factory, name, database.version + 1)
     },
     async close() {
       database?.close()
@@ -247,6 +252,25 @@ function indexedDbLevel(name: string, durability: string): LevelLike {
       },
     }),
   }
+}
+
+/** Opens the database in its current version, or upgrades it to `version`. */
+function connect(factory: Factory, name: string, version?: number): Promise<Database> {
+  return new Promise((resolve, reject) => {
+    const request = factory.open(name, version)
+    let isBlocked = false
+    request.onupgradeneeded = () => request.result.createObjectStore(storeName)
+    request.onblocked = () => {
+      isBlocked = true
+      reject(new Error(`other code keeps the database "${name}" open. Close that connection or its tab`))
+    }
+    resultOf(request).then(database => {
+      // A deletion or an upgrade waits until every connection is closed.
+      database.onversionchange = () => database.close()
+      if (isBlocked) database.close()
+      resolve(database)
+    }, reject)
+  })
 }
 
 function resultOf<Result>(request: Request<Result>): Promise<Result> {
