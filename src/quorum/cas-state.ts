@@ -40,7 +40,7 @@ export interface Changed<Value, Result> {
   readonly value: Value | undefined
   readonly result: Result
   /** Returns the rows to store, this operation's last. It may replace results, and must keep every row. */
-  readonly trimRows?: (rows: readonly CasRow[], value: unknown) => readonly CasRow[]
+  readonly rows?: (rows: readonly CasRow[], value: unknown) => readonly CasRow[]
 }
 
 /**
@@ -98,14 +98,14 @@ export function applyOnce<Value, Result>(
       reason: `The register no longer knows whether it did this. Read it, and give its place as "since".`,
     }
   }
-  const { value, result, trimRows } = change(state.value, state.version)
+  const { value, result, rows: trim } = change(state.value, state.version)
   const version = value === state.value ? state.version : state.version + 1
   const place = state.places + 1
   const others = state.rows.filter(row => row !== known)
   // Its own row stays, however few are kept.
-  const spare = Math.min(others.length, Math.max(0, others.length + 1 - rowsMax))
-  const dropped = spare === 0 ? state.dropped : (others[spare - 1] as CasRow).place
-  const all = [...others.slice(spare), { writer, number, result, version, place }]
-  const rows = trimRows?.(all, value) ?? all
+  const spare = others.splice(0, others.length + 1 - rowsMax)
+  const dropped = spare.at(-1)?.place ?? state.dropped
+  others.push({ writer, number, result, version, place })
+  const rows = trim?.(others, value) ?? others
   return { kind: 'done', state: { value, version, places: place, dropped, rows }, result, version, isAgain: false }
 }

@@ -25,7 +25,7 @@ test('an update whose answer was lost is applied once, though more writers follo
     for (let i = 0; i < count; i++) {
       const since = [register.state.places]
       const [next] = changed([register], { id: operationId(`writer-${i}`, 1), make: increment, since, placeOf })
-      if (next?.kind === 'done') register = stored(bytesOfRegister(next.state))
+      if (next?.kind === 'done') register = stored(bytesOfRegister(next.state, 1e6))
     }
   }
   const operation = {
@@ -38,6 +38,7 @@ test('an update whose answer was lost is applied once, though more writers follo
   }
   const outcome = await runUpdate(operation, increment, {
     placeOf,
+    bytesMax: () => 1e6,
     remembered: () => undefined,
     read: async () => [register],
     async write([write]) {

@@ -24,7 +24,12 @@ function handleAfter(values: readonly number[], answer: (results: readonly unkno
   const ask = async ({ change }: { readonly change: RegisterChange }) =>
     answer(values.map((value, at) => change({ stock: value }, at).result))
   return registerHandle<number>(
-    { strong: { ask }, assertOpen() {}, watchers: { tell() {} } } as unknown as StoreContext,
+    {
+      strong: { ask },
+      clock: { monotonicMs: () => 0 },
+      assertOpen() {},
+      watchers: { tell() {} },
+    } as unknown as StoreContext,
     stock,
   )
 }

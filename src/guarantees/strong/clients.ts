@@ -137,7 +137,7 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
   const value = data.length > 0 || asked.version > found.version ? asked.value : found.value
   // The newest row is that of the change. It stays as the peer sent it.
   const trimOthers = (rows: readonly CasRow[]) => [...trimRows(rows, value).slice(0, -1), ...rows.slice(-1)]
-  const change = () => ({ value, result: asked.rows.at(-1)?.result, trimRows: trimOthers })
+  const change = () => ({ value, result: asked.rows.at(-1)?.result, rows: trimOthers })
   const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })
   if (applied.kind === 'done') add(false, applied.state)
   else refuse(context, key, client)

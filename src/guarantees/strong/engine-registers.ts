@@ -68,10 +68,10 @@ export function changed(registers: readonly Register[], change: Change): readonl
       (value = {}, version) => {
         made ??= make(before, version)
         const result = checkData({ result: made.result ?? null }).result
-        if (made.data === before) return { value: state.value, result, trimRows }
+        if (made.data === before) return { value: state.value, result, rows: trimRows }
         const next =
           registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)
-        return { value: next === value ? state.value : checkData(next), result, trimRows }
+        return { value: next === value ? state.value : checkData(next), result, rows: trimRows }
       },
       { id, since: since[at] as number, rowsMax },
     ),

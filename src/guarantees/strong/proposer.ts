@@ -172,7 +172,7 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
     return (value = {}, version) => {
       const { data, result } = work.change(value, version)
       const next = data === value ? value : checkData(data)
-      return { value: next, result: checkData({ result: result ?? null }).result, trimRows }
+      return { value: next, result: checkData({ result: result ?? null }).result, rows: trimRows }
     }
   }
   if (work.kind === 'renew') return renewal(context.members)
