@@ -6,7 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 
-const entries = ['meldkit', 'meldkit/store', 'meldkit/engine/memory', 'meldkit/transport/in-process']
+const entries = [
+  'meldkit',
+  'meldkit/store',
+  'meldkit/engine/memory',
+  'meldkit/storage/memory',
+  'meldkit/transport/in-process',
+]
 const deadline = { deadline: '30s' }
 const trimming = { stream: { gatherMs: 0, snapshotMessages: 4 } }
 const opened = []
@@ -40,6 +46,7 @@ export async function checkMix(folder) {
   await run(initialThroughServer, old)
   await run(weakThroughServer, old)
   await run(streamWithNewRecords, old)
+  await run(catchingUp, released)
   clearInterval(alive)
 }
 
@@ -121,6 +128,24 @@ async function asMembers(m, most, one) {
   const [hub, members] = [m.inProcessHub(), ['a', 'b', 'c']]
   const stores = members.map((name, i) => (i === 0 ? one : most)(name, { members, peers: [hub.transport(name)] }))
   await exchange(await Promise.all(stores), ['agreed', 'voted'])
+}
+
+/** A member with a damaged vote catches up from released members, and the released version then opens its storage. */
+async function catchingUp(m, released) {
+  const [hub, members, storage] = [m.inProcessHub(), ['a', 'b', 'c'], m.memoryStorage()]
+  const member = (of, name, options) =>
+    start(of, { stock: of.strong(of.register(10)) })(name, { members, peers: [hub.transport(name)], ...options })
+  const [first] = [await member(m, 'a', { storage }), await member(released, 'b'), await member(released, 'c')]
+  ok(await first.stock.update(() => 4, deadline))
+  await eventually(() => deepStrictEqual(storage.records().has('strong/stock'), true))
+  await first.close()
+  storage.damage('strong/stock')
+  const again = await member(m, 'a', { storage })
+  deepStrictEqual(Object.keys(again.status().recovering), ['a'])
+  await eventually(() => deepStrictEqual(again.status().recovering, {}))
+  await again.close()
+  const before = await member(released, 'a', { storage })
+  deepStrictEqual([before.status().damaged, (await before.stock.read(deadline)).value], [[], 4])
 }
 
 /** Returns the options of a server and its clients, which are not connected to each other. */

@@ -64,7 +64,7 @@ export interface StrongEngine {
   readonly label: string
   /** Whether one compare-and-set may concern several keys. If not, more than one is `failed`. */
   readonly isTransactional: boolean
-  /** The largest value that it takes; a larger one is `failed`. */
+  /** The largest value that it takes; a larger one is `failed`. It may change once the engine knows its server. */
   readonly valueBytesMax: number
   /**
    * The keys as they are, in the order in which they were named: all that was answered before the call is in it, and of a transactional
@@ -121,7 +121,7 @@ export type EnginePosition = string
 export interface RelayEngine {
   readonly capability: 'relay'
   readonly label: string
-  /** The largest message that it takes; a larger one is `failed`. At least 64 KiB. Snapshots may be larger. */
+  /** The largest message that it takes; a larger one is `failed`. It may change once the engine knows its server. Snapshots may be larger. */
   readonly messageBytesMax: number
   /**
    * Appends a message; `ok` when it will not be lost. May be sent again after `unknown`: messages may come twice. Whatever is published

@@ -5,7 +5,7 @@ import { causal, eventual, list, lwwRegister, orMap, pnCounter, type Schema, str
 import { memoryEngine } from 'meldkit/engine/memory'
 import { open, type RelayEngine, type Store, type StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { assembly, cut, decodePart, partsAgeMax } from '../../src/guarantees/eventual/engine-chunks'
+import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../src/guarantees/eventual/engine-chunks'
 import { isLayoutPart, streamLayouts } from '../../src/guarantees/eventual/engine-layouts'
 import { withBlobs } from '../../src/node/wire/blobs'
 import { features } from '../../src/store/features'
@@ -160,7 +160,7 @@ test(
 
 test('a writer renews its layout in time, and an unused one is forgotten', () => {
   const begun = assembly()
-  const layoutsOf = (schema: Schema) => streamLayouts(planOf(schema), begun, 100_000)
+  const layoutsOf = (schema: Schema) => streamLayouts(planOf(schema), begun, { messageBytesMax: 100_000 })
   const [gone, writer] = [layoutsOf(first), layoutsOf(second)]
   const publish = (messages: readonly Uint8Array[]) => messages.map(bytes => begun.take(decodePart(bytes))).length
   const message = cut('a', 1, new Uint8Array(), 1000)
@@ -170,13 +170,20 @@ test('a writer renews its layout in time, and an unused one is forgotten', () =>
   expect([renewals, begun.pending.size, writer.forSnapshot().length, gone.forSnapshot().length]).toEqual([3, 1, 0, 1])
 })
 
+test('a layout is cut to the limit that the engine has when it is sent', () => {
+  const engine = { messageBytesMax: 100_000 }
+  const layouts = streamLayouts(planOf(first), assembly(), engine)
+  engine.messageBytesMax = partOverhead + 10
+  expect(layouts.renewal().length).toBeGreaterThan(1)
+})
+
 test('a malformed layout is ignored', () => {
   const encoded = fc.oneof(fc.json(), fc.string()).map(text => withBlobs(({ head }) => head.value(text)))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), encoded), bytes => {
       const begun = assembly()
       begun.take({ from: 'layout:x/0', number: 1, at: 0, count: 2, bytes })
-      return !streamLayouts(planOf(first), begun, 1000).update()
+      return !streamLayouts(planOf(first), begun, { messageBytesMax: 1000 }).update()
     }),
   )
 })

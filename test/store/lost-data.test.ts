@@ -244,3 +244,12 @@ test(
     expect(await read(stores, await stores.open('a', { members: ['a'], storage }))).toEqual([1, 1])
   }),
 )
+
+test(
+  'a client with a truncated log has no vote to lose',
+  withStores(async stores => {
+    await stores.openMembers()
+    const page = await stores.open('page', { storage: await storageWith(new Map([[lostWrites, new Uint8Array()]])) })
+    expect([await read(stores, page), recovering(page), warnings]).toEqual([[0, 0], [], []])
+  }),
+)

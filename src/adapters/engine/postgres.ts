@@ -4,6 +4,7 @@
  * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary servers, which is
  * what other systems are for; and administration: users, backups, failover.
  */
+import { invariant } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
@@ -182,8 +183,9 @@ const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) =>
 const unprepared = new WeakSet<PostgresPool>()
 
 function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Database {
-  if (![undefined, 'local', 'remote_write', 'on', 'remote_apply'].includes(synchronousCommit))
-    throw new RangeError(`synchronousCommit must be local, remote_write, on or remote_apply, got ${synchronousCommit}.`)
+  invariant([undefined, 'local', 'remote_write', 'on', 'remote_apply'].includes(synchronousCommit), 'argument', () => {
+    return `PostgreSQL: synchronousCommit must be local, remote_write, on or remote_apply, got ${synchronousCommit}.`
+  })
   const unsubscribe = onPoolError(pool, ignore)
   return {
     async connect() {

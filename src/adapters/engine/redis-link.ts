@@ -78,7 +78,7 @@ export const noCluster = 'Redis Cluster is not supported. Use a server without c
  *
  * @throws InvariantError `argument` for a Cluster, or for a value that is not an address.
  */
-export function redisOptions(address: RedisAddress) {
+export function redisOptions(address: RedisAddress): RedisOptions & typeof fixed {
   const { isCluster, options, condition, sendCommand } = (address ?? {}) as Partial<Redis>
   if (isCluster || Array.isArray(address)) throw new InvariantError('argument', noCluster, undefined)
   try {

@@ -41,9 +41,19 @@ export function isLayoutPart({ from }: Part): boolean {
 }
 
 /** Tracks the layouts among the begun messages. */
-export function streamLayouts(plan: Pick<Plan, DataClass>, begun: Assembly, messageBytesMax: number): StreamLayouts {
+export function streamLayouts(
+  plan: Pick<Plan, DataClass>,
+  begun: Assembly,
+  engine: { readonly messageBytesMax: number },
+): StreamLayouts {
   const own: Layout = [recordOutline, (['causal', 'eventual'] as const).map(of => [of, layoutOf(plan[of])]), true]
-  const pieces = piecesOf(own, messageBytesMax - partOverhead)
+  const bySize = new Map<number, readonly Part[]>()
+  /** The limit may change once the engine knows its server. */
+  function pieces(): readonly Part[] {
+    const size = engine.messageBytesMax - partOverhead
+    if (!bySize.has(size)) bySize.set(size, piecesOf(own, size))
+    return bySize.get(size) as readonly Part[]
+  }
   const byName = new Map<string, Layout>()
   let recorded: readonly Layout[] = []
   let known: readonly Layout[] = []
@@ -78,13 +88,14 @@ export function streamLayouts(plan: Pick<Plan, DataClass>, begun: Assembly, mess
     conflict: () => conflictOf(own, recorded),
     hasRival: () => recorded.some(layout => conflictOf(own, [layout]) !== undefined),
     renewal: () =>
-      pieces.flatMap(piece => {
+      pieces().flatMap(piece => {
         const { age = renewalAge, parts = [] } = begun.pending.get(piece.from) ?? {}
         // Only another number replaces what was begun.
         return age < renewalAge ? [] : [encodePart({ ...piece, number: (parts[0]?.number ?? 0) + 1 })]
       }),
     // Stores that follow the stream do not read the snapshot, so this copy is already due for renewal.
-    forSnapshot: () => pieces.flatMap(part => (begun.pending.has(part.from) ? [] : { parts: [part], age: renewalAge })),
+    forSnapshot: () =>
+      pieces().flatMap(part => (begun.pending.has(part.from) ? [] : { parts: [part], age: renewalAge })),
   }
 }
 

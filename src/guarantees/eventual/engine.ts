@@ -95,7 +95,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const held = engineStream(plan, of => context.state()[of].sync, writers)
   const takeIn = taking({ ...parts, label: engine.label })
   const begun = assembly()
-  const layouts = streamLayouts(plan, begun, engine.messageBytesMax)
+  const layouts = streamLayouts(plan, begun, engine)
   const codec = streamCodec(plan, limits, layouts, parts.translator)
   const duty = snapshotDuty(options)
   const gathering = gatheringOf(clock, random, options, () => {

@@ -7,8 +7,8 @@
 
 import { show } from '../../core/base/error'
 import { cancelTimer, note, partFor, setTimer, votingWith } from '../../node/effects'
-import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
+import { majorityOf } from '../../quorum/counts'
 import type { Loss } from './codec'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 
@@ -52,21 +52,21 @@ export function lose(context: RecoveryContext, loss: Loss): void {
 /** Starts the change of members, unless it cannot succeed now. */
 export function catchUp(context: RecoveryContext): void {
   endIfCaughtUp(context)
-  const { voting, eventual, members } = context
+  const { voting, eventual, members, recovery, isRemoved } = context
+  if (recovery.loss === undefined || isRemoved) return
   const others = otherMembers(context)
-  if (context.recovery.loss === undefined) return
   const helpers = others.filter(name => isReachable(eventual.sync, name) && !voting.lost.has(name))
-  const needed = Math.min(others.length, Math.floor(members.members.length / 2) + 1)
+  const needed = Math.min(others.length, majorityOf(members.members.length))
   if (helpers.length >= Math.max(1, needed)) partFor(context, 'strong')?.timer?.(context, ['strong', 'renew'])
   setTimer(context, ['recovery', 'catch up'], retryMs)
 }
 
 /** Votes again if its change of members has ended. */
 export function endIfCaughtUp(context: RecoveryContext): void {
-  const { members, voting, recovery, self } = context
+  const { members, voting, recovery } = context
   if (recovery.loss === undefined || voting.renewed === 0 || members.epoch <= voting.renewed) return
   note(context, 'member caught up')
-  if (votersOf(members).includes(self)) warn(context, 'It has caught up, and votes again.')
+  warn(context, 'It has caught up, and votes again.')
   voteAgain(context)
 }
 

@@ -8,7 +8,7 @@
 import { ok } from '../../core/base/outcome'
 import { lostWrites } from '../../core/base/protocol'
 import { partFor, persist, reply, setTimer, votingWith } from '../../node/effects'
-import { isAlone, isPromise, votersOf } from '../../node/members'
+import { isAlone, isPromise, membersRecord, votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
@@ -104,9 +104,10 @@ function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFiel
   const isUnreadable = context.damaged.some(key => isPromise(key) && !damaged.includes(key))
   const isCut = records.has(lostWrites) || damaged.includes(lostWrites)
   if (isCut) context.damaged = [...context.damaged, lostWrites]
-  // A single member cannot catch up. If it knows which key is damaged, it goes on with the others.
-  if ((isUnreadable && !isAlone(context)) || (isCut && (hasFields || [...records.keys()].some(isPromise))))
-    update(context, { loss: 'damaged' })
+  const hasVoted = [...records.keys()].some(key => isPromise(key) && key !== membersRecord)
+  if (!hasVoted && !(hasFields && votersOf(context.members).includes(context.self))) return
+  // A single member cannot catch up. If it knows which key is damaged, it keeps voting on the other keys.
+  if (isCut || (isUnreadable && !isAlone(context))) update(context, { loss: 'damaged' })
 }
 
 /** Runs once, also if the part was added after the start. */
@@ -155,7 +156,7 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
   const lacksWrite = known !== undefined && !includes(history, known)
   if (!lacksWrite && last !== undefined) remember(context, from, last)
   setLoss(context, from, loss)
-  if (kind === 'ask' || lacksWrite) sendReport(context, [from], 'handshake')
+  if (kind === 'ask' || (kind === 'update' && lacksWrite)) sendReport(context, [from], 'handshake')
   // A clone may be connected to other members than its original.
   if (!lacksWrite && last !== undefined && last.life !== known?.life)
     sendReport(

@@ -42,6 +42,7 @@ const begins: Readonly<Record<string, number>> = {
   'a member accepts from anybody what it holds already': 1000,
   'what a peer has joined counts as saved there': 800,
   'records go before what replaces them is on disk': 600,
+  'a member ignores the numbers that others remember': 600,
   'a member answers a read for a peer from what it holds itself': 500,
 }
 
