@@ -100,11 +100,11 @@ const nodeScenarios: readonly Row<ClusterOptions>[] = [
   { name: 'strong data', share: 2.2, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...impatient },
   { name: 'strong data whose members leave without notice', share: 4.1, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...abandoned }, // biome-ignore format: one line
   { name: 'strong data that many clients change', share: 0.3, judged: ['strong', 'checkLinearizable'], ...contendedStrong }, // biome-ignore format: one line
-  { name: 'strong data of a member that loses data', share: 1.5, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...silentLoss }, // biome-ignore format: one line
-  { name: 'strong data of a member whose log is truncated', share: 1, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...truncatedLog }, // biome-ignore format: one line
+  { name: 'strong data of a member that loses data', share: 1.4, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...silentLoss }, // biome-ignore format: one line
+  { name: 'strong data of a member whose log is truncated', share: 0.6, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...truncatedLog }, // biome-ignore format: one line
   { name: 'two members of which one loses data', share: 0.2, kinds: ['strong'], ...silentLoss, nodes: 2 },
   { name: 'five members of which two have truncated logs', share: 0.2, kinds: ['strong'], ...truncatedLog, nodes: 5, forgetfulNodes: 2, faults: ['truncated-log', 'partition', 'delay', 'loss', 'retry', 'abandon'] }, // biome-ignore format: one line
-  { name: 'members that crash and lose nothing', share: 0.3, kinds: ['strong'], forgetfulNodes: 3, wrong: falseAlarm },
+  { name: 'members that crash and lose nothing', share: 0.2, kinds: ['strong'], forgetfulNodes: 3, wrong: falseAlarm },
   { name: 'all data', share: 2 },
   { name: 'data of nodes that leave, join and forget', share: 2, kinds: ['eventual', 'causal'], faults: allFaults, isRisky: true }, // biome-ignore format: one line
   { name: 'data whose writers are handed over', share: 1, kinds: ['eventual', 'causal'], parts: { machine: handing } },
@@ -139,9 +139,9 @@ const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
   { name: 'quorum data of one and all', share: 1, judged: ['quorum', 'checkRegular'], declared: { read: 1, write: 'all' }, coreNodes: 3 }, // biome-ignore format: one line
   { name: 'quorum data that are asked until they answer', share: 1, judged: ['quorum', 'checkRegular'], declared: { otherwise: 'queue' } }, // biome-ignore format: one line
   { name: 'quorum registers, linearizable by awaited repair', share: 1, kinds: ['register'], declared: { repair: 'awaited' }, check: checkRegister }, // biome-ignore format: one line
-  { name: 'quorum data of a member that loses data', share: 1.5, judged: ['quorum', 'checkRegular'], ...silentLoss },
-  { name: 'quorum data of a member whose log is truncated', share: 0.6, judged: ['quorum', 'checkRegular'], ...truncatedLog }, // biome-ignore format: one line
-  { name: 'quorum data of one and all, of a member that loses data', share: 0.3, declared: { read: 1, write: 'all' }, ...silentLoss }, // biome-ignore format: one line
+  { name: 'quorum data of a member that loses data', share: 1.4, judged: ['quorum', 'checkRegular'], ...silentLoss },
+  { name: 'quorum data of a member whose log is truncated', share: 0.4, judged: ['quorum', 'checkRegular'], ...truncatedLog }, // biome-ignore format: one line
+  { name: 'quorum data of one and all, of a member that loses data', share: 0.2, declared: { read: 1, write: 'all' }, ...silentLoss }, // biome-ignore format: one line
   { name: 'quorum data of members that change', share: 0.8, ...quorumMembers },
   { name: 'quorum data that some may only read', share: 0.6, ...guardedQuorum },
 ]
