@@ -85,7 +85,10 @@ export function recoveryPart(
       begin(context, isVolatile)
       return true
     },
-    afterEvent: numberVotes,
+    afterEvent(context, before) {
+      // Without a storage, a restart loses all votes, so one number is enough.
+      if (!isVolatile || countOf(context.recovery.history) === 0) numberVotes(context, before)
+    },
     backup({ self, recovery: { history, marks } }) {
       const last = history.lives.at(-1)
       if (last === undefined) return []
