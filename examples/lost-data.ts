@@ -1,4 +1,4 @@
-// A member that comes back from an old backup.
+// A member that is restored from an old backup.
 
 // #region restore
 import { register, strong } from 'meldkit'

@@ -1,4 +1,4 @@
-// Members that come back with less data than they had acknowledged.
+// Members that restart with less data than they had acknowledged.
 
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StoreOptions } from 'meldkit/store'

@@ -6,7 +6,7 @@ import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis
 
 const valueBytesMax = 1024 * 1024
 
-/** Stores the value and tells of it if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds, the channel. */
+/** Stores and publishes the value if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds, the channel. */
 const updateScript = `
   local before = redis.call('GET', KEYS[1])
   if ARGV[1] == '1' and before ~= ARGV[2] or ARGV[1] == '0' and before then return 0 end
