@@ -45,7 +45,8 @@ test.skipIf(!haveServers(...kinds))('the flights run on all engines, of which so
 
 test.skipIf(!haveServers('etcd'))(
   'gates in an etcd whose revisions nobody compares are found out',
-  patience,
+  // Two writers must collide, which does not happen in every run.
+  { ...patience, retry: 3 },
   async () => {
     const parsed = readFlights(datasetFile('flights-20k.json'))
     if (parsed.kind === 'failed') throw new Error(parsed.fault)
