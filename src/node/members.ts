@@ -24,7 +24,7 @@ export const membersKey = '/members'
 export const membersRecord = 'members'
 
 /** Returns true for the records that other members rely on. */
-export const isPromise = (key: string): boolean => /^(strong\/|quorum\/|members$|recovery\/report)/.test(key)
+export const isReliedOn = (key: string): boolean => /^(strong\/|quorum\/|members$|recovery\/report)/.test(key)
 
 /** Makes all of them, so that they share a hidden class. */
 export function membersOf(

@@ -4,7 +4,7 @@
  * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved. Left out:
  * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
  */
-import { isPromise } from '../node/members'
+import { isReliedOn } from '../node/members'
 import type { RecordChange, StorageSession } from './adapter'
 
 /** What is written, and what is known about it. */
@@ -218,7 +218,7 @@ export function recordsOf(
 ): Pick<StorageSession, 'records' | 'damaged' | 'uncopiedId'> {
   if (session === undefined) return nothing
   const records = new Map(session.records)
-  const lost = session.damaged.filter(key => !records.has(key) && isPromise(key))
+  const lost = session.damaged.filter(key => !records.has(key) && isReliedOn(key))
   for (const key of lost) records.set(key, new Uint8Array())
   const { damaged, uncopiedId } = session
   return { records, damaged: damaged.filter(key => !lost.includes(key)), ...(uncopiedId && { uncopiedId }) }

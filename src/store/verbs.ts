@@ -258,7 +258,6 @@ function membersOf(context: StoreContext): StoreMembers {
   }
   const recover = async (kind: RecoveryRequest['kind']): Promise<void> => {
     await features.recovery.load()
-    context.assertOpen()
     context.take<RecoveryRequest>({ kind })
   }
   return Object.freeze({

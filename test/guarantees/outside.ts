@@ -9,31 +9,29 @@ export interface Outside {
   readonly why: string
 }
 
-const forgetful = dataLossFaults
-
 export const outside: readonly Outside[] = [
   {
     guarantee: 'weak',
     checker: 'checkWeak',
-    faults: ['lost-write', 'torn-write', ...forgetful],
+    faults: ['lost-write', 'torn-write', ...dataLossFaults],
     why: 'Nothing is on a disk. Every crash takes everything, so this is `crash`.',
   },
   {
     guarantee: 'eventual',
     checker: 'checkAcknowledged',
-    faults: [...forgetful, 'amnesia-new-id', 'leave', 'replace'],
+    faults: [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace'],
     why: "A change was saved on one disk, and that disk is gone. Await `reached('majority')` where it must outlast one. What is left converges.",
   },
   {
     guarantee: 'bounded',
     checker: 'checkTimeStaleness',
-    faults: forgetful,
+    faults: dataLossFaults,
     why: 'A member that has forgotten what it had cannot tell of it, so nobody knows that it is missing. Who has lost a disk comes back under a new name.',
   },
   {
     guarantee: 'permissions',
     checker: 'lackingIn',
-    faults: [...forgetful, 'amnesia-new-id', 'leave', 'replace'],
+    faults: [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace'],
     why: 'What only one node had is gone with it. What is forbidden stays out all the same.',
   },
   ...[

@@ -8,7 +8,7 @@
 import { ok } from '../../core/base/outcome'
 import { lostWrites } from '../../core/base/protocol'
 import { partFor, persist, reply, setTimer, votingWith } from '../../node/effects'
-import { isAlone, isPromise, membersRecord, votersOf } from '../../node/members'
+import { isAlone, isReliedOn, membersRecord, votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
@@ -65,7 +65,7 @@ export function recoveryPart(
     timer(context, timer) {
       if (timer[1] === 'catch up') catchUp(context)
       else if (timer[1] !== 'check') saveMarks(context)
-      else if (context.recovery.phase !== 'checking') return
+      else if (!isChecking(context)) return
       else if (timer[2] === 0) endCheck(context)
       else {
         if (!isReliable) sendReport(context, otherMembers(context), 'ask')
@@ -81,7 +81,7 @@ export function recoveryPart(
       sendReport(context, otherMembers(context), 'ask')
     },
     followUp(context) {
-      if (context.recovery.phase !== 'new') return false
+      if (context.recovery.hasBegun) return false
       begin(context, isVolatile)
       return true
     },
@@ -104,10 +104,10 @@ function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFiel
   const report = bytes && unlessDamaged(context, reportRecord, () => decodeReport(bytes))
   if (report !== undefined) update(context, { ...report, saved: report.history })
   // A torn write, which the event names, was never acknowledged.
-  const isUnreadable = context.damaged.some(key => isPromise(key) && !damaged.includes(key))
+  const isUnreadable = context.damaged.some(key => isReliedOn(key) && !damaged.includes(key))
   const isCut = records.has(lostWrites) || damaged.includes(lostWrites)
   if (isCut) context.damaged = [...context.damaged, lostWrites]
-  const hasVoted = [...records.keys()].some(key => isPromise(key) && key !== membersRecord)
+  const hasVoted = [...records.keys()].some(key => isReliedOn(key) && key !== membersRecord)
   if (!hasVoted && !(hasFields && votersOf(context.members).includes(context.self))) return
   // A single member cannot catch up. If it knows which key is damaged, it keeps voting on the other keys.
   if (isCut || (isUnreadable && !isAlone(context))) update(context, { loss: 'damaged' })
@@ -118,13 +118,13 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
   const { history, marks, loss } = context.recovery
   const others = otherMembers(context)
   const own = marks.get(context.self)
-  update(context, { phase: 'running' })
+  update(context, { hasBegun: true })
   if (loss !== undefined) lose(context, loss)
   if (own !== undefined) check(context, own)
   if (context.damaged.includes(lostWrites)) persist(context, lostWrites, undefined)
   if (others.length === 0) return
   // A first start does not wait for members that have not been started yet.
-  update(context, { phase: 'checking', needed: countOf(history) === 0 ? 1 : others.length })
+  update(context, { needed: countOf(history) === 0 ? 1 : others.length })
   context.voting = votingWith(context.voting, { deferred: [] })
   setTimer(context, ['recovery', 'check', checkTurns - 1], checkMs)
   sendReport(context, others, 'ask')
@@ -132,9 +132,11 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
   if (!isVolatile) saveNext(context, others)
 }
 
+const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
+
 function countHeard(context: RecoveryContext, from: string): void {
-  const { phase, heard, needed } = context.recovery
-  if (phase !== 'checking' || heard.includes(from) || !otherMembers(context).includes(from)) return
+  const { heard, needed } = context.recovery
+  if (!isChecking(context) || heard.includes(from) || !otherMembers(context).includes(from)) return
   update(context, { heard: [...heard, from] })
   if (heard.length + 1 >= needed) endCheck(context)
 }
@@ -142,7 +144,6 @@ function countHeard(context: RecoveryContext, from: string): void {
 /** Answers the asks that have waited for the check. */
 function endCheck(context: RecoveryContext): void {
   const { deferred = [] } = context.voting
-  update(context, { phase: 'running' })
   context.voting = votingWith(context.voting, { deferred: undefined })
   for (const { from, message } of deferred) partFor(context, message.to)?.message?.(context, from, message)
 }

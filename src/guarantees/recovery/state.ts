@@ -10,13 +10,12 @@ import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
 
 /** `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied from another member. */
 export interface RecoveryState extends Report {
-  /** `checking`: a member that has just started waits for the handshakes of the others. */
-  readonly phase: 'new' | 'checking' | 'running'
+  readonly hasBegun: boolean
   /** The history on disk. Only this one is sent: a write that a crash takes back was never acknowledged, so it is no loss. */
   readonly saved: WriteHistory
   /** The writes under way, and the peers whose answers wait for each. */
   readonly writes: readonly { readonly token: number; readonly history: WriteHistory; readonly to: readonly string[] }[]
-  /** How many handshakes end the check, and the members that have sent theirs. */
+  /** How many handshakes end the check after a start (`voting.deferred`), and the members that have sent theirs. */
   readonly needed: number
   readonly heard: readonly string[]
   /** True if `marks` has changed since the last write. */
@@ -27,7 +26,7 @@ export const noMarks: ReadonlyMap<string, Mark> = /* @__PURE__ */ new Map()
 
 export const emptyRecovery = (): RecoveryState => ({
   ...{ history: noWrites, marks: noMarks, loss: undefined },
-  ...{ phase: 'new', saved: noWrites, writes: [], needed: 0, heard: [], isDirty: false },
+  ...{ hasBegun: false, saved: noWrites, writes: [], needed: 0, heard: [], isDirty: false },
 })
 
 /** What the part adds to the state of a node. */
