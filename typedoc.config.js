@@ -1,32 +1,41 @@
-import { Converter, ReflectionKind } from 'typedoc'
+// `npm run docs` builds one site from the pages in docs/ and the comments in src/. The plugins are in scripts/site/.
+
 import { entries, moved } from './scripts/entries.mjs'
+import { pages } from './scripts/fences.mjs'
+import { linkGuidesAndNames } from './scripts/site/links.mjs'
+import { groupByTask } from './scripts/site/reference.mjs'
+import { searchSections } from './scripts/site/search.mjs'
+import { keepCodeInHeadings, siteTheme } from './scripts/site/theme.mjs'
 
-// TypeDoc documents a name in the first entry point that exports it, and refers to it from the others.
+// TypeDoc documents a name in the first entry point that exports it.
 const names = [...new Set([...moved, ...Object.keys(entries)])]
-
-/** Names each module as users import it, and leaves the moved names out of `meldkit`. */
-function publicModules({ converter }) {
-  converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
-    for (const module of project.children) {
-      const { packagePath } = project.getSymbolIdFromReflection(module)
-      module.name = names.find(name => entries[name] === packagePath)
-    }
-    for (const reference of project.getChildByName(['meldkit']).getChildrenByKind(ReflectionKind.Reference))
-      project.removeReflection(reference)
-  })
-}
+const startPage = 'docs/README.md'
 
 export default {
   entryPoints: names.map(name => entries[name]),
-  plugin: [publicModules],
+  readme: startPage,
+  projectDocuments: pages('.').filter(page => page !== startPage),
+  plugin: [groupByTask, linkGuidesAndNames, searchSections, siteTheme],
+  theme: 'site',
+  router: 'site',
+  markdownItLoader: keepCodeInHeadings,
+  customCss: 'scripts/site/style.css',
   out: 'docs/api',
   name: 'Meldkit',
   tsconfig: 'tsconfig.build.json',
-  readme: 'README.md',
+  // `npm run check:types` does this faster.
+  skipErrorChecking: true,
   includeVersion: true,
+  includeHierarchySummary: false,
+  hideGenerator: true,
   disableGit: true,
   disableSources: true,
   excludeInternal: true,
+  sortEntryPoints: false,
+  useFirstParagraphOfCommentAsSummary: true,
+  groupOrder: ['Start here', 'Functions', 'Classes', 'Variables', 'Types', '*'],
+  visibilityFilters: {},
+  highlightLanguages: ['ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
@@ -42,9 +51,5 @@ export default {
     'LeafContent',
     'Marks',
   ],
-  validation: {
-    notExported: true,
-    invalidLink: true,
-    notDocumented: false,
-  },
+  validation: { notExported: true, invalidLink: true, notDocumented: false },
 }

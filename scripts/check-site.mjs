@@ -1,0 +1,62 @@
+// `npm run check:site`: opens the site of `npm run docs` in Chromium with the screen of a phone.
+
+import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { chromium as browserType } from 'playwright'
+import { chromium } from './chromium.mjs'
+import { root } from './ensure-install.mjs'
+
+const site = join(root, 'docs', 'api')
+/** Each search with the pages that must be among its first five results. */
+const searches = {
+  undo: ['guides/undo.html', 'reference/meldkit/edit/functions/undoOf.html'],
+  open: ['reference/meldkit/store/functions/open.html'],
+  yjs: ['guides/migrating/yjs.html'],
+  nginx: ['guides/deployment.html#behind-a-proxy'],
+  'How do I add a field?': ['guides/schema-evolution.html#add-a-field'],
+}
+
+const browser = await browserType.launch({ executablePath: chromium })
+try {
+  const page = await browser.newPage({ viewport: { width: 360, height: 740 } })
+  const errors = []
+  page.on('pageerror', error => errors.push(error))
+  const visit = path => page.goto(pathToFileURL(join(site, path)).href)
+
+  await visit('index.html')
+  await page.click('#tsd-search-trigger')
+  for (const [query, expected] of Object.entries(searches)) {
+    await page.fill('#tsd-search-input', query)
+    const firstResults = page.locator('#tsd-search-results li:nth-child(-n+5)')
+    for (const path of expected) await firstResults.locator(`a[href$="${path}"]`).waitFor()
+  }
+
+  await visit('index.html')
+  await page.click('#tsd-toolbar-menu-trigger')
+  await page.click('#tsd-nav-container >> text=API reference')
+  await page.click('.col-content >> text="Open a store"')
+  await page.click('.col-content a:text-is("open")')
+  await page.getByText("import { open } from 'meldkit/store'").first().waitFor()
+
+  // Without --all: the pages with the widest tables, code and signatures.
+  const paths = process.argv.includes('--all')
+    ? readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
+    : [
+        'index.html',
+        'guides/benchmarks.html',
+        'guides/store.html',
+        'reference/meldkit/store/interfaces/StoreVerbs.html',
+      ]
+  const tooWide = []
+  for (const path of paths) {
+    await visit(path)
+    if (await page.evaluate('document.documentElement.scrollWidth > 360')) tooWide.push(path)
+  }
+  assert.deepEqual(tooWide, [], `These pages are wider than a phone: ${tooWide.join(', ')}`)
+  assert.deepEqual(errors, [])
+  console.log(`site: search and navigation work, and ${paths.length} pages fit a phone.`)
+} finally {
+  await browser.close()
+}

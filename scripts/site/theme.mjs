@@ -1,0 +1,101 @@
+// A TypeDoc plugin: addresses, navigation and page headers of the site.
+
+import { readFileSync } from 'node:fs'
+import { posix, relative } from 'node:path'
+import { DefaultTheme, DefaultThemeRenderContext, JSX, KindRouter, ReflectionKind } from 'typedoc'
+import { entryOf } from './reference.mjs'
+
+export function siteTheme({ renderer }) {
+  renderer.defineRouter('site', SiteRouter)
+  renderer.defineTheme('site', SiteTheme)
+  renderer.hooks.on(
+    'content.end',
+    context => context.page.url === 'index.html' && context.moduleReflection(context.model),
+  )
+}
+
+/** TypeDoc reads a heading from its text tokens only, so code in it would be missing from anchors and the table of contents. */
+export function keepCodeInHeadings(parser) {
+  parser.core.ruler.push('code-as-text', ({ tokens }) => {
+    for (const token of tokens.flatMap(({ children }) => children ?? []))
+      if (token.type === 'code_inline') token.children = [{ type: 'text', content: token.content }]
+  })
+}
+
+const pathOf = guide => relative('.', guide.project.files.getReflectionPath(guide)).replaceAll('\\', '/')
+
+class SiteRouter extends KindRouter {
+  getIdealBaseName(reflection) {
+    if (reflection.isDocument()) return `guides/${pathOf(reflection).replace(/^docs\/|\.md$/g, '')}`
+    const entry = entryOf.get(reflection)
+    if (entry === undefined) return `reference/${reflection.name.toLowerCase().replaceAll(' ', '-')}`
+    // Functions and types often differ only in case, which file systems may ignore.
+    return `reference/${entry}/${this.directories.get(reflection.kind)}/${reflection.name}`
+  }
+}
+
+class SiteTheme extends DefaultTheme {
+  ContextClass = SiteContext
+
+  buildNavigation(project) {
+    const itemOf = (page, children) => ({ text: page.name, path: this.router.getFullUrl(page), children })
+    const guideOf = path => project.documents.find(guide => pathOf(guide) === path)
+    const sections = guideSections(project.documents.map(pathOf)).map(({ title, pages }) => ({
+      text: title,
+      children: pages.map(({ path, below }) =>
+        itemOf(guideOf(path), below.length > 0 ? below.map(child => itemOf(guideOf(child))) : undefined),
+      ),
+    }))
+    const reference = project.children.map(task => itemOf(task))
+    return [...sections, { text: 'API reference', path: this.router.getFullUrl(project), children: reference }]
+  }
+}
+
+/**
+ * Reads the sections of the navigation from the start page: each `###` heading, with the pages that it links. The other pages of a
+ * folder go below `folder.md` or `folder/README.md`.
+ */
+function guideSections(paths) {
+  const [, ...texts] = readFileSync('docs/README.md', 'utf8').split(/^### /m)
+  const sections = texts.map(text => ({
+    title: text.split('\n')[0],
+    linked: [...text.matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, link]) => posix.join('docs', link)),
+  }))
+  const unlinked = paths.filter(path => !sections.some(({ linked }) => linked.includes(path)))
+  const below = index => unlinked.filter(path => posix.dirname(path) === index.replace(/(\/README)?\.md$/, ''))
+  const placed = sections.flatMap(({ linked }) => linked.flatMap(below))
+  const lost = unlinked.filter(path => !placed.includes(path))
+  if (lost.length > 0) throw new Error(`Link these pages under a ### heading of docs/README.md: ${lost.join(', ')}.`)
+  return sections.map(({ title, linked }) => ({ title, pages: linked.map(path => ({ path, below: below(path) })) }))
+}
+
+class SiteContext extends DefaultThemeRenderContext {
+  constructor(...parts) {
+    super(...parts)
+    const { header } = this
+    this.header = page => JSX.createElement(JSX.Fragment, null, this.titleOf(page) ?? header(page), this.importOf(page))
+    this.navigation = () =>
+      JSX.createElement(
+        'nav',
+        { class: 'tsd-navigation' },
+        JSX.createElement('ul', { class: 'tsd-small-nested-navigation', id: 'tsd-nav-container' }),
+      )
+  }
+
+  /** Returns the title of a page that TypeDoc would name after the project or call a module. Guides have their own. */
+  titleOf({ model, url }) {
+    if (model.isDocument() || url === 'index.html') return ''
+    if (model.isProject()) return JSX.createElement('h1', null, 'API reference')
+    return model.kindOf(ReflectionKind.Module) ? JSX.createElement('h1', null, model.name) : undefined
+  }
+
+  importOf({ model }) {
+    const entry = entryOf.get(model)
+    if (entry === undefined) return undefined
+    const keyword = model.kindOf(ReflectionKind.Interface | ReflectionKind.TypeAlias) ? 'import type' : 'import'
+    const html = this.markdown([
+      { kind: 'code', text: `\`\`\`ts\n${keyword} { ${model.name} } from '${entry}'\n\`\`\`` },
+    ])
+    return JSX.createElement(JSX.Raw, { html })
+  }
+}

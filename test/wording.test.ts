@@ -1,0 +1,22 @@
+// The search of `npm run check:wording` finds phrases in prose, and ignores names and code.
+
+import { expect, test } from 'vitest'
+import { findInHover, findInMessages, findInProse } from '../scripts/wording.mjs'
+
+const phrasesOf = found => found.map(({ problem }) => problem.split('"')[1])
+
+test('a page is searched outside of its names, links and code', () => {
+  const page = 'It gives\nback `others` [a link](ways.md), in place.\n```ts\nconst gone = 1 // a datum\n```'
+  expect(phrasesOf(findInProse(page))).toEqual(['gives\nback', 'datum'])
+})
+
+test('a hover text is searched across its lines, and starts with a verb or a noun', () => {
+  expect(phrasesOf(findInHover('/**\n * What it has come\n * to. */'))).toContain('What …')
+  expect(findInHover('/** It gives\n * back a value. */')).toHaveLength(1)
+  expect(findInHover('/** Returns what was saved. */')).toEqual([])
+})
+
+test('a message is a literal with a space, not a name or a comment', () => {
+  const code = "// Ask again.\nfail('gone', `The store $\u007bname} began anew.`)"
+  expect(phrasesOf(findInMessages(code))).toEqual(['anew'])
+})
