@@ -63,7 +63,7 @@ export async function loadVersion(field: StoreField, bytes: Uint8Array): Promise
   invariant(
     saved.state.every((part, i) => i === at || part === type.bottom[i]),
     'argument',
-    () => `${label}: these bytes are a version of another field.`,
+    () => `${label}: these bytes are a version of another field. Load them with that field.`,
   )
   return fieldVersion(field, saved)
 }

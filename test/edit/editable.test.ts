@@ -149,7 +149,7 @@ check(
 check('bad input names its cause and changes nothing', 'tea', async ({ a }) => {
   expect(() => modelEditor(a.carets as never)).toThrow('eventual or causal field')
   expect(() => modelEditor(a.rows)).toThrow('rows: an editor needs a text, got orMap')
-  expect(() => modelEditor(a.rows, { path: ['1', 'name'] })).toThrow('leads to nothing')
+  expect(() => modelEditor(a.rows, { path: ['1', 'name'] })).toThrow('does not exist in this field')
   expect(() => modelEditor(a.note, { carets: a.rows as never })).toThrow('weak(carets())')
   for (const steps of [[{ delete: 4 }], [{ retain: -1 }], [{ insert: 1 }], [null], 'x'])
     expect(() => modelEditor(a.note).edit(steps as never)).toThrow('within 3 units')

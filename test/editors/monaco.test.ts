@@ -117,7 +117,7 @@ scenario('a byte order mark counts as a character', async room => {
 })
 
 scenario('a second binding of one model, and a missing editor, are refused', async ({ alice: { page } }) => {
-  await expect(page.evaluate(() => code.bindMonaco(tab.handle, code.editor))).rejects.toThrow('bound already')
+  await expect(page.evaluate(() => code.bindMonaco(tab.handle, code.editor))).rejects.toThrow('already bound')
   await expect(page.evaluate(() => code.bindMonaco(tab.handle, code.model as never))).rejects.toThrow(
     'expected a code editor',
   )

@@ -85,7 +85,7 @@ test('invalid content is an error that names the field', async () => {
   const note = withInitial(text(), 7)
   // @ts-expect-error
   const rows = withInitial(orMap(Row), { milk: { titel: '' } })
-  await expect(open({ note: causal(note) })).rejects.toThrow(/^note: Initial content: Expected a text, got 7/)
+  await expect(open({ note: causal(note) })).rejects.toThrow(/^note: Initial content: Expected a string, got 7/)
   await expect(open({ rows: strong(rows) })).rejects.toThrow(/^rows: Initial content: At milk: .*"titel"/)
   expect(() => replica(struct({ page: struct({ note }) }), 'a')).toThrow(/^page.note: Initial content/)
   // @ts-expect-error

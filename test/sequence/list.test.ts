@@ -107,7 +107,7 @@ describe('a list of values', () => {
 
   test('refuses what is no JSON, and says that an empty list has no elements', () => {
     expect(codeOf(() => stepsOf(1, Number.NaN))).toBe('value')
-    expect(() => change(Steps, replica(Steps, 'a'), edit => edit.set(0, 1))).toThrow('as the list is empty')
+    expect(() => change(Steps, replica(Steps, 'a'), edit => edit.set(0, 1))).toThrow('but the list is empty')
   })
 })
 

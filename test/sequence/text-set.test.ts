@@ -39,7 +39,7 @@ describe('set of a text', () => {
   test.each([undefined, 5, ['tea']])('refuses %j', other => {
     const set = (note: { set(text: string): void }) => note.set(other as unknown as string)
     expect(() => change(Note, tea, set)).toThrow(InvariantError)
-    expect(() => change(Rich, replica(Rich, 'alice'), set)).toThrow('Rich text set: expected a text')
+    expect(() => change(Rich, replica(Rich, 'alice'), set)).toThrow('Rich text set: expected a string')
   })
 
   test('keeps the marks of a rich text, and marks what is typed inside', () => {

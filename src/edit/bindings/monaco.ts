@@ -18,13 +18,13 @@ const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
 /**
  * Keeps the current model of an editor in sync with a text: `bindMonaco(store.note, editor)`. Disposing either ends the binding.
  *
- * @throws InvariantError `argument` if the editor has no model, the model is bound already, or the field has no text.
+ * @throws InvariantError `argument` if the editor has no model, the model is already bound, or the field has no text.
  */
 export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, options: BindingOptions = {}): Binding {
   const model = editor?.getModel?.() as monaco.ITextModel
   invariant(!!model?.applyEdits, 'argument', () => 'bindMonaco: expected a code editor with a model.')
   invariant(!boundModels.has(model), 'argument', () => {
-    return 'bindMonaco: this model is bound already. Destroy that binding, or create another model.'
+    return 'bindMonaco: this model is already bound. Destroy that binding, or create another model.'
   })
   const inner = editable(handle, { show, flush: () => text.flush() }, options)
   const isShown = (): boolean => editor.getModel() === model

@@ -97,7 +97,7 @@ export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): De
   const log = deleteLogOf(deletions)
   const entries = [...deletionsOf(log)]
   if (entries.length !== deletions.length || entries.some((entry, k) => entry.dots !== deletions[k]?.dots))
-    reader.refuse('deletions in entries as long as they can be', deletions.length, 'non-canonical')
+    reader.refuse('deletion entries of maximal length', deletions.length, 'non-canonical')
   return log
 }
 

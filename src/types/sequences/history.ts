@@ -40,7 +40,7 @@ export function sequenceAt<C extends Content>(
     if (isExact || prefixOf(seen, id) < counter)
       throw new InvariantError(
         'history',
-        `This version has no history below dot ${counter} of ${id}. Ask for later ones, or keep versions as values.`,
+        `This version has no history below dot ${counter}@${id}. Use a later version vector, or keep the old version.`,
       )
   })
   let deleted: CollectedDots

@@ -95,14 +95,14 @@ function readSegments(reader: Reader, tokens: readonly number[], starts: readonl
       if (ordinal < 0 || ordinal >= count || runLengths[ordinal] !== 0) reader.refuse('each run once', ordinal)
     } else if (control > 1) {
       const passed = control === 2 ? 0 : (tokens[++i] ?? 0)
-      if (control === 3 && passed === 0) reader.refuse('a run that is passed over', passed)
-      if (passed >= leftRuns.length) reader.refuse(`at most ${leftRuns.length} runs to come back to`, passed)
+      if (control === 3 && passed === 0) reader.refuse('at least one skipped run', passed)
+      if (passed >= leftRuns.length) reader.refuse(`at most ${leftRuns.length} runs to resume`, passed)
       // What stands between two elements of a run hangs on it, so it came later.
       let least = current
       for (let j = 0; j < passed; j++) least = Math.min(least, leftRuns.pop() as number)
       ordinal = leftRuns.pop() as number
       if (least < ordinal) reader.refuse('later runs within a run', ordinal)
-    } else if (current < 0) reader.refuse('a run to begin with', token)
+    } else if (current < 0) reader.refuse('a span that starts a run', token)
     const offset = runLengths[ordinal] as number
     if (offset + length > runLengthMax) reader.refuse(`runs of at most ${runLengthMax} elements`, length)
     ordinals.push(ordinal)
@@ -133,7 +133,7 @@ function readExceptions(reader: Reader, parents: Parents, runLengths: readonly n
       on < at &&
       side <= 1 &&
       (on < 0 ? offset === 0 && side === right : offset < (runLengths[on] as number))
-    if (!isRight) reader.refuse('exceptions in ascending order, with parents that are there', at)
+    if (!isRight) reader.refuse('exceptions in ascending order, with existing parents', at)
     if (parents.runs[at] === on && parents.offsets[at] === offset && parents.sides[at] === side)
       reader.refuse('exceptions that differ from what is implied', at, 'non-canonical')
     parents.runs[at] = on
@@ -168,7 +168,7 @@ function makeRuns(
     const side = parents.sides[i] === 0 ? left : right
     const isChain = side === right && parent.id === id && parent.start + offset + 1 === start
     if (isChain || (parent.id === id && parent.start + offset >= start))
-      reader.refuse('a run that hangs on what came before and does not go on', start)
+      reader.refuse('a run with an earlier parent that it does not continue', start)
     runs.push(makeRun(id, start, parent, offset, side))
   }
   return runs
@@ -200,7 +200,7 @@ function linesOf(
   const byWriter = ids.map((): Run[] => [])
   runs.forEach((run, i) => byWriter[writers[i] as number]?.push(run))
   for (const own of byWriter) {
-    if (own.length === 0) reader.refuse('writers that wrote', 0, 'non-canonical')
+    if (own.length === 0) reader.refuse('at least one run for each writer', 0, 'non-canonical')
     own.sort((a, b) => a.start - b.start)
     for (let i = 1; i < own.length; i++) {
       const [before, run] = [own[i - 1] as Run, own[i] as Run]
@@ -224,7 +224,7 @@ function readSpans<C extends Content>(
   runs: readonly Run[],
 ): Span<C>[] {
   const mode = reader.uint()
-  if (mode > 2) reader.refuse('how tombstones are told', mode)
+  if (mode > 2) reader.refuse('a tombstone mode from 0 to 2', mode)
   const flags = mode === 2 ? reader.numbers(packer) : []
   let total = 0
   let totalDead = 0
@@ -256,7 +256,7 @@ function readSpans<C extends Content>(
     const offset = offsets[i] as number
     const of = kinds[i] as number
     if (i > 0 && ordinals[i - 1] === ordinals[i] && kinds[i - 1] === of)
-      reader.refuse('spans as long as they can be', i, 'non-canonical')
+      reader.refuse('spans of maximal length', i, 'non-canonical')
     const from = at[of] as number
     at[of] = from + length
     const source = of === 0 ? live : of === 1 ? old : null

@@ -106,7 +106,7 @@ function readParts<C extends Content>(
     sameContexts(state.pending.lost, lost) &&
     sameContexts(state.pending.dropped, dropped) &&
     everyReplica(deletes, (log, by) => firstDot(log) > (getOf(floor, by) ?? 0))
-  if (!isSettled) reader.refuse('a sequence in which everything is in its place', flags, 'non-canonical')
+  if (!isSettled) reader.refuse('a sequence without pending parts that could be applied', flags, 'non-canonical')
   return state
 }
 
@@ -159,7 +159,7 @@ function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Pi
   const pieces = reader.list(() =>
     reader.tuple(() => {
       const { id, counter, gone } = reader.dot()
-      if (gone) reader.refuse('a piece that is not gone', counter)
+      if (gone) reader.refuse('a piece that was not removed', counter)
       const piece = readPiece(reader, id, counter, kind)
       if (
         last !== undefined &&
@@ -167,7 +167,7 @@ function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Pi
       )
         reader.refuse('pieces in ascending order', counter)
       if (last !== undefined && continuesPiece(last, piece))
-        reader.refuse('pieces as long as they can be', counter, 'non-canonical')
+        reader.refuse('pieces of maximal length', counter, 'non-canonical')
       last = piece
       return piece
     }),
@@ -178,7 +178,7 @@ function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Pi
 
 function readPiece<C extends Content>(reader: Reader, id: ReplicaId, counter: number, kind: ContentKind<C>): Piece<C> {
   const mode = reader.uint()
-  if (mode > hangs.right + hangs.bare) reader.refuse('how a piece hangs', mode)
+  if (mode > hangs.right + hangs.bare) reader.refuse('a parent mode from 0 to 7', mode)
   const how = mode % hangs.bare
   let parentId = how === hangs.chain ? id : rootRun.id
   let parentCounter = how === hangs.chain ? counter - 1 : 0

@@ -84,7 +84,7 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
       if (depth === 1) reader.memory?.field(name)
       const part: unknown = key.type.read(reader)
       if (part === key.type.bottom || (last !== undefined && compareFields(last, key) >= 0))
-        reader.refuse('fields that hold something, in ascending order', name, 'non-canonical')
+        reader.refuse('non-empty fields in ascending order', name, 'non-canonical')
       if (isOwn) state[own.at] = part
       else carried.push(carriedField(key, part))
       last = key

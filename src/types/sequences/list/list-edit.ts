@@ -45,7 +45,7 @@ export function deleteItems(scope: Scope<ListState>, index: number, count: numbe
 /** Refuses what is no index from 0 to `last`. */
 export function checkIndex(what: string, index: number, last: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= last) return
-  throw wrong(what, last < 0 ? 'an element, as the list is empty' : `an index from 0 to ${last}`, index)
+  throw wrong(what, last < 0 ? 'an existing element, but the list is empty' : `an index from 0 to ${last}`, index)
 }
 
 /** Refuses what is no range of elements. */

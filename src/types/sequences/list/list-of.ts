@@ -116,7 +116,7 @@ function childPatches(child: AnyCrdt): PatchCodec {
     write: (writer, delta) => child.write(writer, delta),
     read(reader) {
       const delta: unknown = child.read(reader)
-      return delta === child.bottom ? reader.refuse('a patch that says something', 0, 'non-canonical') : delta
+      return delta === child.bottom ? reader.refuse('a patch that is not empty', 0, 'non-canonical') : delta
     },
   }
 }

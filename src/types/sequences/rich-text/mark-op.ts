@@ -128,7 +128,7 @@ export function listedNames(rules: MarkRules): NameCodec {
     write: (writer, { name }) => writer.uint(names.indexOf(name)),
     read(reader) {
       const index = reader.uint()
-      const name = names[index] ?? reader.refuse(`a mark that this rich text names, one of ${names.join(', ')}`, index)
+      const name = names[index] ?? reader.refuse(`one of the marks ${names.join(', ')}`, index)
       return [name, rules[name]?.overlaps === true]
     },
   }
@@ -188,7 +188,7 @@ function readMark(reader: Reader, names: NameCodec): MarkOp {
     const [name, overlaps] = names.read(reader)
     const shape = reader.uint()
     if (shape > shapes.end || (overlaps ? shape === shapes.unmark || shape === shapes.unmarkOf : shape === shapes.end))
-      reader.refuse(`an operation that ${name} has`, shape)
+      reader.refuse(`an operation that is valid for ${name}`, shape)
     const of = shape === shapes.mark || shape === shapes.unmark ? null : readDot(reader)
     if (shape === shapes.end) return markOp(name, null, null, null, of, true)
     const start = readAnchor(reader)

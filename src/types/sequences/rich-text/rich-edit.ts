@@ -81,14 +81,14 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     this.plain.delete(index, count)
   },
   replace(index, count, text, marks) {
-    if (typeof text !== 'string') throw wrong('replace', 'a text', text)
+    if (typeof text !== 'string') throw wrong('replace', 'a string', text)
     if (marks !== undefined) checkMarks(this.kind, marks)
     const at = isInside(index, this.length) ? pairStart(this.scope.peek()[0], index) : index
     this.plain.delete(index, count)
     this.insert(at, text, marks)
   },
   set(text) {
-    if (typeof text !== 'string') throw wrong('set', 'a text', text)
+    if (typeof text !== 'string') throw wrong('set', 'a string', text)
     setText(this, viewText(this.scope.read()[0]), text)
   },
   clear() {
@@ -99,13 +99,13 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     const rule = ruleOf(kind, 'mark', name)
     const range = checkRange(scope, 'mark', from, to)
     const checked = checkValue(value)
-    if (checked === null) throw wrong('mark', 'a value that is not null (unmark takes a mark off)', value)
+    if (checked === null) throw wrong('mark', 'a value other than null (use unmark to remove a mark)', value)
     return range && labelOf(writeRange(scope, range, rule, name, checked, null))
   },
   unmark(from, to, name) {
     const { scope, kind } = this
     const rule = ruleOf(kind, 'unmark', name)
-    if (rule.overlaps === true) throw wrong('unmark', 'a mark that does not overlap (removeMark removes others)', name)
+    if (rule.overlaps === true) throw wrong('unmark', 'a mark that does not overlap (use removeMark for overlapping marks)', name)
     const range = checkRange(scope, 'unmark', from, to)
     if (range === null) return
     if (!rule.isSingle) writeRange(scope, range, rule, name, null, null)
@@ -183,7 +183,7 @@ function checkMarks(kind: RichKind, marks: MarkValues): MarkValues {
 function ruleOf(kind: RichKind, what: string, name: string): Rule {
   const rule = ruleFor(kind, name)
   if (rule !== undefined) return rule
-  const known = `a mark out of ${Object.keys(kind.rules).join(', ')}`
+  const known = `one of the marks ${Object.keys(kind.rules).join(', ')}`
   throw wrong(what, kind.isOpen ? 'a well-formed mark name other than __proto__' : known, name)
 }
 

@@ -48,7 +48,7 @@ export function reconcileRich(
 
 function readSpans(next: unknown, kind: RichKind): readonly RichSpan[] {
   const { rules } = kind
-  if (!Array.isArray(next)) return refuse('a text, spans { text, marks }, or a view of them', next)
+  if (!Array.isArray(next)) return refuse('a string, an array of spans { text, marks }, or a rich text value', next)
   return next.map((span: Partial<RichSpan> | null) => {
     const marks: unknown = span?.marks ?? {}
     if (typeof span?.text !== 'string' || !isPlainObject(marks)) return refuse('spans { text, marks }', span)

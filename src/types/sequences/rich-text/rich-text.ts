@@ -143,7 +143,7 @@ export function checkRules(marks: MarkRules): Record<string, Rule> {
     if (!isMarkName(name) || (grows !== 'end' && grows !== 'none'))
       throw new InvariantError(
         'argument',
-        `A mark needs a well-formed name and "grows" of "end" or "none", got ${show([name, grows])}.`,
+        `Mark rule: expected a well-formed name, and grows to be "end" or "none", got ${show([name, grows])}.`,
       )
     rules[name] = { grows: overlaps ? 'none' : grows, overlaps }
   }

@@ -139,7 +139,7 @@ const methods: TextEdit & ThisType<OpenText> = {
     const { scope } = this
     const state = scope.peek()
     checkIndex('insert', index, state.root.visible)
-    if (typeof text !== 'string') throw wrong('insert', 'a text', text)
+    if (typeof text !== 'string') throw wrong('insert', 'a string', text)
     if (text.length === 0) return
     const content = wellFormed(text)
     const editor = openEditor(this, state)
@@ -164,7 +164,7 @@ const methods: TextEdit & ThisType<OpenText> = {
     scope.emit(scope.needsDelta() ? deleteDelta(scope.writer, deletions) : state, this.state)
   },
   replace(index, count, text) {
-    if (typeof text !== 'string') throw wrong('replace', 'a text', text)
+    if (typeof text !== 'string') throw wrong('replace', 'a string', text)
     checkIndex('replace', index, this.length)
     // Where a pair that the index cuts begins.
     const at = pairStart(this.scope.peek(), index)
@@ -208,7 +208,7 @@ export function textEdit(scope: Scope<TextState>): TextEdit {
 
 /** Edits as few units as there are, whole surrogate pairs only; a middle that differs much is replaced. */
 export function reconcileText(scope: Scope<TextState>, next: unknown): void {
-  if (typeof next !== 'string') refuse('a text', next)
+  if (typeof next !== 'string') refuse('a string', next)
   setText(textEdit(scope), viewText(scope.read()), next)
 }
 

@@ -78,14 +78,14 @@ export function treeEdit(
     },
     at(id) {
       checkShown(now(), 'at', checkId('at', id))
-      if (child === null) throw wrong('at', 'a tree whose nodes hold something, as tree(child) makes', id)
+      if (child === null) throw wrong('at', 'a node with a value (declare the tree as tree(child))', id)
       return child.edit(contentScope(kind, scope, id))
     },
     move(id, parent, index) {
       const shape = now()
       checkShown(shape, 'move', checkId('move', id))
       checkShown(shape, 'move', parent)
-      if (isWithin(shape.placed, parent, id)) throw wrong('move', `a place outside of ${id} and all below it`, parent)
+      if (isWithin(shape.placed, parent, id)) throw wrong('move', `a parent outside the subtree of ${id}`, parent)
       const row = rowOf(shape, parent)
       const op = champGet(shape.placed, id) as Op
       // Where it stands in the row itself; behind all if it stands elsewhere.
@@ -183,7 +183,7 @@ function checkId(what: string, id: unknown): NodeId {
 
 /** That a node can be named: what is in the trash is not there. */
 function checkShown(shape: Shape, what: string, place: NodeId | null): void {
-  if (place !== null && !shows(shape, checkId(what, place))) throw wrong(what, 'the id of a node that shows', place)
+  if (place !== null && !shows(shape, checkId(what, place))) throw wrong(what, 'the id of a node that exists and is not deleted', place)
 }
 
 function checkIndex(what: string, index: number | undefined, length: number): number {

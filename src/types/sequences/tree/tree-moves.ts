@@ -160,7 +160,7 @@ function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
 function readMove(reader: Reader, id: ReplicaId, counter: number): Move {
   const kind = reader.uint()
   if (kind === kept && reader.extension?.()) return keepMark
-  if (kind > below) reader.refuse('0, 1 or 2 for a place above all, in the trash or below a node', kind)
+  if (kind > below) reader.refuse('a parent kind of 0 (root), 1 (trash) or 2 (node)', kind)
   if (kind === inTrash) return makeMove(false, [])
   const parent = kind === above ? null : dotText({ id: reader.id(), counter: readCounter(reader, reader.uint()) })
   const steps = reader.list(index =>

@@ -94,7 +94,7 @@ function arrangeRow(
 function readForest(next: unknown): readonly Wanted[] {
   const ids = new Set<NodeId>()
   const roots = isPlainObject(next) ? (next as { readonly roots?: unknown }).roots : next
-  if (!Array.isArray(roots)) return refuse('an object with "roots", or the array of them', next)
+  if (!Array.isArray(roots)) return refuse('an object with "roots", or an array of root nodes', next)
   const readNode = (node: unknown): Wanted => {
     if (!isPlainObject(node)) return refuse('a node { id?, value?, children? }', node)
     const { id, value, children = [] } = node as Readonly<Record<string, unknown>>
