@@ -14,69 +14,108 @@ export type TextHandle = Pick<LocalHandle<AnyCrdt>, 'subscribe' | 'why'>
 
 /** The options of every editor binding. */
 export interface BindingOptions {
-  /** Leads to a text inside the field, such as `['todo-1', 'title']`. */
+  /** The path to a text inside the field, such as `['todo-1', 'title']`. Default: the field itself. */
   readonly path?: Path | undefined
-  /** A field declared as `weak(carets())`. With it, users see each other's carets. */
+  /** A field declared as `weak(carets())`. With it, users see each other's carets. One field serves all editors of a store. */
   readonly carets?: CaretsHandle | undefined
-  /** The label of this user's caret. */
+  /** The name and color of this user's caret. */
   readonly user?: CaretUser | undefined
-  /** Makes the editor read-only. It also is while the server lets this store only read the field. */
+  /** True to make the editor read-only. It is also read-only while the store lacks write permission. Default: false. */
   readonly readOnly?: boolean | undefined
 }
 
-/** What every editor binding returns. */
+/** The controls that an editor binding returns. */
 export interface Binding {
-  /** Undoes this user's last step. Returns false if there is none. */
+  /**
+   * Undoes this user's last step. Returns false if there is none.
+   *
+   * @example
+   * ```ts
+   * import type { Binding } from 'meldkit/edit'
+   *
+   * function connectUndo(button: HTMLElement, binding: Binding) {
+   *   button.onclick = () => binding.undo()
+   * }
+   * ```
+   */
   readonly undo: () => boolean
-  /** Redoes the last undone step. Returns false if there is none. */
+  /**
+   * Redoes the last undone step. Returns false if there is none.
+   *
+   * @example
+   * ```ts
+   * import type { Binding } from 'meldkit/edit'
+   *
+   * function connectRedo(button: HTMLElement, binding: Binding) {
+   *   button.onclick = () => binding.redo()
+   * }
+   * ```
+   */
   readonly redo: () => boolean
-  /** Stops syncing and removes the caret. The undo history stays with the field. */
+  /**
+   * Stops syncing and removes the caret. The field keeps its undo history.
+   *
+   * @example
+   * ```ts
+   * import type { Binding } from 'meldkit/edit'
+   *
+   * function unmount(editor: HTMLElement, binding: Binding) {
+   *   binding.destroy()
+   *   editor.remove()
+   * }
+   * ```
+   */
   readonly destroy: () => void
 }
 
-/** What an editor has to show. */
+/** An update that a binding must apply to its editor. */
 export interface EditorUpdate {
   /** Changes to the editor's current content; empty if only the carets or the permission changed. */
   readonly changes: Changes
-  /** The selection after the changes; undefined to leave it to the editor. */
+  /** The selection after the changes, or undefined if the editor should decide. */
   readonly selection: TextSelection | undefined
-  /** True after an undo or redo in this editor: scroll to the selection. */
+  /** True after an undo or redo in this editor. The editor should then scroll to the selection. */
   readonly isUndo: boolean
-  /** All carets of others, after the changes. */
+  /** The carets of all other users, after the changes. */
   readonly carets: readonly ShownCaret[]
   readonly isReadOnly: boolean
 }
 
-/** The side of an editor. */
+/** The callbacks with which {@link editable} updates an editor. */
 export interface EditorAdapter {
   /** Applies an update before it returns. Never called from within `editable`, `edit` or `select`. */
   readonly show: (update: EditorUpdate) => void
-  /** Called before updates and undo, for editors that report edits late: report them now. */
+  /** Called before updates and undo. An editor that reports edits late must report them here. */
   readonly flush?: () => void
   /** Returns true while the editor is in the middle of an update of its own. Updates then wait for a microtask. */
   readonly isBusy?: () => boolean
-  /** Called whenever the editor is up to date again. Notify listeners that may edit here, not in `show`. */
+  /** Called after each update. Notify listeners that may edit the text here, not in `show`. */
   readonly afterShow?: () => void
-  /** `richModel(…)` for an editor with marks or blocks. Plain text if left out. */
+  /** The content model. Pass `richModel(…)` for an editor with marks or blocks. Default: plain text. */
   readonly model?: (type: AnyCrdt) => TextModel
 }
 
-/** The side of the store. All positions are those of the content that the editor shows. */
+/** The methods with which a binding reports to the store. All positions refer to the content that the editor displays. */
 export interface Editable extends Binding {
   /** The content that the editor starts with, as insertions. */
   readonly content: Changes
   /**
-   * Reports an edit, as one change of the store. An insertion has all its marks; a retain has those that change, with null to remove one.
-   * What the field cannot hold is corrected by a later update.
+   * Reports an edit as one change of the store. An insert lists all its marks. A retain lists the changed marks, with null to remove
+   * one.
+   *
+   * If the field cannot store part of the edit, a later update corrects the editor.
    */
   readonly edit: (changes: Changes, options?: { readonly isUndoable?: boolean }) => void
-  /** Reports the selection, also after each edit. Others see it while the editor has the focus. */
+  /** Reports the selection. Also call it after each edit. Other users see the selection while the editor has the focus. */
   readonly select: (selection: TextSelection, hasFocus: boolean) => void
-  /** Reports the start and end of a composition. Meanwhile edits are sent as one undo step, and updates wait. */
+  /** Reports the start or end of an IME composition. During one, edits form one undo step and updates wait. */
   readonly compose: (isComposing: boolean) => void
-  /** Reports that the editor holds `length` units of other content. The next update replaces them; edits until then are ignored. */
+  /**
+   * Reports that the editor's content was replaced by `length` other units. Edits are ignored until the next update restores the
+   * text.
+   */
   readonly reset: (length: number) => void
-  /** Shows what is waiting now, instead of in a microtask. */
+  /** Applies pending updates immediately, instead of in a microtask. */
   readonly pull: () => void
   /** Returns true if there is a step to undo, or to redo. */
   readonly can: (direction: 'undo' | 'redo') => boolean

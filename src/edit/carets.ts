@@ -13,13 +13,13 @@ export interface TextSelection {
   readonly head: number
 }
 
-/** A selection that stays with its characters. `text` names the field and path. */
+/** A selection that moves with its characters. `text` identifies the field and path. */
 export type StableSelection = { readonly text: string; readonly anchor: Cursor; readonly head: Cursor }
 
-/** The label of a caret. Without `color`, such as `#b42318`, each store gets one. */
+/** The label of a caret. `color` is a CSS color, such as `#b42318`. Default: a color chosen for each store. */
 export type CaretUser = { readonly name?: string; readonly color?: string }
 
-/** What a store publishes about its focused editor. */
+/** The selection and label that a store publishes for its focused editor. */
 export type Caret = StableSelection & CaretUser
 
 /** The caret of another user, ready to draw. `name` is untrusted text; `color` is safe in a style. */
@@ -32,7 +32,7 @@ export interface ShownCaret extends TextSelection, Required<CaretUser> {
 export type CaretsHandle = WeakHandle<Presence<Caret>>
 
 /**
- * The type of a weak field that holds the carets of all editors in a store.
+ * Creates the type of a weak field that shares the carets of all editors in a store. Pass the field as a binding's `carets` option.
  *
  * @example
  * ```ts
@@ -42,6 +42,8 @@ export type CaretsHandle = WeakHandle<Presence<Caret>>
  * const schema = { note: causal(text()), carets: weak(carets()) }
  * schema.carets.guarantee // => 'weak'
  * ```
+ *
+ * @see docs/editors.md#options
  */
 export function carets(): Presence<Caret> {
   return presence<Caret>()

@@ -1,11 +1,11 @@
 /**
- * Lists of retain, insert and delete steps: how they move positions, and each other.
+ * Lists of retain, insert and delete steps, and how positions and other steps are transformed over them.
  */
 
 import { invariant, show } from '../core/base/error'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 
-/** Steps over a text, from its start. What follows the last step stays. */
+/** A list of retain, insert and delete steps, applied from the start of a text. Text after the last step is kept. */
 export type Changes = readonly RichChange[]
 
 /** Returns how many units of the old text a step covers. */

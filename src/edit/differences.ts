@@ -1,5 +1,5 @@
 /**
- * What differs between two values of a field.
+ * Compares two values of a field.
  */
 
 import { valuesEqual } from '../core/codec/value'
@@ -8,8 +8,10 @@ import type { Path } from '../replica/places'
 import { replacements } from '../types/sequences/myers'
 
 /**
- * One difference between two values. `set`: a field, a key or an element of a set differs; undefined means absent. `splice`: elements
- * of a list were replaced; `index` counts with the differences before this one applied.
+ * One difference between two values.
+ *
+ * A `set` reports a changed field, key or set element, where undefined means absent. A `splice` reports replaced list elements. Its
+ * `index` assumes that the earlier differences were applied.
  */
 export type Difference =
   | { readonly kind: 'set'; readonly path: Path; readonly before: unknown; readonly after: unknown }

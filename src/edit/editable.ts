@@ -1,5 +1,5 @@
 /**
- * The core of all editor bindings: when an editor is updated, and what happens to its selection, undo and permission.
+ * The core of all editor bindings. It schedules updates and handles the selection, undo and permissions.
  */
 
 import { invariant, show } from '../core/base/error'
@@ -15,7 +15,7 @@ import { undoStackOf } from './undo-stack'
 const caretOwners = /* @__PURE__ */ new WeakMap<CaretsHandle, EditorAdapter>()
 
 /**
- * Connects an editor to a text in a store. Use it to write a binding; see docs/editors.md.
+ * Connects any editor to a text field. Use it to write your own binding.
  *
  * @throws InvariantError `argument` if the handle has no text at the path, or `carets` is not a weak field.
  *
@@ -32,6 +32,8 @@ const caretOwners = /* @__PURE__ */ new WeakMap<CaretsHandle, EditorAdapter>()
  * note.destroy()
  * await store.close()
  * ```
+ *
+ * @see docs/editors.md#write-a-binding
  */
 export function editable(
   handle: TextHandle,

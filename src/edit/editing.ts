@@ -28,33 +28,156 @@ import { fieldVersion, loadVersion, stateOfVersion } from './field-version'
 import { marksOf, writeMarks } from './rich-model'
 import { hasMarks, isText, plainModel, textOf } from './text-model'
 
-/** Names a text or list, and the version in which positions count. */
+/** The options that select a text or list, and the version that indices refer to. */
 export interface PositionOptions {
-  /** Leads to a text or list inside the field. */
+  /** The path to a text or list inside the field, such as `['todo-1', 'title']`. Default: the field itself. */
   readonly path?: Path
-  /** The version that the user sees. The current one if left out. */
+  /** The version that indices refer to, usually the one that the user sees. Default: the current version. */
   readonly version?: FieldVersion
 }
 
 /** A handle with versions, cursors and drafts. */
 export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
-  /** The current version; the same reference until the field changes. */
+  /** The current version of the field. It is the same object until the field changes. */
   readonly version: FieldVersion<Value<T>>
-  /** Resolves to the version that `version.save()` has saved. */
+  /**
+   * Loads a version from the bytes that `version.save()` returned.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * const bytes = note.version.save()
+   * const version = await note.loadVersion(bytes)
+   * version.value // => ''
+   * ```
+   */
   readonly loadVersion: (bytes: Uint8Array) => Promise<FieldVersion<Value<T>>>
-  /** Returns the steps that turn the text or rich text of a version into the current one. */
+  /**
+   * Returns the steps that turn an earlier version of a text or rich text into the current one.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * const before = note.version
+   * note.reconcile('tea')
+   * note.changesSince(before) // => [{ insert: 'tea' }]
+   * ```
+   */
   readonly changesSince: (version: FieldVersion, options?: Pick<PositionOptions, 'path'>) => Changes
-  /** Returns the fields, keys and list elements that differ from a version. */
+  /**
+   * Returns the fields, keys and list elements that changed since a version.
+   *
+   * @example
+   * ```ts
+   * import { causal, list } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ steps: causal(list<string>()) })
+   * const steps = editing(store.steps)
+   * const before = steps.version
+   * steps.reconcile(['boil'])
+   * steps.differencesSince(before) // => [{ kind: 'splice', path: [], index: 0, before: [], after: ['boil'] }]
+   * ```
+   */
   readonly differencesSince: (version: FieldVersion) => readonly Difference[]
-  /** Edits a text or rich text. With `version`, the steps count in that version, and later changes stay. */
+  /**
+   * Applies retain, insert and delete steps to a text or rich text. With `version`, the steps refer to that version, and later
+   * changes are kept.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * note.edit([{ insert: 'tea' }])
+   * note.edit([{ retain: 3 }, { insert: 'pot' }])
+   * note.value // => 'teapot'
+   * ```
+   */
   readonly edit: (changes: Changes, options?: PositionOptions) => Receipt
-  /** Returns a stable position in a text or list, as plain JSON. */
+  /**
+   * Returns a stable position for an index in a text or list, as plain JSON.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * note.reconcile('tea')
+   * note.cursorAt(1, { side: 'before' }).side // => 'before'
+   * ```
+   *
+   * @see docs/cursors.md
+   */
   readonly cursorAt: (index: number, options?: PositionOptions & CursorOptions) => Cursor
-  /** Returns the index of a cursor, or undefined if its element has not arrived. */
+  /**
+   * Returns the current index of a cursor, or undefined if its element has not arrived.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * note.reconcile('tea')
+   * const cursor = note.cursorAt(3)
+   * note.reconcile('green tea')
+   * note.indexOfCursor(cursor) // => 9
+   * ```
+   */
   readonly indexOfCursor: (cursor: Cursor, options?: PositionOptions) => number | undefined
-  /** Edits the value as plain mutable data. */
+  /**
+   * Changes the field by mutating a draft of its value.
+   *
+   * @example
+   * ```ts
+   * import { causal, list } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ steps: causal(list<string>()) })
+   * const steps = editing(store.steps)
+   * steps.draft(draft => void draft.push('boil'))
+   * steps.value // => ['boil']
+   * ```
+   *
+   * @see docs/drafts.md
+   */
   readonly draft: (recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>) => Receipt
-  /** Edits what differs from `next`. `reconcile(version.value)` restores a version. */
+  /**
+   * Sets the field to `next` by writing only the differences. `reconcile(version.value)` restores a version.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * note.reconcile('green tea')
+   * note.value // => 'green tea'
+   * ```
+   */
   readonly reconcile: (next: unknown, options?: Pick<ReconcileOptions, 'key'>) => Receipt
 }
 
@@ -74,6 +197,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
  * note.changesSince(empty) // => [{ insert: 'tea' }]
  * await store.close()
  * ```
+ *
+ * @see docs/editing.md
  */
 export function editing<T extends AnyCrdt>(handle: LocalHandle<T>): EditingHandle<T> {
   fieldOf('editing', handle)

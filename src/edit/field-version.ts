@@ -16,8 +16,23 @@ import { schemasWith } from '../types/versions/version-reader'
 
 /** A field at one moment. It shares memory with other versions, so it is cheap to keep. */
 export interface FieldVersion<V = unknown> {
+  /** The value that the field had in this version. */
   readonly value: V
-  /** Returns a snapshot of this field alone, for `loadVersion`. */
+  /**
+   * Returns a snapshot of this field as bytes, for `loadVersion`.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { editing } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const note = editing(store.note)
+   * const bytes = note.version.save()
+   * bytes instanceof Uint8Array // => true
+   * ```
+   */
   readonly save: () => Uint8Array
 }
 

@@ -16,9 +16,21 @@ import { hasMarks, plainModel, type TextModel, textOf } from './text-model'
 type Marks = Readonly<Record<string, Json>>
 
 /**
- * Returns the model for an editor with marks and blocks, to pass to `editable`.
+ * Returns the content model for an editor with marks and blocks, to pass to {@link editable}.
  *
- * @param knows returns true for the marks that the editor shows. All others are hidden from it, and kept.
+ * @param knows Returns true for each mark that the editor supports. The remaining marks are hidden from the editor, but kept.
+ *
+ * @example
+ * ```ts
+ * import { causal, richDocument } from 'meldkit'
+ * import { editable, richModel } from 'meldkit/edit'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ page: causal(richDocument()) })
+ * const page = editable(store.page, { model: richModel(mark => mark === 'bold'), show: () => {} })
+ * page.edit([{ insert: 'Hi', marks: { bold: true } }])
+ * store.page.value.spans[0] // => { text: 'Hi', marks: { bold: true } }
+ * ```
  */
 export function richModel(knows: (mark: string) => boolean): (type: AnyCrdt) => TextModel {
   return type => {

@@ -8,12 +8,12 @@ import { cutsPair, type TextEdit, type TextState, viewText } from '../types/sequ
 import { textChanges } from '../types/sequences/text/text-changes'
 import { applied, type Changes, newLength, oldLength } from './changes'
 
-/** States are those of a text or of a rich text. */
+/** Translates between an editor's content and the state of a text or rich text. */
 export interface TextModel {
   length(state: unknown): number
-  /** Without `older`, returns the whole content as insertions. */
+  /** Returns the steps from `older` to `newer`. Without `older`, returns the whole content as insertions. */
   changes(older: unknown, newer: unknown): Changes
-  /** Returns false if the text cannot hold exactly this. `read` returns the state with the edits made so far. */
+  /** Applies the steps. Returns false if the text cannot store them exactly. `read` returns the state with the edits made so far. */
   write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
 }
 

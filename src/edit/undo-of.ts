@@ -15,17 +15,20 @@ import { addTrack, nextStep, recorderOf } from './undo-stack'
 import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
 import { saveUndo } from './undo-storage'
 
-/** Options of {@link undoOf}. Those of the call that creates the history apply. */
+/** The options of {@link undoOf}. Only the first call for a set of fields applies them. */
 export interface UndoOptions {
-  /** A change joins the newest step if it follows within this time. Default 500; with 0 each change is a step. */
+  /**
+   * The longest pause, in milliseconds, between changes of one undo step. Use 0 for one step per change, or `Infinity` to end steps
+   * yourself. Default: 500.
+   */
   readonly groupMs?: number | undefined
-  /** How many steps are kept. Default 100. */
+  /** The number of steps to keep. Default: 100. */
   readonly groupsMax?: number | undefined
-  /** Whether the history is kept in the store's storage. Default true; false also deletes a stored one. */
+  /** True to save the history in the store's storage. False also deletes a saved history. Default: true. */
   readonly persist?: boolean | undefined
 }
 
-/** The fields of the next step in each direction; undefined if there is none, or if it has a read-only field. */
+/** The fields that the next undo and the next redo would change. Undefined if there is no step, or if it has a read-only field. */
 export interface UndoValue<Name extends string = string> {
   readonly undo: { readonly fields: readonly Name[] } | undefined
   readonly redo: { readonly fields: readonly Name[] } | undefined
@@ -39,47 +42,152 @@ export interface UndoResult {
 
 /** An undo history over fields of a store. */
 export interface UndoHandle<Name extends string = string> {
-  /** The same reference until it changes. */
+  /** The next undo and redo steps, for enabling buttons. It is the same object until they change. */
   readonly value: UndoValue<Name>
+  /**
+   * Calls a listener when `value` changes. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import type { UndoHandle } from 'meldkit/edit'
+   *
+   * function connect(button: HTMLButtonElement, history: UndoHandle) {
+   *   return history.subscribe(({ undo }) => (button.disabled = undo === undefined))
+   * }
+   * ```
+   */
   readonly subscribe: Subscribe<UndoValue<Name>>
-  /** Reverts the newest step that has a visible effect. */
+  /**
+   * Reverts the newest step that has a visible effect.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * store.note.change(note => note.insert(0, 'tea'))
+   * history.undo().kind // => 'undone'
+   * ```
+   */
   readonly undo: () => UndoResult
-  /** Reverts the newest undo. A recorded change ends what can be redone. */
+  /**
+   * Reapplies the last undone step. Any new recorded change clears the redo steps.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * store.note.change(note => note.insert(0, 'tea'))
+   * history.undo()
+   * history.redo().kind // => 'redone'
+   * ```
+   */
   readonly redo: () => UndoResult
-  /** Makes one step of the changes in a synchronous function. Returns its result. */
+  /**
+   * Runs a synchronous function and records its changes as one step. Returns the function's result.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * history.group(() => {
+   *   for (const word of ['tea', 'green ']) store.note.change(note => note.insert(0, word))
+   * })
+   * history.undo()
+   * store.note.value // => ''
+   * ```
+   */
   readonly group: <Result>(changes: () => Result) => Result
-  /** Leaves the changes in a synchronous function out of the history. Returns its result. */
+  /**
+   * Runs a synchronous function without recording its changes. Returns the function's result.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * history.ignore(() => store.note.change(note => note.insert(0, 'tea')))
+   * history.undo().kind // => 'nothing'
+   * ```
+   */
   readonly ignore: <Result>(changes: () => Result) => Result
-  /** Makes the next change start a new step. */
+  /**
+   * Ends the current step, so that the next change starts a new one.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * store.note.change(note => note.insert(0, 'tea'))
+   * history.endStep()
+   * store.note.change(note => note.insert(3, 'pot'))
+   * history.undo()
+   * store.note.value // => 'tea'
+   * ```
+   */
   readonly endStep: () => void
-  /** Forgets all steps, also in the storage. */
+  /**
+   * Deletes all undo and redo steps, including the saved ones.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { undoOf } from 'meldkit/edit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ note: causal(text()) })
+   * const history = undoOf(store, ['note'])
+   * store.note.change(note => note.insert(0, 'tea'))
+   * history.clear()
+   * history.undo().kind // => 'nothing'
+   * ```
+   */
   readonly clear: () => void
 }
 
 const handles = /* @__PURE__ */ new WeakMap<UndoStack, { readonly names: string[]; readonly handle: UndoHandle }>()
 
 /**
- * Returns the undo history of some eventual and causal fields. It records their local changes from the first call on, and editors bound to
- * them use it. The same fields, in any order, return the same history.
+ * Returns an undo history for some eventual and causal fields. It undoes this store's own changes and keeps those of other users.
  *
- * Under concurrency: it undoes only changes made through this store, and keeps what others did.
+ * Recording starts with the first call. The same fields, in any order, return the same history, and bound editors use it too.
  *
- * @throws InvariantError `argument` when a name is no eventual or causal field, a type has no facets, or an option is invalid.
- * @throws InvariantError `argument` when a field is already in a history with other fields.
+ * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an option is
+ * invalid.
+ * @throws InvariantError `argument` if a field is already in a history with other fields.
  *
  * @example
  * ```ts
- * import { addWinsSet, causal, eventual, text } from 'meldkit'
+ * import { causal, text } from 'meldkit'
  * import { undoOf } from 'meldkit/edit'
  * import { open } from 'meldkit/store'
  *
- * const shop = await open({ notes: causal(text()), cart: eventual(addWinsSet<string>()) })
- * const history = undoOf(shop, ['notes', 'cart'])
- * shop.cart.change(cart => cart.add('milk'))
- * history.undo().kind // => 'undone'
- * shop.cart.value.size // => 0
- * await shop.close()
+ * const store = await open({ note: causal(text()) })
+ * const history = undoOf(store, ['note'])
+ * store.note.change(note => note.insert(0, 'tea'))
+ * history.undo()
+ * store.note.value // => ''
  * ```
+ *
+ * @see docs/undo.md
  */
 export function undoOf<Values, const Name extends keyof Values & string>(
   store: { readonly value: Values; readonly transaction: unknown },

@@ -25,7 +25,7 @@ import { historyRequest, redirectedHistory } from './codemirror-history'
 import { forwardEvents } from './dom-events'
 import { fromReplacements, type Replacement, toReplacements } from './replacements'
 
-/** An extension of CodeMirror. Syncing stops when the view is destroyed or the extension is removed. */
+/** A CodeMirror extension with `undo` and `redo`. Syncing stops when the view is destroyed or the extension is removed. */
 export interface CodeMirrorBinding extends Omit<Binding, 'destroy'> {
   readonly extension: Extension
 }
@@ -34,9 +34,22 @@ export interface CodeMirrorBinding extends Omit<Binding, 'destroy'> {
 const shows = /* @__PURE__ */ StateEffect.define<EditorUpdate>()
 
 /**
- * Returns an extension that keeps an editor in sync with a text: `new EditorView({ extensions: [codeMirror(store.note)] })`.
+ * Returns a CodeMirror 6 extension that keeps the editor in sync with a text field.
  *
  * @throws InvariantError `argument` if the field has no text.
+ *
+ * @example
+ * ```ts
+ * import { EditorView } from '@codemirror/view'
+ * import type { TextHandle } from 'meldkit/edit'
+ * import { codeMirror } from 'meldkit/editor/codemirror'
+ *
+ * function mount(note: TextHandle, parent: HTMLElement) {
+ *   return new EditorView({ parent, extensions: [codeMirror(note)] }) // note is a field, such as store.note
+ * }
+ * ```
+ *
+ * @see docs/editors/codemirror.md
  */
 export function codeMirror(handle: TextHandle, options: BindingOptions = {}): CodeMirrorBinding {
   // CodeMirror only logs what a plugin throws, so the arguments are checked here.

@@ -41,9 +41,23 @@ const bound = /* @__PURE__ */ new WeakSet<LexicalEditor>()
 const ownTag = 'meldkit'
 
 /**
- * Keeps a Lexical editor in sync with a text, a rich text or a document: `bindLexical(store.page, editor)`.
+ * Keeps a Lexical editor in sync with a `text`, `richText` or `richDocument` field.
  *
  * @throws InvariantError `argument` if `editor` is not a Lexical editor, is already bound or is updating, or the field has no text.
+ *
+ * @example
+ * ```ts
+ * import { createEditor } from 'lexical'
+ * import { causal, richDocument } from 'meldkit'
+ * import { bindLexical } from 'meldkit/editor/lexical'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ page: causal(richDocument()) })
+ * const binding = bindLexical(store.page, createEditor())
+ * binding.destroy() // when you remove the editor
+ * ```
+ *
+ * @see docs/editors/lexical.md
  */
 export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: BindingOptions = {}): Binding {
   invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {

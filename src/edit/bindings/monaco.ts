@@ -1,5 +1,5 @@
 /**
- * Binds Monaco to a text in a store. It imports only types, so Monaco may be loaded in any way.
+ * Binds Monaco to a text in a store. It imports only types, so it works however you load Monaco.
  *
  * @packageDocumentation
  */
@@ -16,9 +16,22 @@ import { rangeOf, redirectHistory, trackModel } from './monaco-model'
 const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
 
 /**
- * Keeps the current model of an editor in sync with a text: `bindMonaco(store.note, editor)`. Disposing either ends the binding.
+ * Keeps the current model of a Monaco editor in sync with a text field. Disposing the editor or the model ends the binding.
  *
  * @throws InvariantError `argument` if the editor has no model, the model is already bound, or the field has no text.
+ *
+ * @example
+ * ```ts
+ * import type { TextHandle } from 'meldkit/edit'
+ * import { bindMonaco } from 'meldkit/editor/monaco'
+ *
+ * async function mount(note: TextHandle, parent: HTMLElement) {
+ *   const monaco = await import('monaco-editor/editor')
+ *   return bindMonaco(note, monaco.editor.create(parent)) // note is a field, such as store.note
+ * }
+ * ```
+ *
+ * @see docs/editors/monaco.md
  */
 export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, options: BindingOptions = {}): Binding {
   const model = editor?.getModel?.() as monaco.ITextModel

@@ -7,7 +7,7 @@ import { isPlainObject, type Json, valuesEqual } from '../../core/codec/value'
 import { compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
 import type { Span } from '../blocks-lines'
 
-/** Stored content that an editor cannot show. It stays in the document. */
+/** Stored content that the editor's schema cannot display. It is kept in the document. */
 export interface UnknownContent {
   readonly kind: 'block' | 'embed' | 'mark' | 'attribute'
   /** The stored name, such as `callout` or `heading.textAlign`. */

@@ -17,9 +17,9 @@ import { translator, type UnknownContent } from './prosemirror-schema'
 
 /** The options of `proseMirror` and `tiptap`. */
 export interface ProseMirrorOptions extends BindingOptions {
-  /** Stored names for nodes and marks of the schema, such as `{ quote: 'blockquote' }`. */
+  /** The names under which nodes, marks and attributes are stored, such as `{ quote: 'blockquote', 'heading.size': 'level' }`. */
   readonly names?: Readonly<Record<string, string>> | undefined
-  /** Called once for each kind of stored content that the schema cannot show. */
+  /** Called once for each kind of stored content that the schema cannot display. */
   readonly onUnknown?: ((content: UnknownContent) => void) | undefined
 }
 

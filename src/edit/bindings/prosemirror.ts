@@ -13,14 +13,14 @@ import type { ProseMirrorOptions } from './prosemirror-session'
 export type { UnknownContent } from './prosemirror-schema'
 export type { ProseMirrorOptions }
 
-/** A plugin with undo and redo. Call them without arguments, or use them as commands in a menu. */
+/** A ProseMirror plugin with `undo` and `redo`. Call them without arguments, or use them as commands in a menu. */
 export interface ProseMirrorBinding extends Plugin {
   readonly undo: (...command: Partial<Parameters<Command>>) => boolean
   readonly redo: (...command: Partial<Parameters<Command>>) => boolean
 }
 
 /**
- * Returns a plugin that keeps an editor equal to a field, with undo and the carets of others. It works with any schema.
+ * Returns a ProseMirror plugin that keeps the editor in sync with a field. It works with any schema.
  *
  * @throws InvariantError `argument` if the handle is not a field. Creating the view throws if the field has no text at the path, or
  * the state also has the `history` plugin.
@@ -36,6 +36,8 @@ export interface ProseMirrorBinding extends Plugin {
  * plugin.undo() // => false
  * await store.close()
  * ```
+ *
+ * @see docs/editors/prosemirror.md
  */
 export function proseMirror(handle: TextHandle, options: ProseMirrorOptions = {}): ProseMirrorBinding {
   const [plugin, coreOf] = bindingPlugin(handle, options, ({ state }) =>

@@ -23,9 +23,22 @@ import { registerPlaceholders } from './quill-placeholders'
 const bound = /* @__PURE__ */ new WeakSet<Quill>()
 
 /**
- * Keeps a Quill editor in sync with a text, a rich text or a document: `bindQuill(store.page, quill)`.
+ * Keeps a Quill 2 editor in sync with a `text`, `richText` or `richDocument` field.
  *
  * @throws InvariantError `argument` if `quill` is not a Quill 2 editor or is already bound, or the field has no text.
+ *
+ * @example
+ * ```ts
+ * import type { TextHandle } from 'meldkit/edit'
+ * import { bindQuill } from 'meldkit/editor/quill'
+ *
+ * async function mount(page: TextHandle) {
+ *   const { default: Quill } = await import('quill')
+ *   return bindQuill(page, new Quill('#editor')) // page is a field, such as store.page
+ * }
+ * ```
+ *
+ * @see docs/editors/quill.md
  */
 export function bindQuill(handle: TextHandle, quill: Quill, options: BindingOptions = {}): Binding {
   invariant(!!quill?.composition && !bound.has(quill), 'argument', () => {

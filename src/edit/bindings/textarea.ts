@@ -12,9 +12,21 @@ import { editable } from '../editable'
 import { forwardEvents, historyCommand, listen } from './dom-events'
 
 /**
- * Keeps a `textarea` or an `input` in sync with a text: `bindTextarea(store.note, element)`.
+ * Keeps a `textarea` or an `input` in sync with a text field.
  *
  * @throws InvariantError `argument` if the element has no selection, like `<input type="number">`, or the field has no text.
+ *
+ * @example
+ * ```ts
+ * import type { TextHandle } from 'meldkit/edit'
+ * import { bindTextarea } from 'meldkit/editor/textarea'
+ *
+ * function mount(note: TextHandle, textarea: HTMLTextAreaElement) {
+ *   return bindTextarea(note, textarea) // note is a field, such as store.note
+ * }
+ * ```
+ *
+ * @see docs/editors/textarea.md
  */
 export function bindTextarea(
   handle: TextHandle,

@@ -10,7 +10,7 @@ import { bindingPlugin } from './prosemirror-plugin'
 import type { ProseMirrorOptions } from './prosemirror-session'
 
 /**
- * Returns an extension that keeps an editor equal to a field, with the carets of others. It takes over the commands `undo` and `redo`.
+ * Returns a Tiptap extension that keeps the editor in sync with a field. It replaces the `undo` and `redo` commands.
  *
  * @throws InvariantError `argument` if the handle is not a field. Mounting the editor throws if the field has no text at the path.
  *
@@ -25,6 +25,8 @@ import type { ProseMirrorOptions } from './prosemirror-session'
  * extension.name // => 'meldkit'
  * await store.close()
  * ```
+ *
+ * @see docs/editors/tiptap.md
  */
 export function tiptap(handle: TextHandle, options: ProseMirrorOptions = {}): Extension & Omit<Binding, 'destroy'> {
   const [plugin, coreOf] = bindingPlugin(handle, options)

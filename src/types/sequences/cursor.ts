@@ -9,12 +9,13 @@ import type { Content } from './span'
 import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from './span-tree'
 import type { SequenceState } from './state'
 
+// A type, not an interface, so that it is assignable to `Json`.
 /**
- * A place between elements, as plain JSON: behind the element `dot`, or before it; without a dot the start, or the end.
+ * A stable position in a text or list, as plain JSON. It moves with its element when the text is edited.
  *
- * A type, not an interface, so that it is a JSON value where one is asked for.
+ * The position is on one `side` of the element whose id is `dot`. With a null `dot`, `after` is the start and `before` is the end.
  *
- * `after`: what is inserted at the place comes behind it; `before`: it comes before it.
+ * @see docs/cursors.md
  */
 export type Cursor = {
   readonly side: 'before' | 'after'

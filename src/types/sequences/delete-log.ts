@@ -12,13 +12,13 @@ import { everyReplica, getOf } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logFindLast, logFrom, logGet, logItems, logPush } from '../../core/collections/log'
 
 /**
- * Deletions by the dots `counter … counter + dots - 1`: a range of `length` elements by one dot, or one element each, upwards
- * (`step` 1) from `from` or downwards (`step` -1) from `from + length - 1`.
+ * The deletions made by the dots `counter … counter + dots - 1`. Either one dot deletes a range of `length` elements, or each dot
+ * deletes one element: upwards from `from` (`step` 1), or downwards from `from + length - 1` (`step` -1).
  */
 export interface Deletion {
   readonly counter: number
   readonly dots: number
-  /** Whose elements, and which: `from … from + length - 1`. */
+  /** The writer of the deleted elements. Their counters are `from … from + length - 1`. */
   readonly id: ReplicaId
   readonly from: number
   readonly length: number

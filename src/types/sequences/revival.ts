@@ -1,8 +1,8 @@
 /**
- * Revivals: the facts by which an undo brings deleted elements back under their own identity.
+ * Revivals: the records with which an undo restores deleted elements under their original ids.
  *
- * They form a map from ranges of elements to sets of revocations, joined element by element. `revive.ts` applies them to the
- * tree; docs/internals/sequence.md explains the rules.
+ * They map ranges of elements to sets of revocations, and are joined element by element. `revive.ts` applies them to the tree.
+ * docs/internals/sequence.md explains the rules.
  */
 import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
 import { compareDots, type Dot } from '../../core/clock/dot'
@@ -11,15 +11,15 @@ import { getOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { type Content, concatenated } from './span'
 
-/** What one undo says about an element. Its dot is that of the undo. */
+/** The record of one undo for an element. Its dot is the dot of the undo. */
 export interface Revocation<C> extends Dot {
-  /** Whose deletions it revokes, with the dots `first … last`. Both are 0 for the removal of a key, which has no dot. */
+  /** The writer whose deletions `first … last` are revoked. Both counters are 0 for the removal of a key, which has no dot. */
   readonly by: ReplicaId
   readonly first: number
   readonly last: number
-  /** Other deletions that its author knew to stand, ascending. They keep counting when the logs forget them. */
+  /** Other deletions that the author knew to be in effect, ascending. They still count after the logs drop them. */
   readonly awaited: readonly Dot[]
-  /** An ended revocation still revokes, but neither shows the element nor keeps its content. */
+  /** True if the revocation still revokes, but no longer makes the element visible or keeps its content. */
   readonly isEnded: boolean
   /** In a list of children: the state of the child that this undo wrote, as the content of one element. */
   readonly child: C | null
@@ -30,13 +30,13 @@ export interface Revival<C> extends Dot {
   readonly length: number
   /** Ascending by dot. */
   readonly revocations: readonly Revocation<C>[]
-  /** True if a deletion that no log names stands against them. */
+  /** True if the elements have a deletion that no log records. */
   readonly isLost: boolean
   /** Their text or values, as long as a revocation is not ended. */
   readonly content: C | null
 }
 
-/** Ascending, disjoint, and each as long as it can be. */
+/** Revivals in ascending order, disjoint and of maximal length. */
 export type Revivals<C> = readonly Revival<C>[]
 
 /** Joins two states of one child. */

@@ -1,9 +1,9 @@
 /**
- * The runs of one writer, ascending by counter: how an element's dot leads to its run.
+ * The runs of one writer, ascending by counter. This index finds the run of an element from its dot.
  *
- * A row of chunks of which the last is shared by all versions: each reads no further than its own length, so adding the
- * newest run is O(1) and costs older versions nothing. A run that arrives late goes into the middle of its chunk, which is
- * copied. How many elements a run has so far is not known here: that is for the tree of spans.
+ * It is a list of chunks, and all versions share the last chunk. Each version reads only up to its own length, so appending a run is
+ * O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run lengths are kept in the span tree,
+ * not here.
  */
 import type { Run } from './run'
 

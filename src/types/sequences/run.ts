@@ -1,18 +1,17 @@
 /**
- * The Fugue tree at the grain of runs: who comes before whom, as a function of two immutable objects.
+ * The Fugue tree, with one node for each run. It defines the order of elements.
  *
- * A run is a maximal chain of elements of one writer with consecutive counters, each the right child of the one before.
- * Its place in the tree never changes, whatever is inserted or deleted later, so all versions of a sequence share one
- * object for each run, and order needs no index: it is found by the lowest common ancestor, in O(log depth) steps with
- * skew-binary jump pointers. Within one state there is exactly one object for each run; comparing runs of states that do
- * not share their ancestors makes no sense.
+ * A run is a maximal chain of one writer's elements with consecutive counters, each the right child of the one before. Its position
+ * in the tree never changes, so all versions of a sequence share one object for each run. Order needs no index: it follows from the
+ * lowest common ancestor, found in O(log depth) steps with skew-binary jump pointers. A state has exactly one object for each run.
+ * Do not compare runs of states that do not share their ancestors.
  *
- * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest id
- * first. Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
+ * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest id first.
+ * Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
  */
 import type { ReplicaId } from '../../core/clock/replica-id'
 
-/** Which child of its parent the first element of a run is. */
+/** The side of its parent on which a run starts: 0 for left, 1 for right. */
 export type Side = 0 | 1
 export const left: Side = 0
 export const right: Side = 1
@@ -26,7 +25,7 @@ export interface Run {
   readonly parent: Run | null
   readonly parentOffset: number
   readonly side: Side
-  /** Where it stands among all that hangs on its parent run, see {@link slotOf}. */
+  /** Its rank among the children of its parent run. See {@link slotOf}. */
   readonly slot: number
   readonly depth: number
   readonly jump: Run | null

@@ -1,10 +1,10 @@
 /**
  * The persistent B+tree of spans: the elements of a sequence in document order, run-length encoded.
  *
- * A span is a piece of one run that shows or does not. A node knows how many elements show below it and where it begins,
- * so it is searched by index and, with the order of `run.ts`, by element. Changing one span copies one path, or edits it in
- * place when the node carries the token of whoever builds. Spans are never removed, only merged with a neighbour in the
- * same leaf, so nodes split and never join; `treeOf` builds a compact tree anew.
+ * A span is a piece of one run, either visible or deleted. Each node stores its number of visible elements and its first element. So
+ * the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span copies one path, or edits it in
+ * place if the node has the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
+ * but never join; `treeOf` rebuilds a compact tree.
  */
 
 import { blankSlots } from '../../core/collections/champ'
@@ -17,7 +17,7 @@ export interface Node<C> {
   readonly height: number
   readonly kids: readonly Node<C>[]
   readonly spans: readonly Span<C>[]
-  /** How many elements show in and below it. */
+  /** The number of visible elements in this subtree. */
   readonly visible: number
   /** The position of its first element. */
   readonly run: Run

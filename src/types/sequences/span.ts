@@ -1,9 +1,9 @@
 /**
- * Spans: pieces of one run that show or do not, with what their elements hold.
+ * Spans: visible or deleted pieces of one run, with their content.
  */
 import type { Run } from './run'
 
-/** What stands in a sequence: a string, or an array with an entry for each element. */
+/** The content of a sequence: a string, or an array with an entry for each element. */
 export type Content = string | readonly unknown[]
 
 /** Elements `offset` to `offset + length - 1` of a run. */
@@ -11,9 +11,9 @@ export interface Span<C> {
   readonly run: Run
   readonly offset: number
   readonly length: number
-  /** Whether they show; else they are tombstones. */
+  /** True if the elements are visible, false for tombstones. */
   readonly isLive: boolean
-  /** What they hold; null for tombstones of which that was dropped. */
+  /** The content of the elements; null for tombstones whose content was dropped. */
   readonly content: C | null
 }
 

@@ -1,9 +1,9 @@
 /**
- * What a sequence remembers, as a value: the elements in order, who wrote what, and what waits.
+ * The immutable state of a sequence: the elements in order, a log for each writer, and the pending parts.
  *
- * Placed elements are spans of a tree. A piece whose parent has not arrived is pending, as are deletions of elements that
- * have not arrived; a delta of an edit is nothing but pending parts. Whatever can be placed is placed, so a state is a function
- * of the changes seen, deltas among them.
+ * Placed elements are spans of a tree. A piece is pending until its parent arrives, and a deletion until its elements arrive. The
+ * delta of an edit consists of pending parts only. Everything that can be placed is placed, so a state depends only on the set of
+ * changes applied.
  */
 
 import {
@@ -30,13 +30,13 @@ import { addRun, countRuns, emptyRunIndex, type RunIndex } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { emptyTree, type Node, treeOf } from './span-tree'
 
-/** What one writer did here: the runs of its elements that are placed, and its deletions. */
+/** The log of one writer: its placed runs and its deletions. */
 export interface WriterLog {
   readonly runs: RunIndex
   readonly deletes: DeleteLog
 }
 
-/** Elements of one writer with consecutive dots, each the right child of the one before, and where the first hangs. */
+/** Consecutive elements of one writer, each the right child of the one before, with the parent of the first. */
 export interface Piece<C> {
   readonly id: ReplicaId
   readonly counter: number
@@ -49,22 +49,22 @@ export interface Piece<C> {
   readonly content: C | null
 }
 
-/** A delta of what one element holds, for elements that have not arrived; only where elements hold replicated data. */
+/** A delta for the child state of an element that has not arrived. Only lists of replicated types have patches. */
 export interface Patch {
   readonly id: ReplicaId
   readonly counter: number
   readonly delta: unknown
 }
 
-/** What has no place yet. */
+/** The parts that wait for elements that have not arrived. */
 export interface Pending<C> {
-  /** The token of whoever may still add pieces in place. */
+  /** The token of the builder that may still add pieces in place. */
   readonly owner: object | null
-  /** Ascending by dot; none goes on where another ends. */
+  /** Ascending by dot. No piece continues another. */
   readonly pieces: readonly Piece<C>[]
-  /** Deleted elements that are not placed; null where nothing is placed, and it is all that deletions and `lost` name. */
+  /** Deleted elements that are not placed. Null if nothing is placed; they then follow from the deletions and `lost`. */
   readonly gone: ReplicaMap<Runs> | null
-  /** Those of them that are deleted without a dot that says so, or up to the floor: what they held is not kept. */
+  /** The subset that was deleted without a dot, or below the floor. Its content is not kept. */
   readonly lost: ReplicaMap<Runs>
   /** Elements that a compaction drops and that have not been seen. */
   readonly dropped: ReplicaMap<Runs>
@@ -77,9 +77,9 @@ export interface SequenceState<C extends Content = Content> {
   readonly root: Node<C>
   readonly writerLogs: ReplicaMap<WriterLog>
   readonly pending: Pending<C>
-  /** Deletions up to these dots are not told one by one any more, and what they deleted is dropped. */
+  /** Deletions up to these dots are no longer recorded individually, and their content is dropped. */
   readonly floor: VersionVector
-  /** Which deletions were undone, for placed and other elements alike. */
+  /** The undone deletions, for placed and pending elements. */
   readonly revivals: Revivals<C>
 }
 

@@ -1,5 +1,5 @@
 /**
- * Local edits that lists share: what index and count mean, what is inserted, what is deleted.
+ * Local edits shared by all lists: index checks, insertion and deletion.
  */
 
 import { InvariantError, show } from '../../../core/base/error'
@@ -15,7 +15,7 @@ import { emptyTree, type Path, pathIn, seekElement, seekIndex, spanAt } from '..
 import { deleteDelta, insertDelta, makePending, makePiece, makeState, type SequenceState } from '../state'
 import type { Items } from './list-view'
 
-/** What a list remembers; opaque. */
+/** The internal state of a list. Treat it as opaque. */
 export type ListState = SequenceState<Items>
 
 /** Inserts elements that hold `items` at an index, which is in range; gives the counter of the first. O(log n) for each 64. */

@@ -1,5 +1,5 @@
 /**
- * Lists of replicated children: each element is one, with a place of its own, and can be deleted with all that it holds.
+ * Lists whose elements are replicated types. Deleting an element deletes all of its content.
  */
 
 import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
@@ -22,23 +22,23 @@ import {
 import { joinRevivedChildren } from './list-revivals'
 import { type Items, viewOfChildren } from './list-view'
 
-/** The mutators of a list of replicated children. */
+/** The methods that edit a `list(child)` inside a change. */
 export interface ListOfEdit<ChildEdit> {
-  /** How many elements there are now. */
+  /** The current number of elements. */
   readonly length: number
-  /** Inserts an empty child so that it gets an index, and gives its mutators. */
+  /** Inserts an empty element at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
-  /** Inserts an empty child at the end, and gives its mutators. */
+  /** Appends an empty element, and returns its edit methods. */
   push(): ChildEdit
-  /** The mutators of the child that is at an index now; they stay with it when others come and go. */
+  /** Returns the edit methods of the element at `index`. They stay bound to that element if its index changes. */
   at(index: number): ChildEdit
-  /** Deletes `count` elements, 1 if left out, from an index on. */
+  /** Deletes `count` elements, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
   /** Deletes all elements. */
   clear(): void
 }
 
-/** The descriptor type of {@link list} of replicated children. */
+/** The type that {@link list} returns for elements of a replicated type. */
 export interface ListOf<Child extends AnyCrdt>
   extends Crdt<ListState, readonly Value<Child>[], ListOfEdit<Edit<Child>>, 'causal'> {}
 

@@ -1,5 +1,5 @@
 /**
- * Lists of plain values: each element holds one, and is replaced as a whole.
+ * Lists of plain values. A value is only ever replaced as a whole.
  */
 
 import { checkValue } from '../../../core/codec/check-value'
@@ -15,23 +15,23 @@ import { restoreSequence } from '../undo'
 import { checkIndex, checkRange, deleteItems, insertItems, type ListState } from './list-edit'
 import { type Items, listView } from './list-view'
 
-/** The mutators of a list of plain values. */
+/** The methods that edit a list of plain values inside a change. */
 export interface ListEdit<V> {
-  /** How many elements there are now. */
+  /** The current number of elements. */
   readonly length: number
-  /** Inserts values so that the first gets an index. */
+  /** Inserts values at `index`. */
   insert(index: number, ...values: V[]): void
-  /** Inserts values at the end. */
+  /** Appends values. */
   push(...values: V[]): void
-  /** Deletes `count` elements, 1 if left out, from an index on. */
+  /** Deletes `count` elements, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
-  /** Puts a new element with a value in the place of the one at an index, which is deleted. */
+  /** Deletes the element at `index` and inserts a new one. Two concurrent calls leave both values in the list. */
   set(index: number, value: V): void
   /** Deletes all elements. */
   clear(): void
 }
 
-/** The descriptor type of {@link list} of plain values. */
+/** The type that {@link list} returns for plain values. */
 export interface List<V> extends Crdt<ListState, readonly V[], ListEdit<V>, 'causal'> {}
 
 /** The descriptor of lists of values. */

@@ -6,7 +6,7 @@ import { lazyArray } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
 import { eachSpan, type Node, pathIn, seekIndex, spanAt } from '../span-tree'
 
-/** What the elements of a list hold. */
+/** The contents of a list's elements. */
 export type Items = readonly unknown[]
 
 /** Returns what the element at an index holds. O(log n). */

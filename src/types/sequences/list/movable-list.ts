@@ -1,5 +1,5 @@
 /**
- * A list whose elements can be moved: a move keeps the element, so that edits made meanwhile come along.
+ * A list whose elements can be moved. A move keeps the element's identity, and so its concurrent edits.
  */
 
 import { memoByIdentity } from '../../../core/base/memo'
@@ -33,87 +33,69 @@ import { movableFacets } from './movable-facets'
 import { indexedJoin, lengthOf } from './movable-index'
 import { elementsOf, keysInOrder, type MovableListState, movableParts } from './movable-state'
 
-/** The mutators that movable lists of values and of children share. */
+/** The edit methods that all movable lists have. */
 export interface MovableEdit {
-  /** How many elements there are now. */
+  /** The current number of elements. */
   readonly length: number
-  /** Moves the element at `from` so that it has the index `to` afterwards. Does nothing where that is where it is. */
+  /** Moves the element at `from` so that its index becomes `to`. Does nothing if the two are equal. */
   move(from: number, to: number): void
-  /** Deletes `count` elements, 1 if left out, from an index on. */
+  /** Deletes `count` elements, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
-  /** Deletes all elements that are seen. */
+  /** Deletes all elements. Concurrent insertions are kept. */
   clear(): void
 }
 
-/** The mutators of a movable list of plain values. */
+/** The methods that edit a movable list of plain values inside a change. */
 export interface MovableListEdit<V> extends MovableEdit {
-  /** Inserts values so that the first gets an index. */
+  /** Inserts values at `index`. */
   insert(index: number, ...values: V[]): void
-  /** Inserts values at the end. */
+  /** Appends values. */
   push(...values: V[]): void
-  /** Writes another value into the element at an index, which stays the same element. */
+  /** Replaces the value of the element at `index`. Of two concurrent calls, the last writer wins. */
   set(index: number, value: V): void
 }
 
-/** The mutators of a movable list of replicated children. */
+/** The methods that edit a `movableList(child)` inside a change. */
 export interface MovableListOfEdit<ChildEdit> extends MovableEdit {
-  /** Inserts an element, empty, so that it gets an index, and gives its mutators. */
+  /** Inserts an empty element at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
-  /** Inserts an element, empty, at the end, and gives its mutators. */
+  /** Appends an empty element, and returns its edit methods. */
   push(): ChildEdit
-  /** The mutators of the element at an index. */
+  /** Returns the edit methods of the element at `index`. */
   at(index: number): ChildEdit
 }
 
-/** The descriptor type of {@link movableList} of plain values. */
+/** The type that {@link movableList} returns for plain values. */
 export interface MovableList<V> extends Crdt<MovableListState, readonly V[], MovableListEdit<V>, 'causal'> {}
 
-/** The descriptor type of {@link movableList} of replicated children. */
+/** The type that {@link movableList} returns for elements of a replicated type. */
 export interface MovableListOf<Child extends AnyCausalCrdt>
   extends Crdt<MovableListState, readonly Value<Child>[], MovableListOfEdit<Edit<Child>>, 'causal'> {}
 
+// Kleppmann, "Moving Elements in List CRDTs" (PaPoC 2020), section 3. We differ: the position register keeps concurrent moves by
+// their dots, and causal order counts before stamps. A slot is deleted with the entry that names it. A move does not restore a
+// deleted element.
+// Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are not compacted. `reconcile` is O(n log n).
 /**
- * A list whose elements can be moved, of plain values or of replicated children.
+ * Creates a list whose elements can be reordered. A moved element keeps concurrent edits and is never duplicated.
  *
- * Under concurrency: an element is in one place, that of the move that has seen the others, else of the one with the larger
- * stamp, then the larger replica id; an edit made while another moves the element comes along; who deletes an element wins
- * over who moves or edits it. Insertions come in Fugue order, so what two type at one place does not mix.
+ * `movableList()` holds JSON values. `movableList(child)` holds elements of a replicated type whose `kind` is `causal`.
  *
- * State: `[slots, [[key, [presence, position, child]], …]]`, elements ascending by key, which is the dot of the insertion:
- * `["1@alice", [[["1@alice"]], [["7@bob", 4]], [["1@alice", 3, "tea"]]]]` was moved by `7@bob`. Slots are as in a text; each is
- * `""` for an insertion and the key of the element for a move. The view is a frozen array; items that did not change stay `===`.
- * Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are not compacted; a view is
- * O(n), and so is deleting several at once. About 14 bytes an element besides what it holds; each slot that a
- * move or a deletion leaves takes about 3 until compaction.
- *
- * Elements have no key of their own to the application. `reconcile` and `draft` match them by the option `key`, or by the
- * object that the view holds, and move as few as can be, in O(n log n); plain values are matched by content.
- *
- * `child` is a descriptor of kind `causal`; without it elements hold plain values, and `set` is last-writer-wins.
- * With `{ onConflict: 'keep' }`, a concurrent edit or move wins over a deletion and keeps the whole element.
- * @throws InvariantError `argument` when an index or count is not a whole number in range, or the child is not causal.
- * @throws InvariantError `value` when a value is not finite JSON with well-formed text.
+ * @throws InvariantError `argument` if the child has another kind, or an edit has an index or count out of range.
+ * @throws InvariantError `value` if a value is not JSON.
  *
  * @example
  * ```ts
- * import { change, merge, movableList, replica, view } from 'meldkit'
+ * import { causal, movableList } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Plan = movableList<string>()
- * const [alice] = change(Plan, replica(Plan, 'alice'), plan => plan.push('shop', 'cook', 'eat'))
- * const bob = merge(Plan, replica(Plan, 'bob'), alice)
- * const [moved] = change(Plan, alice, plan => plan.move(2, 0))
- * const [other] = change(Plan, bob, plan => {
- *   plan.set(2, 'dine')
- *   plan.move(2, 1)
- * })
- * view(Plan, moved) // => ['eat', 'shop', 'cook']
- * view(Plan, merge(Plan, moved, other)) // => ['shop', 'dine', 'cook']
- * change(Plan, bob, plan => plan.move(0, 3)) // => throws argument
+ * const store = await open({ plan: causal(movableList<string>()) })
+ * store.plan.change(plan => plan.push('shop', 'cook', 'eat'))
+ * store.plan.change(plan => plan.move(2, 0))
+ * store.plan.value // => ['eat', 'shop', 'cook']
  * ```
  *
- * @see Kleppmann, "Moving Elements in List CRDTs" (PaPoC 2020), section 3. We differ: the register of an element's
- *   position keeps concurrent moves by their dots, causal order before stamps; a slot is deleted with the entry that names it;
- *   and a move does not bring back what was deleted.
+ * @see docs/types/movable-list.md
  */
 export function movableList<V = Json>(): MovableList<V>
 export function movableList<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): MovableListOf<Child>

@@ -28,7 +28,7 @@ import { markAllDeleted } from '../tombstones'
 export type Slots = SequenceState<readonly unknown[]>
 /** The elements by key: presence, position, and what the element holds. */
 export type Elements = DotMap<string, ProductState>
-/** The slots and the elements, as a pair; opaque. */
+/** The internal state of a movable list: its slots and its elements. Treat it as opaque. */
 export type MovableListState = ProductState
 
 /** The parts of one movable list's descriptor. */

@@ -1,9 +1,9 @@
 /**
- * The marks of a rich text as facts: each operation says what it marks, from where to where, and stays until a compaction.
+ * The mark operations of a rich text. Each one records a mark and its range.
  *
- * Where an operation ends is said by elements, which never move, not by indices. Nothing but a compaction, or the removal of
- * the whole, takes an operation away: text that is typed at the end of one may hang on the tombstone at which it ends, so
- * that tombstone must not go before all have seen that the operation is void. What takes a mark back is an operation as well.
+ * A range is anchored to elements, not to indices. Only compaction, or removing the whole text, drops an operation. The reason is
+ * that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must stay until all replicas
+ * know that the operation is void. So removing a mark is an operation too.
  */
 import { type Dot, dotText, isCounter } from '../../../core/clock/dot'
 import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
@@ -15,11 +15,11 @@ import type { Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../../dot-fun'
 import { type DotMap, dotMapParts, isText } from '../../dot-map'
 
-/** How one kind of mark behaves. */
+/** The options of one kind of mark. */
 export interface MarkRule {
-  /** `end`: text typed right behind it is marked as well, as bold is; `none`: it is not, as for links. `end` if left out. */
+  /** With `'end'`, text typed at the end of the mark is marked too, as with bold. Use `'none'` for links. Default: `'end'`. */
   readonly grows?: 'end' | 'none'
-  /** Several of it can stand on one text, as comments do, each with an id of its own; they do not grow. */
+  /** True if several such marks can cover the same text, as comments do. Each has its own id and does not grow. Default: false. */
   readonly overlaps?: boolean
 }
 
@@ -39,12 +39,12 @@ export function isMarkName(name: unknown): name is string {
   return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)
 }
 
-/** Before or behind an element. */
+/** A position before or after an element. */
 export interface Anchor extends Dot {
   readonly isAfter: boolean
 }
 
-/** One operation. A mark, or, with value null, its opposite: an unmark, and for kinds that overlap the end of one mark. */
+/** One operation on marks. A null value removes the mark from a range, or ends one overlapping mark. */
 export interface MarkOp {
   readonly name: string
   readonly value: Json
@@ -52,16 +52,16 @@ export interface MarkOp {
   readonly start: Anchor | null
   /** Null for the end of the text. */
   readonly end: Anchor | null
-  /** The operation that it brings back, or goes on; for the end of one mark the operation that ends. */
+  /** The operation that this one restores, continues or ends. */
   readonly of: Dot | null
-  /** Whether its author's rule lets it overlap. Readers follow this, not their own rules. */
+  /** True if the author's rule lets the mark overlap. Readers follow this, not their own rules. */
   readonly overlaps: boolean
 }
 
 /** An operation with its dot and stamp. */
 export type MarkEntry = DotEntry<MarkOp>
 
-/** The operations, each under the text of its dot. */
+/** The mark operations, keyed by their dots as strings. */
 export type MarkState = DotMap<string, DotFun<MarkOp>>
 
 /** Makes an operation; all are made here. */

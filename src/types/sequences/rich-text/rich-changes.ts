@@ -11,7 +11,10 @@ import { type Format, formatsIn, indexOfAnchor, type Marks, marksFrom, noMarks, 
 import { endedBy, type MarkEntry, type MarkOp, opAt } from './mark-op'
 import type { RichTextState } from './rich-state'
 
-/** One step over the older text. An insert has all its marks; a retain has those that changed, with null for removed ones. */
+/**
+ * One retain, insert or delete step over a text. An insert lists all its marks. A retain lists the changed marks, with null for
+ * removed ones.
+ */
 export type RichChange =
   | { readonly retain: number; readonly marks?: Marks }
   | { readonly insert: string; readonly marks?: Marks }

@@ -25,24 +25,24 @@ const anyNames: NameCodec = {
   },
 }
 
+// Names and rules are not part of the wire identity: each operation follows the rule of its author.
 /**
- * A {@link richText} that accepts any mark name, so editors with different schemas can share it. Names and rules are no part
- * of its wire identity: each operation follows the rule of its author. It keeps its history, for `at`.
+ * Creates a rich text for editors such as Tiptap or Quill. It accepts any mark name, and supports blocks and embeds.
  *
- * Marks grow at their end, except for three. `link` does not grow. `block` describes the block that a `"\n"` ends, and `embed`
- * the object that a U+FFFC stands for; these two belong to one character and never spread to other text.
- *
- * @param rules rules for further marks that should not grow, or that overlap.
- * @throws InvariantError `argument` when a rule is invalid, or is for `block` or `embed`.
+ * @param rules Rules for marks that should overlap or should not grow. `link`, `block` and `embed` already do not grow.
+ * @throws InvariantError `argument` if a rule is invalid, or is for `block` or `embed`.
  *
  * @example
  * ```ts
- * import { change, replica, richDocument, view } from 'meldkit'
+ * import { causal, richDocument } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Page = richDocument()
- * const [page] = change(Page, replica(Page, 'alice'), edit => edit.insert(0, 'Hi', { color: 'red' }))
- * view(Page, page).spans // => [{ text: 'Hi', marks: { color: 'red' } }]
+ * const store = await open({ page: causal(richDocument()) })
+ * store.page.change(page => page.insert(0, 'Hi', { color: 'red' }))
+ * store.page.value.spans // => [{ text: 'Hi', marks: { color: 'red' } }]
  * ```
+ *
+ * @see docs/types/rich-text.md#richdocument
  */
 export function richDocument(rules: MarkRules = {}): RichText<MarkRules> {
   const all = checkRules({ link: { grows: 'none' }, ...rules })

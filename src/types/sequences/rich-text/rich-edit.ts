@@ -17,30 +17,31 @@ import { labelOf, type MarkOp, markOp, type Rule } from './mark-op'
 import { type Located, rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 
-/** Marks for text that is inserted: by name a value, or null for none. */
+/** The marks of inserted text, by name. Null means no mark. */
 export interface MarkValues {
   readonly [name: string]: Json | undefined
 }
 
-/** The mutators of a rich text. Indices and counts are UTF-16 units, as in JavaScript's strings. */
+/** The methods that edit a rich text inside a change. Indices and counts are UTF-16 units, as in JavaScript strings. */
 export interface RichTextEdit<Name extends string = string> extends TextEdit {
   /**
-   * Inserts text so that it begins at an index. Without `marks` it is marked as the text around it says; with them it has just
-   * these, and those of the text around that overlap.
+   * Inserts text at `index`. By default it inherits the surrounding marks.
+   *
+   * With `marks`, it gets exactly those marks, plus the overlapping marks that surround it.
    */
   insert(index: number, text: string, marks?: { readonly [name in Name]?: Json }): void
-  /** Deletes, and inserts at that place, marked as by `insert`. */
+  /** Replaces `count` units at `index` with `text`. Marks work as in `insert`. */
   replace(index: number, count: number, text: string, marks?: { readonly [name in Name]?: Json }): void
   /**
-   * Marks the text from an index to another one, with `true` if no value is given. Gives the id of the mark, null where the
-   * range is empty and nothing was written.
+   * Marks the text from `from` up to, but not including, `to`. Default value: true. Returns the id of the mark, or null for an empty
+   * range.
    */
   mark(from: number, to: number, name: Name, value?: Json): string | null
-  /** Takes a mark that does not overlap off a range. */
+  /** Removes a mark from a range. For overlapping marks, use `removeMark`. */
   unmark(from: number, to: number, name: Name): void
-  /** The marks of the unit at an index, as the view shows them; of the empty range at the end none. */
+  /** Returns the marks of the character at `index`, or no marks at the end of the text. */
   marksAt(index: number): Readonly<Record<string, Json>>
-  /** Removes one mark that overlaps, wherever it is. Does nothing when there is none of that id. */
+  /** Removes an overlapping mark, such as a comment, by its id. Does nothing for an unknown id. */
   removeMark(id: string): void
 }
 

@@ -11,7 +11,7 @@ import { isMarkName, type MarkOp, type MarkState, opsOf, type Rule } from './mar
 import type { MarkIndex } from './mark-walk'
 import { succeeding } from './rich-cache'
 
-/** What a rich text remembers; opaque. */
+/** The internal state of a rich text. Treat it as opaque. */
 export type RichTextState = readonly [text: TextState, marks: MarkState]
 
 /** What the parts of one descriptor share. */

@@ -26,7 +26,7 @@ import { type RichKind, type RichTextState, withNamesOf } from './rich-state'
 import { inverseRich } from './rich-undo'
 import { type MarksOf, type RichValue, viewRich } from './rich-view'
 
-/** The descriptor type of {@link richText}. */
+/** The type that {@link richText} and {@link richDocument} return. */
 export interface RichText<Rules extends MarkRules>
   extends Crdt<RichTextState, RichValue<MarksOf<Rules>>, RichTextEdit<keyof Rules & string>, 'causal'> {
   /** @internal The steps that turn one state into another, in any relation. */
@@ -34,8 +34,17 @@ export interface RichText<Rules extends MarkRules>
 }
 
 /**
- * The marks of {@link richText} without arguments: the buttons of a usual tool bar. What is typed at the end of a link is not
- * part of it. Spread them to add marks: `richText({ ...usualMarks, comment: { overlaps: true } })`.
+ * The default marks of {@link richText}: bold, code, italic, link, strike and underline. Spread them to add your own.
+ *
+ * @example
+ * ```ts
+ * import { causal, richText, usualMarks } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ note: causal(richText({ ...usualMarks, color: {} })) })
+ * store.note.change(note => note.insert(0, 'Hi', { bold: true, color: 'red' }))
+ * store.note.value.spans // => [{ text: 'Hi', marks: { bold: true, color: 'red' } }]
+ * ```
  */
 export const usualMarks = {
   bold: {},
@@ -46,40 +55,29 @@ export const usualMarks = {
   underline: {},
 } as const satisfies MarkRules
 
+// Litt, Lim, Kleppmann & van Hardenberg, "Peritext: A CRDT for Collaborative Rich Text Editing" (CSCW 2022), sections 3 and 4. We
+// differ: the text is in Fugue order. An unmark of a mark that does not grow extends to its neighbours, so that no piece of a link
+// grows either. Operations that later ones cover are dropped once they are stable.
 /**
- * Text with formatting: bold and links, comments and colours, that stay with the letters they were put on.
+ * Creates a collaborative text with a fixed set of formats, such as bold, links and comments. For editors, prefer {@link
+ * richDocument}.
  *
- * Under concurrency: the text is as in `text`. A letter has, of each kind of mark, the value of the latest operation that covers
- * it, causally first, then by stamp; so of two who mark and unmark one word the later one wins, letter by letter where they overlap.
- * Marks that overlap, such as comments, all stay until they are removed by their id. Marks hold on to letters, not to indices:
- * what others type inside is marked as well, and so is what is typed at the end of a mark that grows.
- *
- * State: the text, and its operations `[dot, stamp, [name, shape, …start, …end, value]]` ascending by dot: which of the names, ascending,
- * and from where to where; an anchor is 0 for the edge of the text, else 1 before or 2 behind and a writer and counter. The view is a frozen
- * `{ text, spans }`, of which neighbours differ in their marks; `quillOf` gives it as a delta of Quill. The names of marks, and which
- * overlap, are part of the wire identity.
- * Cost: typing and marking O(log n), and 13 bytes for a mark. The view is lazy, and spans that did not change keep their identity.
- *
- * @param marks the kinds of marks by name, {@link usualMarks} if left out: with `grows: 'none'` text typed at the end is not marked, `overlaps: true` lets several
- *   of them stand on one text. All replicas must name the same.
- * @throws InvariantError `argument` when a name is ill-formed or `__proto__`, or `grows` is neither `end` nor `none`.
- * @throws InvariantError `argument` when an edit names a mark that is not there, or an index outside of the text.
- * @throws InvariantError `value` when the value of a mark is not finite JSON with well-formed text.
+ * @param marks The allowed marks by name. All replicas must declare the same ones. Default: {@link usualMarks}.
+ * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of range.
+ * @throws InvariantError `value` if the value of a mark is not JSON.
  *
  * @example
  * ```ts
- * import { change, merge, replica, richText, view } from 'meldkit'
+ * import { causal, richText } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Note = richText({ bold: {}, link: { grows: 'none' }, comment: { overlaps: true } })
- * const [note] = change(Note, replica(Note, 'alice'), edit => edit.insert(0, 'the fox'))
- * const [alice] = change(Note, note, edit => edit.mark(0, 7, 'bold'))
- * const [bob] = change(Note, merge(Note, replica(Note, 'bob'), note), edit => edit.insert(4, 'red '))
- * view(Note, merge(Note, alice, bob)).spans // => [{ text: 'the red fox', marks: { bold: true } }]
+ * const store = await open({ note: causal(richText()) })
+ * store.note.change(note => note.insert(0, 'red fox'))
+ * store.note.change(note => note.mark(0, 3, 'bold'))
+ * store.note.value.spans // => [{ text: 'red', marks: { bold: true } }, { text: ' fox', marks: {} }]
  * ```
  *
- * @see Litt, Lim, Kleppmann & van Hardenberg, "Peritext: A CRDT for Collaborative Rich Text Editing" (CSCW 2022), sections 3 and 4. We
- *   differ: the text is in Fugue order; an unmark of what does not grow reaches out to its neighbours, so that no piece of a
- *   link grows either; operations that later ones cover go once they are stable.
+ * @see docs/types/rich-text.md
  */
 export function richText<const Rules extends MarkRules = typeof usualMarks>(
   marks: Rules = usualMarks as MarkRules as Rules,

@@ -1,5 +1,5 @@
 /**
- * What a rich text shows: its text, cut where the formatting changes.
+ * The value of a rich text: its text, split where the formatting changes.
  */
 import { type Json, valuesEqual } from '../../../core/codec/value'
 import { viewText } from '../text/text'
@@ -10,7 +10,7 @@ import { type Cached, cached } from './rich-cache'
 import { type RichChange, richChanges } from './rich-changes'
 import type { RichTextState } from './rich-state'
 
-/** The marks of some text by name: a value, or, for marks that overlap, their values by mark id. */
+/** The marks of a span, by name. An overlapping mark is a record of values by mark id. */
 export type MarksOf<Rules extends MarkRules> = {
   readonly [Name in keyof Rules]?: Rules[Name] extends { readonly overlaps: true }
     ? { readonly [id: string]: Json }
@@ -20,14 +20,14 @@ export type MarksOf<Rules extends MarkRules> = {
 /** A piece of text with one formatting. */
 export interface RichSpan<Marks = Readonly<Record<string, Json>>> {
   readonly text: string
-  /** Ascending by name; empty where nothing is marked. */
+  /** The marks, sorted by name. Empty for unformatted text. */
   readonly marks: Marks
 }
 
-/** What the view of a rich text gives. */
+/** The value of a rich text: its plain text and its formatted spans. */
 export interface RichValue<Marks = Readonly<Record<string, Json>>> {
   readonly text: string
-  /** The text in pieces: neighbours differ in their marks, and none is empty. */
+  /** The text, split where the formatting changes. No span is empty. */
   readonly spans: readonly RichSpan<Marks>[]
 }
 
@@ -120,18 +120,14 @@ export interface QuillInsert {
 }
 
 /**
- * A view in Quill's delta format: an `insert` for each span, with `attributes` where it has marks. O(spans).
+ * Converts the value of a rich text to a Quill delta, with one `insert` for each span.
  *
  * @example
  * ```ts
- * import { change, quillOf, replica, richText, view } from 'meldkit'
+ * import { quillOf } from 'meldkit'
  *
- * const Note = richText({ bold: {} })
- * const [note] = change(Note, replica(Note, 'alice'), edit => {
- *   edit.insert(0, 'hi you')
- *   edit.mark(0, 2, 'bold')
- * })
- * quillOf(view(Note, note)) // => [{ insert: 'hi', attributes: { bold: true } }, { insert: ' you' }]
+ * const value = { text: 'hi', spans: [{ text: 'hi', marks: { bold: true } }] } // such as store.note.value
+ * quillOf(value) // => [{ insert: 'hi', attributes: { bold: true } }]
  * ```
  */
 export function quillOf(value: RichValue): readonly QuillInsert[] {

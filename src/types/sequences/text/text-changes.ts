@@ -8,7 +8,7 @@ import { replacements } from '../myers'
 import { adopter, walkPair } from '../walk'
 import { cutsPair, type TextState, viewText } from './text'
 
-/** One step over the older text: keeps units, inserts text, or deletes units. */
+/** One step over a text: it keeps, inserts or deletes characters. Counts are UTF-16 units. */
 export type TextChange = { readonly retain: number } | { readonly insert: string } | { readonly delete: number }
 
 /** The steps from `older` to `newer`; nothing for equal texts. O(d log n) for versions that differ in d places. */

@@ -18,81 +18,52 @@ import { deleteDelta, insertDelta, type SequenceState } from '../state'
 import { restoreSequence } from '../undo'
 import { isHigh, isLow, wellFormed } from './unicode'
 
-/** What a text remembers; opaque. */
+/** The internal state of a text. Treat it as opaque. */
 export type TextState = SequenceState<string>
 
 /**
- * The mutators of a text. Indices and counts are UTF-16 units, as in JavaScript's strings, of the text as it is after the
- * edits before in the same change.
+ * The methods that edit a text inside a change. Indices and counts are UTF-16 units, and reflect earlier edits in the same change.
  *
- * Each throws InvariantError `argument`, and changes nothing, for an index or count that is no whole number or leads out of
- * the text, and for what is to be inserted when it is not a string.
+ * @throws InvariantError `argument` if an index or count is out of range or not an integer, or the text is not a string.
  */
 export interface TextEdit {
-  /** How long the text is now. O(1). */
+  /** The current length in UTF-16 units. */
   readonly length: number
-  /**
-   * Inserts text so that it begins at an index; one inside a surrogate pair means the start of the pair. Takes a dot for each
-   * unit. Lone halves of pairs in the text become U+FFFD. O(log n), and the length of the text.
-   */
+  // Takes one dot for each unit. O(log n), plus the length of the text.
+  /** Inserts text at `index`. An index inside a surrogate pair moves to its start, and lone surrogates become U+FFFD. */
   insert(index: number, text: string): void
-  /**
-   * Deletes `count` units, 1 if left out, from an index on; pairs that it cuts are deleted whole. Takes a dot for each part
-   * of a run. O(log n + d) for d spans in the range.
-   */
+  // Takes one dot for each part of a run. O(log n + d) for d spans in the range.
+  /** Deletes `count` units, starting at `index`. Default count: 1. A surrogate pair is always deleted whole. */
   delete(index: number, count?: number): void
-  /** Deletes and inserts at one place. What others insert into the deleted range meanwhile stays. */
+  /** Replaces `count` units at `index` with `text`. Concurrent insertions into that range are kept. */
   replace(index: number, count: number, text: string): void
-  /**
-   * Changes the text to this one, by editing only what differs: for a text field, which knows its value and not what was typed. What
-   * others insert meanwhile stays.
-   */
+  /** Sets the whole text by editing only the parts that differ, so concurrent insertions are kept. Use it for form inputs. */
   set(text: string): void
-  /** Deletes all that shows here. What others insert meanwhile stays. */
+  /** Deletes the whole text. Concurrent insertions are kept. */
   clear(): void
 }
 
-/** The descriptor type of {@link text}. */
+/** The type that {@link text} returns. */
 export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
 
+// Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11), 2025),
+// section 4: the tree and its order. We differ: the tree has runs, not elements, as nodes, and every version of it is a value.
+// Deletions are dots of their author, so that the past can be read. A delta may arrive before its parent. Stable tombstones can be
+// dropped. Surrogate pairs are kept whole. It is Fugue, not FugueMax.
 /**
- * A text that several edit at once: a sequence of UTF-16 units, shown as a string.
- *
- * Under concurrency: what is inserted stays between the neighbours that its writer saw; what two replicas insert at one place
- * stands side by side, each whole, in the order of their ids. A deletion deletes exactly the units that its author saw, until it is
- * undone; concurrent deletions of a unit count once. So of two concurrent replacements of one word both show.
- *
- * State: the units in their order, deleted ones included, as columns: `[2, ["alice"], [0], [17], [0], [], 0, "tea"]` for a text
- * typed in one go; docs/types/text.md reads it. In deltas, pieces: `[8, [["4@alice", 0, 1, "s"]]]`. The form is canonical. Two
- * texts may show the same and differ in state: the same letters typed twice are other elements.
- *
- * Deleted text stays as history, for `at` and exact deltas, until it is compacted; `encode` can leave it out. What others
- * hold as `Cursor` stays beside its unit.
- *
- * Cost: edits O(log n) for n spans, the parts in which the text was typed and deleted; a join O(d log n) for d spans that differ;
- * the view O(n) and its length, once for each version. A dot for each unit inserted and each range deleted; long texts take
- * fewer bytes than their characters.
+ * Creates a plain text that several users can edit at the same time. Its value is a string.
  *
  * @example
  * ```ts
- * import { change, merge, replica, text, view } from 'meldkit'
+ * import { causal, text } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Note = text()
- * const [alice] = change(Note, replica(Note, 'alice'), (note) => note.insert(0, 'tea'))
- * const bob = merge(Note, replica(Note, 'bob'), alice)
- * const [milk] = change(Note, alice, (note) => note.insert(3, ' with milk'))
- * const [green] = change(Note, bob, (note) => note.insert(0, 'green '))
- * view(Note, merge(Note, milk, green)) // => 'green tea with milk'
- *
- * const [coffee] = change(Note, alice, (note) => note.replace(0, 3, 'coffee'))
- * view(Note, merge(Note, green, coffee)) // => 'green coffee'
+ * const store = await open({ notes: causal(text()) })
+ * store.notes.change(notes => notes.insert(0, 'green tea'))
+ * store.notes.value // => 'green tea'
  * ```
  *
- * @see Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11),
- *   2025), section 4: the tree and its order. We differ: the tree is one of runs, not of elements, and every version of it is a
- *   value; deletions are dots of their author, so that the past can be read; a delta may arrive before what it hangs on; stable
- *   tombstones can go; surrogate pairs are kept whole. It is Fugue, not FugueMax: in rare cases text that several
- *   type backwards at one place interleaves.
+ * @see docs/types/text.md
  */
 export function text(): Text {
   return plainText()

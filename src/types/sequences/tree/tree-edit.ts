@@ -1,5 +1,5 @@
 /**
- * The mutators of a tree. Each looks at the shape of the tree as edited so far, and adds one move.
+ * The edit methods of a tree. Each reads the current shape of the tree and adds one move.
  */
 
 import { InvariantError, show } from '../../../core/base/error'
@@ -26,19 +26,19 @@ import {
   type TreeState,
 } from './tree-shape'
 
-/** The mutators of a tree. A node is named by its id, which `create` gives and the view shows. */
+/** The methods that edit a tree inside a change. They identify nodes by id. */
 export interface TreeEdit<ChildEdit> {
-  /** Makes a node below `parent`, null for a root, so that it gets an index among its siblings; the last if left out. */
+  /** Creates a node under `parent`, or a root if `parent` is null, and returns its id. Default index: after the last sibling. */
   create(parent: NodeId | null, index?: number): NodeId
-  /** The ids of the nodes below `parent`, null for the roots, in their order as edited so far. */
+  /** Returns the current child ids of `parent` in order, or the root ids if `parent` is null. */
   children(parent: NodeId | null): readonly NodeId[]
-  /** The mutators of what a node holds. */
+  /** Returns the edit methods of a node's value. */
   at(id: NodeId): ChildEdit
-  /** Puts a node, with all below it, elsewhere; `index` counts its new siblings without itself. */
+  /** Moves a node with its subtree. `index` is its index among the new siblings. Default: after the last sibling. */
   move(id: NodeId, parent: NodeId | null, index?: number): void
-  /** Puts a node, with all below it, into the trash. Does nothing if it does not show. */
+  /** Deletes a node with its subtree. Does nothing if the node is unknown or already deleted. */
   delete(id: NodeId): void
-  /** Removes all nodes that were seen. */
+  /** Deletes all nodes that this replica has seen. */
   clear(): void
 }
 

@@ -1,6 +1,6 @@
 /**
- * The facts of a tree: who put which node where, and when. The moves of one node are a dot store, and nothing in it loses
- * before causal stability says so, since a move that arrives late may undo what seemed decided.
+ * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a late move can
+ * change which moves take effect.
  */
 import { compareDots, counterMax, type Dot, dotText } from '../../../core/clock/dot'
 import { isReplicaId, type ReplicaId } from '../../../core/clock/replica-id'
@@ -21,7 +21,7 @@ import {
 } from '../../dot-fun'
 import { makeStep, type Position, type Step } from './tree-position'
 
-/** The name of a node: the text form of the dot that created it, `3@alice`. */
+/** The id of a tree node, such as `3@alice`. */
 export type NodeId = string
 
 /** Below which node; null is above all roots, false is the trash. */

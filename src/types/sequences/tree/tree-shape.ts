@@ -1,8 +1,8 @@
 /**
- * What a tree's moves come to: where each node stands, and who stands below it, in order.
+ * The shape of a tree: the parent and the ordered children of each node.
  *
- * It is computed from the moves, remembered by the state's identity, and never part of a state. A state that was made from
- * another one remembers which, so that only what differs between the two is computed.
+ * It is computed from the moves and cached by the state's identity. It is never part of a state. A derived state remembers its
+ * origin, so only the difference between the two is computed.
  */
 import { type BTree, bTree, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect, bTreeItems } from '../../../core/collections/b-tree-search'
@@ -14,10 +14,10 @@ import { type Chunk, isShown, type Placed, placedBy } from './tree-log'
 import { compareMoves, countingMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
 import { comparePositions } from './tree-position'
 
-/** What stands under a node's id: its moves, and what it holds if nodes hold something. */
+/** The internal state of one node: its moves and its value. */
 export type TreeSlot = ProductState
 
-/** What a tree remembers; opaque. */
+/** The internal state of a tree. Treat it as opaque. */
 export type TreeState = DotMap<NodeId, TreeSlot>
 
 /** Nodes that stand below one place, in order. */

@@ -9,21 +9,21 @@ import { type Placed, placeOf } from './tree-log'
 import type { NodeId, Op, Place } from './tree-moves'
 import { childrenOf, makeShapes, type Replay, type Shape, type Shapes, shows, type TreeState } from './tree-shape'
 
-/** A node as it shows. */
+/** A node in the value of a tree. */
 export interface TreeNode<Value> {
-  /** The text form of the dot that created it. */
+  /** The id of the node. It is the same on all replicas and never changes. */
   readonly id: NodeId
-  /** The id of the node above; null for a root. */
+  /** The id of the parent, or null for a root. */
   readonly parent: NodeId | null
-  /** What it holds; null in a tree whose nodes hold nothing. */
+  /** The value of the node, or null in a tree without a child type. */
   readonly value: Value
   readonly children: readonly TreeNode<Value>[]
 }
 
-/** What a tree's view gives. */
+/** The value of a tree: its root nodes, and a lookup by id. */
 export interface TreeView<Value> {
   readonly roots: readonly TreeNode<Value>[]
-  /** The node of an id, if it shows. */
+  /** Returns the node with this id, or undefined if it is unknown or deleted. */
   get(id: NodeId): TreeNode<Value> | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * A movable tree with ordered children: whatever is moved at the same time, no node is lost, doubled or below itself.
+ * A movable tree with ordered children. Concurrent moves never lose or duplicate a node, or form a cycle.
  */
 
 import { dotText } from '../../../core/clock/dot'
@@ -30,58 +30,40 @@ import { movesIn, type Replay, rowOf, shows, type TreeState } from './tree-shape
 import { undoTree } from './tree-undo'
 import { makeView, type TreeView } from './tree-view'
 
-/** What the nodes of a tree hold, as they show; null where they hold nothing. */
+/** The value type of a tree's nodes, or null in a tree without a child type. */
 export type TreeValue<Child extends AnyCausalCrdt | null> = Child extends AnyCausalCrdt ? Value<Child> : null
-/** The mutators of what a node holds. */
+/** The edit methods of a node's value. */
 export type TreeChildEdit<Child extends AnyCausalCrdt | null> = Child extends AnyCausalCrdt ? Edit<Child> : never
 
-/** The descriptor type of {@link tree}. */
+/** The type that {@link tree} returns. */
 export interface Tree<Child extends AnyCausalCrdt | null = null>
   extends Crdt<TreeState, TreeView<TreeValue<Child>>, TreeEdit<TreeChildEdit<Child>>, 'causal'> {}
 
+// Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021), sections 3 and
+// 4. We differ: versions are values, so checkpoints replace the undo record of each move. A state is a set of moves that can be
+// joined and cleared like any other. Siblings are ordered by positions in Fugue trees (Weidner & Kleppmann 2023).
+// Cost: an edit is O(m + d log n) for m moves of the node and depth d. A move that arrives after l later ones replays them, O(l d
+// log n). A view after an edit is O(s) for the s siblings at each level above it.
 /**
- * A tree of nodes that can be created, moved and deleted, with ordered children; each node may hold replicated data of one type.
+ * Creates a tree of ordered nodes that can be moved, such as folders or an outline. Concurrent moves never form a cycle.
  *
- * Under concurrency: moves take effect in the order of their stamps, and one that would put a node below itself by then does
- * nothing; so of two moves of a node the later one holds, and of two that make a circle the earlier one. Deleting is moving
- * into the trash, with all that is below by then; a later move takes a node out. Rows of siblings created at the same time do
- * not interleave.
+ * Each node holds a value of the type `child`, whose `kind` must be `causal`. Without `child`, values are null.
  *
- * State: `[["1@alice", [moves, child]], …]` ascending by node id, which is the dot that created it; moves are
- * `["1@alice", stamp, place, …position]`, the place 0 above all, 1 in the trash, or 2 with a node's dot. Moves stay until a
- * compaction. The view is a frozen object with `roots` and `get(id)`; nodes are `{ id, parent, value, children }`, and those below
- * which nothing changed stay `===`.
- * Cost: about 15 bytes a node, and as much for each further move. An edit is O(m + d log n) for m moves of the node and depth d; a move that arrives
- * behind l later ones does them again, O(l d log n); a view after an edit O(s) for the s siblings at each level above it.
- *
- * `child` is what nodes hold, a descriptor of kind `causal`; without one they hold nothing, and their value is null.
- * With `{ onConflict: 'keep' }`, a concurrent edit of a node, or of anything below it, wins over its deletion.
- * @throws InvariantError `argument` when the child is not of kind `causal`.
- * @throws InvariantError `argument` when an edit names a node that does not show (but for `delete`), an index that is not
- *   among the siblings, or a place below the node itself.
+ * @throws InvariantError `argument` if the child has another kind.
+ * @throws InvariantError `argument` if an edit names a missing node, has an index out of range, or moves a node into its own
+ * subtree.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, merge, replica, tree, view } from 'meldkit'
+ * import { causal, lwwRegister, tree } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Outline = tree(lwwRegister(''))
- * const [alice] = change(Outline, replica(Outline, 'alice'), outline => {
- *   outline.at(outline.create(null)).set('fruit')
- *   outline.at(outline.create(null)).set('tea')
- * })
- * const bob = merge(Outline, replica(Outline, 'bob'), alice)
- * const [fruit, tea] = view(Outline, alice).roots.map(node => node.id)
- * // At the same time each is put below the other:
- * const [one] = change(Outline, alice, outline => outline.move(fruit, tea))
- * const [other] = change(Outline, bob, outline => outline.move(tea, fruit))
- * const both = view(Outline, merge(Outline, one, other))
- * both.roots.map(node => node.value) // => ['tea']
- * both.roots[0]?.children.map(node => node.value) // => ['fruit']
+ * const store = await open({ folders: causal(tree(lwwRegister(''))) })
+ * store.folders.change(folders => folders.at(folders.create(null)).set('Photos'))
+ * store.folders.value.roots.map(node => node.value) // => ['Photos']
  * ```
  *
- * @see Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021),
- *   sections 3 and 4. We differ: versions are values, so checkpoints stand in for what undoes each move; a state is a set of moves
- *   that can be joined and cleared like any other; siblings are ordered by positions in Fugue trees (Weidner & Kleppmann 2023).
+ * @see docs/types/tree.md
  */
 export function tree(): Tree
 export function tree<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): Tree<Child>
