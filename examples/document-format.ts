@@ -12,10 +12,14 @@ store.page.change(page => {
   page.insert(page.length, '\n', { block: { type: 'heading', attrs: { level: 2 } } })
   page.insert(page.length, 'Boots', { bold: true })
   page.insert(page.length, '\n', { block: item })
+})
+// #endregion
+
+// A second item with an image.
+store.page.change(page => {
   page.insert(page.length, '\ufffc', { embed: { type: 'image', attrs: { src: '/map.png' } } })
   page.insert(page.length, '\n', { block: item })
 })
 store.page.value.text // => 'Packing list\nBoots\n\ufffc\n'
-// #endregion
 
 await store.close()

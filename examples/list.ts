@@ -1,5 +1,20 @@
 // The code of docs/types/list.md.
 
+// #region store
+import { causal, list, lwwRegister, pnCounter, struct } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({
+  steps: causal(list<string>()),
+  ideas: causal(list(struct({ title: lwwRegister(''), votes: pnCounter() }))),
+})
+store.steps.change(steps => steps.push('boil', 'pour'))
+store.ideas.change(ideas => ideas.push().title.set('tea'))
+store.ideas.change(ideas => ideas.at(0).votes.increment())
+store.ideas.value // => [{ title: 'tea', votes: 1 }]
+// #endregion
+await store.close()
+
 import type { InvariantError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,8 +26,8 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { change, list, merge, replica, view } from 'meldkit'
+// Concurrent insertions do not interleave.
+import { change, merge, replica, view } from 'meldkit'
 
 const Steps = list<string>()
 const [start] = change(Steps, replica(Steps, 'alice'), steps => steps.push('boil', 'pour'))
@@ -23,11 +38,7 @@ const [bob] = change(Steps, merge(Steps, replica(Steps, 'bob'), start), steps =>
 })
 view(Steps, merge(Steps, alice, bob)) // => ['warm the pot', 'add tea', 'wait', 'pour']
 
-// #endregion
-
-// #region children
-import { lwwRegister, pnCounter, struct } from 'meldkit'
-
+// Concurrent edits of one child merge.
 const Todos = list(struct({ title: lwwRegister(''), votes: pnCounter() }))
 const [todos] = change(Todos, replica(Todos, 'alice'), edit => {
   edit.push().title.set('tea')
@@ -39,49 +50,42 @@ const [renamed] = change(Todos, merge(Todos, replica(Todos, 'bob'), todos), edit
   edit.at(2).title.set('honey')
 })
 view(Todos, merge(Todos, up, renamed))[2] // => { title: 'honey', votes: 2 }
-// #endregion
 
-// #region delete-wins
-const [gone] = change(Todos, merge(Todos, replica(Todos, 'carol'), todos), edit => edit.delete(1))
-view(Todos, merge(Todos, gone, up)) // => [{ title: 'tea', votes: 0 }]
-// #endregion
+// A deletion wins over a concurrent edit.
+const [deleted] = change(Todos, merge(Todos, replica(Todos, 'carol'), todos), edit => edit.delete(1))
+view(Todos, merge(Todos, deleted, up)) // => [{ title: 'tea', votes: 0 }]
 
-// #region set
+// Two concurrent replacements leave both values.
 const [jam] = change(Steps, start, steps => steps.set(0, 'boil twice'))
 const [milk] = change(Steps, merge(Steps, replica(Steps, 'bob'), start), steps => steps.set(0, 'boil slowly'))
 view(Steps, merge(Steps, jam, milk)) // => ['boil twice', 'boil slowly', 'pour']
 
-// #endregion
-
-// #region json
+// The state and two deltas as JSON.
 import { toJson } from 'meldkit'
 
+// #region json
 toJson(Steps, start).state // => [2, ['alice'], [0], [9], [0], [], 0, ['boil', 'pour']]
+// #endregion
 const [, inserted] = change(Steps, start, steps => steps.insert(1, 'wait'))
 toJson(Steps, inserted).state // => [8, [['3@alice', 2, 'alice', 2, 1, ['wait']]]]
 const [, voted] = change(Todos, todos, edit => edit.at(1).votes.increment(2))
 toJson(Todos, voted).state // => [64, [['alice', 3, [[], [['alice', 5, 2, 0]]]]]]
-// #endregion
 
-// #region view
+// The value is an array that shares unchanged children.
 const shown = view(Todos, up)
 Array.isArray(shown) // => true
 shown[0] === view(Todos, todos)[0] // => true
 shown[1] === view(Todos, todos)[1] // => false
 JSON.stringify(shown) // => '[{"title":"tea","votes":0},{"title":"jam","votes":2}]'
 
-// #endregion
-
-// #region assign
+// Reconcile by key.
 import { reconcile } from 'meldkit'
 
 const rows = [{ title: 'jam' }, { title: 'bread' }]
 const [assigned] = reconcile(Todos, up, rows, { key: 'title' })
 view(Todos, assigned) // => [{ title: 'jam', votes: 2 }, { title: 'bread', votes: 0 }]
-// #endregion
 
-// #region limits
+// Errors.
 codeOf(() => change(Steps, start, steps => steps.insert(3, 'stir'))) // => 'argument'
 codeOf(() => change(Steps, start, steps => steps.push(Number.NaN as unknown as string))) // => 'value'
 codeOf(() => change(Todos, todos, edit => edit.at(2))) // => 'argument'
-// #endregion

@@ -1,5 +1,16 @@
 // The code of docs/types/movable-list.md.
 
+// #region store
+import { causal, movableList } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ plan: causal(movableList<string>()) })
+store.plan.change(plan => plan.push('shop', 'cook', 'eat'))
+store.plan.change(plan => plan.move(2, 0))
+store.plan.value // => ['eat', 'shop', 'cook']
+// #endregion
+await store.close()
+
 import type { InvariantError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,8 +22,8 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { change, merge, movableList, replica, toJson, view } from 'meldkit'
+// Of two concurrent moves one wins, and the element keeps its edit.
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Plan = movableList<string>()
 const [alice] = change(Plan, replica(Plan, 'alice'), plan => plan.push('shop', 'cook', 'eat'))
@@ -25,14 +36,12 @@ const [toMiddle] = change(Plan, bob, plan => {
 view(Plan, toFront) // => ['eat', 'shop', 'cook']
 view(Plan, toMiddle) // => ['shop', 'dine', 'cook']
 view(Plan, merge(Plan, toFront, toMiddle)) // => ['shop', 'dine', 'cook']
-// #endregion
 
-// #region delete
+// A deletion wins over a move.
 const [deleted] = change(Plan, alice, plan => plan.delete(2))
 view(Plan, merge(Plan, deleted, toMiddle)) // => ['shop', 'cook']
-// #endregion
 
-// #region json
+// The elements as JSON.
 const elementsOf = (of: typeof alice): unknown => (toJson(Plan, of).state as readonly unknown[])[1]
 const [one] = change(Plan, replica(Plan, 'carol'), plan => plan.push('tea', 'jam'))
 elementsOf(one) // => [["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]], ["2@carol", [[["2@carol"]], [["2@carol", 1]], [["2@carol", 1, "jam"]]]]]
@@ -41,9 +50,7 @@ const [three] = change(Plan, merge(Plan, replica(Plan, 'dave'), one), plan => pl
 elementsOf(three) // => [["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]], ["2@carol", [[["2@carol"]], [["1@dave", 2]], [["2@carol", 1, "jam"]]]]]
 elementsOf(two) // => [["2@carol", [[["2@carol"]], [["2@carol", 1]], [["2@carol", 1, "jam"]]]]]
 
-// #endregion
-
-// #region cost
+// Bytes for each element.
 import { encode } from 'meldkit'
 
 let long = replica(Plan, 'w0')
@@ -53,9 +60,7 @@ for (let i = 0; i < 1000; i++) {
 }
 encode(Plan, long).length / 1000 < 24 // => true
 
-// #endregion
-
-// #region children
+// A moved child keeps concurrent edits.
 import { lwwRegister, pnCounter, struct } from 'meldkit'
 
 const Cards = movableList(struct({ title: lwwRegister(''), votes: pnCounter() }))
@@ -67,9 +72,7 @@ const [voted] = change(Cards, merge(Cards, replica(Cards, 'bob'), board), cards 
 const [first] = change(Cards, board, cards => cards.move(1, 0))
 view(Cards, merge(Cards, first, voted)) // => [{ title: 'shop', votes: 1 }, { title: 'logo', votes: 0 }]
 
-// #endregion
-
-// #region sort
+// Sorting moves as few elements as possible.
 import { draft, reconcile } from 'meldkit'
 
 const Rows = movableList(struct({ id: lwwRegister(''), rank: lwwRegister(0) }))
@@ -78,23 +81,25 @@ const [table] = reconcile(Rows, replica(Rows, 'alice'), rows)
 const sorted = view(Rows, table).toSorted((a, b) => a.rank - b.rank)
 const [next, sortDelta] = reconcile(Rows, table, sorted, { key: 'id' })
 view(Rows, next).map(row => row.id) // => ['r1', 'r2', 'r3']
-// One element was moved, by one dot for its fresh slot and one that deletes the old one.
+// One element was moved: one dot creates its new slot, and one deletes the old slot.
 sortDelta.seen // => { ids: ['alice'], values: [[10, 11]] }
 const [drafted] = draft(Rows, next, draftRows => void draftRows.reverse())
 view(Rows, drafted)[2] === view(Rows, next)[0] // => true
 
-// #endregion
-
-// #region undo
+// Undo restores a deleted element.
 import { record, undo, undoHistory } from 'meldkit'
 
-const [gone] = change(Plan, alice, plan => plan.delete(1))
-const history = record(Plan, undoHistory(Plan), alice, gone)
-view(Plan, undo(Plan, gone, history).replica) // => ['shop', 'cook', 'eat']
-// #endregion
+const [shorter] = change(Plan, alice, plan => plan.delete(1))
+const history = record(Plan, undoHistory(Plan), alice, shorter)
+view(Plan, undo(Plan, shorter, history).replica) // => ['shop', 'cook', 'eat']
 
-// #region limits
+// Errors.
 codeOf(() => change(Plan, alice, plan => plan.move(0, 3))) // => 'argument'
 codeOf(() => change(Plan, alice, plan => plan.insert(4, 'rest'))) // => 'argument'
 change(Plan, alice, plan => plan.move(1, 1))[0] === alice // => true
+
+const [tea] = change(Plan, replica(Plan, 'carol'), plan => plan.push('tea'))
+const state = toJson(Plan, tea).state as unknown[]
+// #region json
+state[1] // => [['1@carol', [[['1@carol']], [['1@carol', 1]], [['1@carol', 1, 'tea']]]]]
 // #endregion

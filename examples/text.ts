@@ -1,5 +1,16 @@
 // The code of docs/types/text.md.
 
+// #region store
+import { causal, text } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ notes: causal(text()) })
+store.notes.change(notes => notes.insert(0, 'green tea'))
+store.notes.change(notes => notes.replace(0, 5, 'black'))
+store.notes.value // => 'black tea'
+// #endregion
+await store.close()
+
 import type { InvariantError, Replica } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,8 +22,8 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { change, merge, replica, text, toJson, view } from 'meldkit'
+// Concurrent insertions keep their positions.
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Note = text()
 const [alice] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'tea'))
@@ -21,23 +32,22 @@ const [milk, milkDelta] = change(Note, alice, note => note.insert(3, ' with milk
 const [green, greenDelta] = change(Note, bob, note => note.insert(0, 'green '))
 const both = merge(Note, milk, green)
 view(Note, both) // => 'green tea with milk'
-// #endregion
 
+// States and deltas as JSON.
 // #region json
 toJson(Note, alice).state // => [2, ['alice'], [0], [17], [0], [], 0, 'tea']
+// #endregion
 toJson(Note, both).state // => [2, ['alice', 'bob'], [0, 1], [0, 0], [41, 97], [2, 1], [], 0, 'green tea with milk']
 toJson(Note, milkDelta).state // => [8, [['4@alice', 0, 10, ' with milk']]]
 toJson(Note, greenDelta).state // => [8, [['1@bob', 2, 'alice', 0, 6, 'green ']]]
-// #endregion
 
-// #region deleted
+// Deleted text stays in the state.
 const [plain, plainDelta] = change(Note, both, note => note.delete(9, 10))
 view(Note, plain) // => 'green tea'
 toJson(Note, plainDelta).state // => [4, [['alice', [], [13, 27, 19]]]]
 toJson(Note, plain).state // => [6, ['alice', 'bob'], [0, 1], [0, 0], [41, 17, 76], [2, 1], [], 0, 'green tea', ' with milk', [['alice', [], [0, 27, 19]]]]
-// #endregion
 
-// #region side-by-side
+// Insertions at one position do not interleave.
 const typed = (writer: string, words: readonly string[]) => {
   let note = replica(Note, writer)
   for (const word of words) [note] = change(Note, note, edit => edit.insert(edit.length, word))
@@ -46,55 +56,44 @@ const typed = (writer: string, words: readonly string[]) => {
 const carol = typed('carol', ['07:10 ', 'gate 4 ', 'closed. '])
 const dave = typed('dave', ['07:12 ', 'fog ', 'in Boston. '])
 view(Note, merge(Note, carol, dave)) // => '07:10 gate 4 closed. 07:12 fog in Boston. '
-// #endregion
 
-// #region delete-wins
+// An insertion into a deleted range is kept.
 const [cleared] = change(Note, both, note => note.clear())
 const [more] = change(Note, merge(Note, green, milk), note => note.insert(9, ', hot,'))
 view(Note, more) // => 'green tea, hot, with milk'
 view(Note, merge(Note, cleared, more)) // => ', hot,'
-// #endregion
 
-// #region twice
+// Two concurrent replacements leave both words.
 const [black] = change(Note, alice, note => note.replace(0, 3, 'coffee'))
 const [white] = change(Note, bob, note => note.replace(0, 3, 'cocoa'))
 view(Note, merge(Note, black, white)) // => 'coffeecocoa'
 
-// #endregion
-
-// #region set
+// `set` edits only the differences.
 const [iced] = change(Note, bob, note => note.set('iced tea'))
 view(Note, merge(Note, iced, milk)) // => 'iced tea with milk'
 
-// #endregion
-
-// #region reconcile
+// So does `reconcile`.
 import { reconcile } from 'meldkit'
 
 const [, edits] = reconcile(Note, alice, 'iced tea')
 toJson(Note, edits).state // => [8, [['4@alice', 2, 'alice', 6, 5, 'iced ']]]
 
-// #endregion
-
-// #region undo
+// Undo keeps concurrent edits.
 import { record, undo, undoHistory } from 'meldkit'
 
 const [deleted] = change(Note, both, note => note.delete(0, 6))
 const [last] = change(Note, merge(Note, replica(Note, 'erin'), both), note => note.insert(19, ', hot'))
 const undone = undo(Note, merge(Note, deleted, last), record(Note, undoHistory(Note), both, deleted))
 view(Note, undone.replica) // => 'green tea with milk, hot'
-// #endregion
 
-// #region pairs
+// Surrogate pairs stay whole.
 const [smile] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'a😀b'))
 view(Note, smile).length // => 4
 view(Note, change(Note, smile, note => note.insert(2, '!'))[0]) // => 'a!😀b'
 view(Note, change(Note, smile, note => note.delete(2))[0]) // => 'ab'
 view(Note, change(Note, smile, note => note.insert(4, '\ud83d'))[0]) // => 'a😀b\ufffd'
 
-// #endregion
-
-// #region cost
+// Encoded sizes.
 import { encode } from 'meldkit'
 
 let page: Replica<typeof Note> = replica(Note, 'alice')
@@ -108,9 +107,7 @@ view(Note, page).length // => 880
 encode(Note, page).length < 200 // => true
 key.length < 64 // => true
 
-// #endregion
-
-// #region stream
+// A keystroke in a delta stream.
 import { deltaStream, encodeNext } from 'meldkit'
 
 let stream = deltaStream()
@@ -123,11 +120,9 @@ for (const letter of 'hello') {
   sizes.push(bytes.length)
 }
 ;(sizes.at(-1) as number) < 12 // => true
-// #endregion
 
-// #region errors
+// Errors.
 codeOf(() => change(Note, alice, note => note.insert(4, '!'))) // => 'argument'
 codeOf(() => change(Note, alice, note => note.insert(1.5, '!'))) // => 'argument'
 codeOf(() => change(Note, alice, note => note.delete(2, 2))) // => 'argument'
 change(Note, alice, note => note.insert(1, ''))[0] === alice // => true
-// #endregion

@@ -20,7 +20,11 @@ export interface BindingOptions {
   readonly carets?: CaretsHandle | undefined
   /** The name and color of this user's caret. */
   readonly user?: CaretUser | undefined
-  /** True to make the editor read-only. It is also read-only while the store lacks write permission. Default: false. */
+  /**
+   * True to display changes and carets, but send nothing. Default: false.
+   *
+   * The editor is also read-only while the store lacks write permission.
+   */
   readonly readOnly?: boolean | undefined
 }
 

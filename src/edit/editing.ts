@@ -268,7 +268,11 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
         const isMarked = hasMarks(partIn(options)[0])
           ? writeMarks(text, changes, name => names.includes(name))
           : names.length === 0
-        invariant(isMarked, 'argument', () => `${place.label}: this text cannot hold the marks ${show(names)}. Use a richDocument.`)
+        invariant(
+          isMarked,
+          'argument',
+          () => `${place.label}: this text cannot hold the marks ${show(names)}. Use a richDocument.`,
+        )
       })
     },
     cursorAt: (index, options = {}) => checkedCursor(sequenceIn(options), index, options.side ?? 'after'),

@@ -36,7 +36,11 @@ export function partAt({ context, place }: StoreField, state: StructState, path:
     const shown = shownType(part[0])
     const found = reasonsOf(part[0]).part?.(part[1], step)
     const type: AnyCrdt | undefined = found?.[0] ?? (isStruct(shown) ? undefined : shown.children[0]?.[1])
-    invariant(type !== undefined, 'argument', () => `${place.label}: the path ${show(path)} does not exist in this field.`)
+    invariant(
+      type !== undefined,
+      'argument',
+      () => `${place.label}: the path ${show(path)} does not exist in this field.`,
+    )
     part = [type, found?.[1] ?? type.bottom]
   }
   return part

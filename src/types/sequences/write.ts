@@ -23,6 +23,37 @@ import { isEmptyTree } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 import { dotsOfPieces } from './tombstones'
 
+// The format, as JSON. Each element has a dot. A run is what one writer typed in one go. A span is a contiguous part of a run that
+// is either visible or deleted. Columns keep similar numbers together, so that they compress well. Steps and distances are zigzag
+// numbers: 0, 1, 2, 3 … stand for 0, -1, 1, -2 … The first number is the sum of the `parts` that follow.
+//
+// Alice types "tea", then " with milk", while Bob types "green " before it (examples/text.ts checks these values):
+//
+//   [2, ["alice", "bob"], [0, 1], [0, 0], [41, 97], [2, 1], [], 0, "green tea with milk"]
+//
+// floor       [[id, counter], …]. Deletions up to these dots are no longer recorded individually.
+// tree        ["alice", "bob"]  The writers, by id.
+//             [0, 1]            The writer of each run. Omitted if there is only one writer.
+//             [0, 0]            The distance of each run's first dot from the expected one.
+//             [41, 97]          The spans in document order: 8 × (length - 1), plus 4 if deleted, plus 1 where a run starts, or
+//                               plus 0, 2 or 3 where an earlier run continues. "green " is 41 = 8 × 5 + 1.
+//             [2, 1]            The run that starts at each such span, in steps.
+//             []                Exceptions: runs whose parent differs from the one that the document order implies.
+//             0                 Tombstones have their content (0), have none (1), or a column of flags follows (2).
+//             "green tea …"     The visible content, then the deleted content if there is any.
+// deletions   [[id, other writers, numbers], …], with three or four columns: dots skipped, length, position. [13, 27, 19] skips
+//             13 dots, so it is dot 14. 27 = 3 × (10 - 1) is ten elements by one dot. 19 is -10: they start at dot 4. A whole
+//             state skips no dots, because the dots that inserted nothing are the deletions.
+// pieces      Elements outside the tree, as in a delta: [first dot, `hangs`, parent's writer and distance for left and right,
+//             length, content]. ["1@bob", 2, "alice", 0, 6, "green "] is six elements to the left of 1@alice.
+// lost        [[id, [from, to, …]], …]. Elements deleted without a dot, by the removal of an enclosing key.
+// dropped     The same form. Elements that a compaction removed.
+// patches     [[id, counter, the child's delta], …].
+// revivals    [writer, first element, length, flags, revocations] for each range, then all their content. The flags are 1 for
+//             lost, and 2 if the revocations equal those of the previous range and are omitted. A revocation is [writer, counter,
+//             by, first, last, ended, awaited dots]. The tree has these elements as tombstones without content, so that the
+//             content is stored once.
+
 /** Which parts follow. */
 export const parts = {
   floor: 1,

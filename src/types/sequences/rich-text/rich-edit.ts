@@ -106,7 +106,8 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
   unmark(from, to, name) {
     const { scope, kind } = this
     const rule = ruleOf(kind, 'unmark', name)
-    if (rule.overlaps === true) throw wrong('unmark', 'a mark that does not overlap (use removeMark for overlapping marks)', name)
+    if (rule.overlaps === true)
+      throw wrong('unmark', 'a mark that does not overlap (use removeMark for overlapping marks)', name)
     const range = checkRange(scope, 'unmark', from, to)
     if (range === null) return
     if (!rule.isSingle) writeRange(scope, range, rule, name, null, null)

@@ -183,7 +183,8 @@ function checkId(what: string, id: unknown): NodeId {
 
 /** That a node can be named: what is in the trash is not there. */
 function checkShown(shape: Shape, what: string, place: NodeId | null): void {
-  if (place !== null && !shows(shape, checkId(what, place))) throw wrong(what, 'the id of a node that exists and is not deleted', place)
+  if (place !== null && !shows(shape, checkId(what, place)))
+    throw wrong(what, 'the id of a node that exists and is not deleted', place)
 }
 
 function checkIndex(what: string, index: number | undefined, length: number): number {

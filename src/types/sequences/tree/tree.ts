@@ -50,8 +50,8 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
  * Each node holds a value of the type `child`, whose `kind` must be `causal`. Without `child`, values are null.
  *
  * @throws InvariantError `argument` if the child has another kind.
- * @throws InvariantError `argument` if an edit names a missing node, has an index out of range, or moves a node into its own
- * subtree.
+ * @throws InvariantError `argument` if an edit other than `delete` names a missing node, has an index out of range, or moves a
+ * node into its own subtree.
  *
  * @example
  * ```ts
