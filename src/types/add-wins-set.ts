@@ -1,6 +1,4 @@
-/**
- * A set in which an add survives every remove that has not seen it.
- */
+/** A set in which an add wins over a concurrent delete. */
 
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
@@ -9,57 +7,47 @@ import { type DotSet, hasLive, overwrite } from './dot-fun'
 import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
 import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 
-/** What an add-wins set remembers: for each element the dots of its adds that no remove has seen. */
+/** The state of an `addWinsSet`: for each element, the dots of the adds that have not been deleted. */
 export type AddWinsSetState<Element extends Scalar> = DotMap<Element, DotSet>
 
-/** The mutators of an add-wins set. */
+/** The mutators of an `addWinsSet`. */
 export interface AddWinsSetEdit<Element> {
-  /** Adds an element; a fresh add even if it is there, so that it survives concurrent removes. */
+  /** Adds an element. This is a new write even if the element exists, so it wins over concurrent deletes. */
   add(element: Element): void
-  /** Removes an element: takes away the adds that were seen. Does nothing if it is absent. */
+  /** Deletes an element. Does nothing if it is absent. */
   delete(element: Element): void
-  /** The same as `delete`. */
+  /** An alias of `delete`. */
   remove(element: Element): void
-  /** Removes all elements that were seen. */
+  /** Deletes all elements that this replica has seen. */
   clear(): void
-  /** Whether an element is present now, within the change. */
+  /** True if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
-  /** How many elements are present now. The first look is O(n). */
+  /** The number of elements. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link addWinsSet}. */
+/** The type that {@link addWinsSet} returns. */
 export interface AddWinsSet<Element extends Scalar>
   extends Crdt<AddWinsSetState<Element>, ReadonlySet<Element>, AddWinsSetEdit<Element>, 'causal'> {}
 
+// Unlike in Bieniusa et al. (2012), an add also replaces the dots that it has seen. So an element has one dot per concurrent add,
+// and deltas name the elements that they remove from.
 /**
- * A set of scalars: strings, finite numbers, booleans, null.
+ * Creates a set of strings, numbers, booleans or null in which an add wins over a concurrent delete.
  *
- * Under concurrency: a remove takes away exactly the adds it has seen, so a concurrent add of the same element wins.
- * Removed elements leave nothing behind.
- *
- * State: `[[element, [["3@alice"], …]], …]` ascending by element, then dot; one dot an element after sequential use.
- * Elements are equal as `===` says (-0 is stored as 0); the view iterates in hash order, which is equal on all replicas.
- * Cost: O(log n) an edit; about 3 bytes an element besides the element. For records, use an `orMap` keyed by their id.
- *
- * @throws InvariantError `value` when an element is not a scalar, is NaN or infinite, or is ill-formed text.
+ * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, merge, replica, view } from 'meldkit'
+ * import { addWinsSet, eventual } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Cart = addWinsSet<string>()
- * const [alice] = change(Cart, replica(Cart, 'alice'), (cart) => cart.add('milk'))
- * const bob = merge(Cart, replica(Cart, 'bob'), alice)
- * const [removed] = change(Cart, bob, (cart) => cart.delete('milk'))
- * const [added] = change(Cart, alice, (cart) => cart.add('milk'))
- * view(Cart, removed).has('milk') // => false
- * view(Cart, merge(Cart, removed, added)).has('milk') // => true
+ * const store = await open({ tags: eventual(addWinsSet<string>()) })
+ * store.tags.change(tags => tags.add('urgent'))
+ * store.tags.value.has('urgent') // => true
  * ```
  *
- * @see Bieniusa et al., "An optimized conflict-free replicated set" (arXiv 1210.3368, 2012); Almeida, Shoker & Baquero
- *   (JPDC 2018), section 7.4. We differ: an add also replaces the dots it has seen, so an element has one dot per
- *   concurrent add, and deltas name the elements that they remove from.
+ * @see docs/types/add-wins-set.md
  */
 export function addWinsSet<Element extends Scalar>(): AddWinsSet<Element> {
   const present = enableWinsFlag()

@@ -24,78 +24,66 @@ import { recordOf } from '../core/codec/value'
 import type { Crdt, Scope } from './contract'
 import { checkStep } from './counter-rows'
 
-/** What one replica has done up to its dot `at`; only the replica itself changes its row, and no sum ever falls. */
+/** One replica's totals in a `boundedCounter`, as of its dot `at`. Only that replica writes the row, and the totals only grow. */
 export interface BoundedCounterRow {
   readonly at: number
-  /** The rights that its increments made. */
+  /** The rights that the replica created by incrementing. */
   readonly granted: number
-  /** The rights that its decrements used up. */
+  /** The rights that the replica spent by decrementing. */
   readonly used: number
-  /** The rights that it transferred, by who got them. */
+  /** The rights that the replica transferred, by recipient. */
   readonly given: ReplicaMap<number>
 }
 
-/** What a bounded counter remembers: a row for each replica that ever counted. */
+/** The state of a `boundedCounter`: one row for each replica that ever wrote. */
 export type BoundedCounterState = ReplicaMap<BoundedCounterRow>
 
-/** What a bounded counter shows: its value, and the rights of each replica that holds some. */
+/** The value of a `boundedCounter`: the count, and the remaining quota (`rights`) of each replica that has one. */
 export interface BoundedCounterValue {
   readonly value: number
   readonly rights: { readonly [replica: string]: number }
 }
 
-/** What came of spending rights; when they were `short`, nothing was written, and `rights` is what the replica holds. */
+/** The result of `decrement` or `transfer`. If it is `short`, nothing was written, and `rights` is this replica's quota. */
 export type Spending = { readonly kind: 'ok' } | { readonly kind: 'short'; readonly rights: number }
 
-/** The mutators of a bounded counter. Amounts are safe integers of at least 0; 0 does nothing. */
+/** The mutators of a `boundedCounter`. Amounts are safe integers of at least 0. */
 export interface BoundedCounterEdit {
-  /** Adds `by`, 1 if left out; the replica gets that many rights. */
+  /** Adds `by` to the count and to this replica's quota. Default: 1. */
   increment(by?: number): void
-  /** Subtracts `by`, 1 if left out, if the replica holds that many rights; else it does nothing and says so. */
+  /** Subtracts `by` (default: 1) from the count and this replica's quota. Returns `short` if the quota is too small. */
   decrement(by?: number): Spending
-  /** Gives rights of this replica to another one, if it holds that many; else it does nothing and says so. */
+  /** Moves part of this replica's quota to the replica with the id `to`. Returns `short` if the quota is too small. */
   transfer(to: string, amount: number): Spending
 }
 
-/** The descriptor type of {@link boundedCounter}. */
+/** The type that {@link boundedCounter} returns. */
 export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounterValue, BoundedCounterEdit, 'lattice'> {}
 
+// Unlike Balegas et al. (SRDS 2015), this uses rows with dots instead of a matrix of maxima. A delta includes the rows that it
+// depends on, so the bound also holds when deltas arrive out of order.
 /**
- * A counter whose value is never below `min`.
+ * Creates a counter that never falls below `min`, even offline, because each replica can only spend its own quota.
  *
- * Under concurrency: all edits count. The value stays at or above `min` in every replica and every delta, in whatever order
- * they are merged, because each right is spent by the one replica that holds it. The rights add up to `value - min`.
+ * A quota belongs to a replica id, so a store usually loses its quota when it restarts.
  *
- * State: a row per writer, `[["alice", at, granted, used, [["bob", 5]]], …]` ascending by id, the sums as of the writer's dot
- * `at` and what it gave to whom. The delta of a writer who spends what others gave has their rows with it.
- * Cost: about 6 bytes per writer and 3 per pair of giver and receiver, for ever; an edit and a view are O(rows + pairs).
- * An undo gives used rights back and takes new ones back as far as they are unused; a transfer is not undone.
- * It cannot live under a removable key: an `orMap` refuses it by type.
- *
- * @param min the bound, and the value before any write, 0 if left out; not part of the state, so all replicas must name
- *   the same.
- * @throws InvariantError `value` when `min` is not a safe integer, an amount is not one of at least 0, or a sum of the
- *   writer would pass 2^53 - 1.
- * @throws InvariantError `replica-id` when `to` is not a replica id.
+ * @param min The lower bound and initial value. All replicas must declare the same one. Default: 0.
+ * @throws InvariantError `value` when `min` is not a safe integer, an amount is not a safe integer of at least 0, or a replica's
+ * total would exceed 2^53 - 1.
+ * @throws InvariantError `replica-id` when `transfer` receives an invalid id.
  *
  * @example
  * ```ts
- * import { boundedCounter, change, merge, replica, view } from 'meldkit'
+ * import { boundedCounter, eventual } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Seats = boundedCounter()
- * const [west] = change(Seats, replica(Seats, 'west'), (seats) => {
- *   seats.increment(10)
- *   seats.transfer('east', 4)
- * })
- * const east = merge(Seats, replica(Seats, 'east'), west)
- * const [sold] = change(Seats, east, (seats) => seats.decrement(3))
- * view(Seats, sold) // => { value: 7, rights: { east: 1, west: 6 } }
- * change(Seats, sold, (seats) => seats.decrement(3))[0] === sold // => true
+ * const store = await open({ seats: eventual(boundedCounter()) })
+ * store.seats.change(seats => seats.increment(2))
+ * store.seats.change(seats => seats.decrement(3)) // exceeds the quota, so nothing changes
+ * store.seats.value.value // => 2
  * ```
  *
- * @see Balegas et al., "Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants" (SRDS 2015),
- *   section IV. We differ: rows with dots instead of a matrix of maxima, and deltas that bring along the rows on which they
- *   rest, so that the bound also holds where deltas arrive out of order.
+ * @see docs/types/bounded-counter.md
  */
 export function boundedCounter(min = 0): BoundedCounter {
   invariant(Number.isSafeInteger(min), 'value', () => `A bound must be a safe integer, got ${show(min)}.`)

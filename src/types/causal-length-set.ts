@@ -1,6 +1,4 @@
-/**
- * A set that counts, for each element, how often it came and went.
- */
+/** A set that counts how often each element was added and deleted. */
 
 import { invariant } from '../core/base/error'
 import { emptyContext } from '../core/clock/causal-context'
@@ -11,60 +9,48 @@ import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'
 import { checkElement, dotMapParts, keyScope, withSize } from './dot-map'
 
-/** What a causal-length set remembers: for each element ever added its length, which is odd while it is present. */
+/** The state of a `causalLengthSet`: a count for each element ever added. The count is odd while the element is present. */
 export type CausalLengthSetState<Element extends Scalar> = Champ<Element, number>
 
-/** The mutators of a causal-length set. */
+/** The mutators of a `causalLengthSet`. */
 export interface CausalLengthSetEdit<Element> {
-  /** Adds an element; does nothing and takes no dot if it is present. */
+  /** Adds an element. Does nothing if it is present. */
   add(element: Element): void
-  /** Removes an element; does nothing and takes no dot if it is absent. */
+  /** Deletes an element. Does nothing if it is absent. */
   delete(element: Element): void
-  /** The same as `delete`. */
+  /** An alias of `delete`. */
   remove(element: Element): void
-  /** Removes all elements that are present. */
+  /** Deletes all elements. */
   clear(): void
-  /** Whether an element is present now, within the change. */
+  /** True if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
-  /** How many elements are present now. The first look is O(n). */
+  /** The number of elements. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link causalLengthSet}. */
+/** The type that {@link causalLengthSet} returns. */
 export interface CausalLengthSet<Element extends Scalar>
   extends Crdt<CausalLengthSetState<Element>, ReadonlySet<Element>, CausalLengthSetEdit<Element>, 'lattice'> {}
 
+// This is the set of Yu & Rostad (PaPoC 2020). Only the representation differs: the lengths are in a persistent map, and a delta
+// names the elements that it changes.
 /**
- * A set of scalars without dots: one small number an element, whoever writes.
+ * Creates a compact set for marks such as "starred". In a conflict, the replica that toggled the element more often wins.
  *
- * Under concurrency: an element has a length, 1 with its first add, 2 with its remove, 3 when it is back; the larger
- * length wins. So of concurrent edits the one that follows on more coming and going wins, and an add of what is present
- * is no edit: it does not save the element from a concurrent remove.
- *
- * State: `[[element, length], …]` ascending by element; odd lengths are present. Removed elements stay, as even lengths,
- * for ever: nothing can be compacted. Elements are equal as `===` says (-0 is stored as 0); the view iterates in hash
- * order, equal on all replicas.
- * Cost: O(log n) an edit, for n elements ever added; 1 byte each besides the element. It cannot live under a removable
- * key: an `orMap` refuses it by type.
- *
- * @throws InvariantError `value` when an element is not a scalar, is NaN or infinite, or is ill-formed text.
- * @throws InvariantError `counter-exhausted` when an element has come and gone 2^50 - 1 times.
+ * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
+ * @throws InvariantError `counter-exhausted` when an element has been toggled 2^50 - 1 times.
  *
  * @example
  * ```ts
- * import { causalLengthSet, change, merge, replica, view } from 'meldkit'
+ * import { causalLengthSet, eventual } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Starred = causalLengthSet<string>()
- * const [alice] = change(Starred, replica(Starred, 'alice'), (starred) => starred.add('mail-1'))
- * const bob = merge(Starred, replica(Starred, 'bob'), alice)
- * const [removed] = change(Starred, bob, (starred) => starred.delete('mail-1'))
- * const [same] = change(Starred, alice, (starred) => starred.add('mail-1'))
- * same === alice // => true
- * view(Starred, merge(Starred, removed, same)).has('mail-1') // => false
+ * const store = await open({ starred: eventual(causalLengthSet<string>()) })
+ * store.starred.change(starred => starred.add('mail-1'))
+ * store.starred.value.has('mail-1') // => true
  * ```
  *
- * @see Yu & Rostad, "A Low-Cost Set CRDT Based on Causal Lengths" (PaPoC 2020). We differ in nothing but the
- *   representation: lengths stand in a persistent map, and a delta names the elements that it changes.
+ * @see docs/types/causal-length-set.md
  */
 export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Element> {
   const parts = dotMapParts<Element, typeof lengths>(lengths, () => true)

@@ -1,13 +1,15 @@
-/**
- * The option `onConflict` of containers. It only chooses what the mutators write, so it is no part of a type's wire identity.
- */
+/** The `onConflict` option of containers. It only affects what mutators write, so it is not part of a type's wire identity. */
 
 import { invariant, show } from '../core/base/error'
 import type { Scope } from './contract'
 
 /** Options of `orMap`, `list`, `movableList` and `tree`. */
 export interface RowOptions {
-  /** Keeps or deletes the whole row when one user deletes it while another edits it. See docs/whole-records.md. */
+  /**
+   * Keeps or deletes the whole row when one user deletes it while another edits it. The default depends on the container.
+   *
+   * @see docs/whole-records.md
+   */
   readonly onConflict?: 'keep' | 'delete' | undefined
 }
 

@@ -15,24 +15,26 @@ import { copyReplicaMap, countReplicas } from '../core/clock/replica-map'
 import type { Reader, Writer } from '../core/codec/format'
 import type { Scalar } from '../core/collections/key'
 
-/**
- * `causal`: observed state can be removed, so the type may live under a removable key. `lattice`: it only grows.
- */
+/** The kind of a type. A `causal` type can be removed, so it can be the child of an `orMap`. A `lattice` only grows. */
 export type Kind = 'causal' | 'lattice'
 
-/** A replicated data type. */
+/**
+ * A replicated data type, also called a descriptor. Implement it to write a custom type.
+ *
+ * @see docs/write-a-type.md
+ */
 export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
-  /** Wire identity: with `version` and the children it makes the fingerprint that every message carries. */
+  /** The type's name. With `version` and the children, it forms the fingerprint that every message carries. */
   readonly tag: string
   readonly version: number
   readonly kind: K
-  /** The children's descriptors by name, in the order in which they are written; none for leaf types. */
+  /** The child types by name, in encoding order. Empty for leaf types. */
   readonly children: readonly (readonly [name: string, child: AnyCrdt])[]
-  /** Whether the children are no part of the wire identity: then each is named, with its own, where its state is written. */
+  /** True if the children are not part of the fingerprint. Each child is then encoded with its own name and type. */
   readonly isOpen?: boolean
   /**
-   * Whether the state is a persistent map whose keys stand for themselves: any part of the map is a state, and the whole is
-   * the join of its parts. Then large states travel in parts, and what differs is found key by key.
+   * True if the state is a persistent map with independent keys: any subset is a state, and the subsets join to the whole. Sync then
+   * sends large states in parts and compares them key by key.
    */
   readonly isKeyed?: boolean
   /** Splits long texts and lists for transfer. @internal */
@@ -49,66 +51,62 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   readonly template?: Template
   /** Set if this type or one of its fields has a template; see `replica/seeding.ts`. @internal */
   readonly seeding?: { shown(type: AnyCrdt, state: unknown): unknown } | undefined
-  /** The state that adds nothing. */
+  /** The empty state. Joining it changes nothing. */
   readonly bottom: State
 
   /**
-   * The least upper bound of two states; total. Must return `a` itself when `b` adds nothing.
+   * Merges two states into their least upper bound. It must never throw, and must return `a` itself when `b` adds nothing.
    *
-   * What only one side holds survives unless the other side has seen its dot; see {@link Seen} for when that question
-   * need not be asked.
+   * A write that only one state holds survives unless the other state has seen its dot. See {@link Seen} for shortcuts.
    *
-   * @param owner a transient builder's token: parts of `a` that carry it may be changed in place.
+   * @param owner The token of a transient builder. Parts of `a` that carry it may be changed in place.
    */
   join(a: State, b: State, seenByA: Seen, seenByB: Seen, owner: object | null): State
 
-  /** What an application reads. The same reference for the same state. */
+  /** Returns the value that an application reads. It must return the same reference for the same state. */
   view(state: State): Value
 
-  /** The mutators, each in terms of the scope's read, take and emit. */
+  /** Returns the mutators, which use the scope's `read`, `take` and `emit`. */
   edit(scope: Scope<State>): Edit
 
-  /** Causal types: the delta that removes all that `state` shows; bottom when there is nothing to remove. */
+  /** Returns the delta that removes all content of a causal state, or `bottom` if there is none. */
   clear(state: State): State
 
-  /**
-   * Causal types: whether `clear` would remove anything that shows. Decides if a map's key is present; marks that
-   * `compact` may drop do not count.
-   */
+  /** True if a causal state has visible content, which keeps its map key present. Tombstones that `compact` may drop do not count. */
   alive(state: State): boolean
 
   /**
-   * The state without what is kept only for changes that may still arrive, where everything that arrives from now on comes
-   * after all dots of `horizon`. Never changes a view; the same reference when nothing goes.
+   * Drops data that only concurrent changes could need. All future changes have seen the dots in `horizon`.
    *
-   * What goes must be what `since` can say as removals: live dots of `horizon`, seen, and absent in what is kept.
+   * It must not change the view, and returns `state` itself if it drops nothing. It may only drop live dots in `horizon`, because
+   * `since` must be able to express the result as removals.
    */
   compact(state: State, horizon: CausalContext): State
 
-  /** The part of `newer` that a reader who holds `older` lacks. See {@link Gap}. Minimal. */
+  /** Returns the smallest delta that brings a replica with `older` up to `newer`. See {@link Gap}. */
   since(newer: State, older: State, gap: Gap): State
 
   /**
-   * Types that keep their history: the state as it was when just these dots had been seen.
+   * Returns the past state in which only the dots in `seen` had been applied. Only for types that keep their history.
    *
-   * @param isExact whether it is to be compared with, so that nothing may have been dropped since, also what never shows.
-   * @throws InvariantError `history` when what is needed for it was dropped.
+   * @param isExact True if the result will be compared, so even invisible data must be complete.
+   * @throws InvariantError `history` when the required history has been dropped.
    */
   at?(state: State, seen: CausalContext, isExact: boolean): State
-  /** The same types: whether `at` is exact for all that the state has seen, so that no log of deltas is needed beside it. */
+  /** True if `at` is exact for every change in the state, so that no separate log of deltas is needed. */
   remembersAll?(state: State): boolean
-  /** The same types: the state without what is kept only for `at`. Never changes a view. */
+  /** Returns the state without the history that only `at` needs. It must not change the view. */
   withoutHistory?(state: State): State
 
-  /** Canonical: equal states make equal calls. */
+  /** Encodes a state. Equal states must make the same calls to `writer`. */
   write(writer: Writer, state: State): void
 
-  /** Accepts exactly what `write` writes, else throws through `reader.refuse`. */
+  /** Decodes a state. It must accept exactly what `write` produces, and call `reader.refuse` otherwise. */
   read(reader: Reader): State
 
-  /** What not every program needs; most types of Meldkit keep theirs apart, see `facets.ts`. */
+  /** The functions for reconcile, undo and `why`. Built-in types keep theirs separately; use `facetsOf` to find them. */
   readonly facets?: Facets<State>
-  /** The same for a type with children, told how to find theirs. For `why`, only their `why` and `part` are passed. */
+  /** Builds the facets of a type with children. For `why`, the children's facets have only `why` and `part`. */
   readonly facetsFrom?: (facetsOf: FacetsOf) => Facets<State>
 }
 
@@ -181,96 +179,96 @@ export interface Cutting {
   next(state: unknown, at: unknown, most: number): readonly [part: unknown, next: unknown]
 }
 
-/**
- * What a type can do besides: plain values in, undo, reasons. Apart from the type itself, so that a program
- * that does none of this does not ship it; `facetsOf(type)` finds them.
- */
+/** The optional functions of a type: reconcile, undo and `why`. They are separate so that bundlers can drop them. */
 export interface Facets<State> {
-  /** Edits that turn the view of the scope's state into `next`, as an application would write them by hand. */
+  /** Makes the edits that turn the current view into the plain value `next`. */
   reconcile(scope: Scope<State>, next: unknown, keyOf: KeyOf): void
 
   /**
-   * Edits that undo what a change from `before` to `after` did and what still stands of it, and nothing of others. What
-   * was not alive before and holds nothing of others is not alive afterwards.
+   * Undoes the remaining effects of the change from `before` to `after`, and keeps the edits of other replicas.
+   *
+   * A state that was not `alive` before the change, and has no edits of other replicas, must not be `alive` afterwards.
    */
   inverse(scope: Scope<State>, before: State, after: State, restored: Restored): void
 
-  /** Why the view is what it is. */
+  /** Lists the writes that determine the view, and the writes that lost. */
   why(state: State): Explanation
 
-  /** The child that one step of a path leads to, with its state; composite types only. Undefined where there is none. */
+  /** Returns the type and state of the child at one step of a path, or undefined. Only for composite types. */
   part?(state: State, step: Scalar): readonly [type: AnyCrdt, state: unknown] | undefined
 }
 
-/** How `reconcile` reads a plain next value: called with a record out of an array, it gives the key of that record. */
+/** A function that returns the key of a record in an array, with hints for `reconcile`. */
 export interface KeyOf {
   (item: unknown): unknown
-  /** The field that holds the key, if one does: it belongs to the array, and a struct need not declare it. */
+  /** The name of the field that holds the key, if any. A struct does not have to declare this field. */
   readonly field?: string
-  /** The steps that led to the part that is being read; what throws leaves them, and the message names them. */
+  /** The path to the part that is being reconciled. After a throw, the error message includes it. */
   readonly path?: (string | number)[]
-  /** The keys, or elements, in which a next value differs from a view, where that is known without comparing all of them. */
+  /** Returns the keys or elements that differ between a view and its next value, if they are known without a full comparison. */
   readonly changed?: (now: object, next: object) => Iterable<Scalar> | undefined
-  /** The item of an array view that each item of a next array is, or is an edited copy of, where that is known. */
+  /** Returns, for each item of `next`, the item of `now` that it equals or was copied from, if known. */
   readonly origins?: (now: readonly unknown[], next: readonly unknown[]) => readonly unknown[] | undefined
 }
 
-/** Under which dots undone writes stand again: an undo writes what it brings back under fresh dots. */
+/** A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it. */
 export interface Restored {
-  /** Set to take out a rejected change: counters undo only this writer's counts, and no row keeps what the change wrote. @internal */
+  /** Set when a rejected change is reverted: counters undo only this writer's counts, and no row keeps the change. @internal */
   readonly author?: ReplicaId
-  /** The dot under which the write of a dot stands now; the dot itself when it was never brought back. */
+  /** Returns the current dot of a write, or `dot` itself if the write was never restored. */
   find(dot: Dot): Dot
-  /** Notes that a write was brought back under another dot; `keeps` its names for changes of what it holds. */
+  /** Records that a write was restored under a new dot. With `keeps`, its earlier dots stay valid for undoing edits of its content. */
   note(from: Dot, to: Dot, keeps?: boolean): void
 }
 
-/** A descriptor whose parts are not known here. */
+/** Any replicated data type. */
 // The one place where descriptor types are erased: State occurs in argument and result positions, so `unknown` fits neither.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 export type AnyCrdt = Crdt<any, any, any>
-/** A descriptor that may live under a removable key. */
+/** Any type of kind `causal`, which can be the child of an `orMap`. */
 // biome-ignore lint/suspicious/noExplicitAny: as for AnyCrdt
 export type AnyCausalCrdt = Crdt<any, any, any, 'causal'>
 
-/** How a composite type finds the facets of its children. */
+/** A function that returns the facets of a child type. */
 // biome-ignore lint/suspicious/noExplicitAny: as for AnyCrdt
 export type FacetsOf = (type: AnyCrdt) => Facets<any>
 
-/** The state of a descriptor. */
+/** The internal state of a type. */
 export type State<T extends AnyCrdt> = T['bottom']
-/** What a descriptor's view gives. */
+/** The value that an application reads from a type. */
 export type Value<T extends AnyCrdt> = ReturnType<T['view']>
-/** The mutators of a descriptor. */
+/** The mutators of a type, as passed to a `change` callback. */
 export type Edit<T extends AnyCrdt> = ReturnType<T['edit']>
 
-/** Through this a mutator sees and changes the state, during one change. */
+/** The interface through which a mutator reads and edits the state during one change. */
 export interface Scope<State> {
-  /** The replica that makes the change. */
+  /** The id of the replica that makes the change. */
   readonly writer: ReplicaId
-  /** The stamp of this change: larger than every stamp that the writer has seen. */
+  /** The timestamp of this change. It is larger than every stamp that the writer has seen. */
   readonly stamp: number
-  /** The state, edits made so far in this change included; a value to keep. */
+  /** Returns the state, including earlier edits of this change. The result is safe to keep. */
   read(): State
-  /** The same for a look only: it may change in place with the next emit, so it must not be kept, iterated or memoized. */
+  /** Returns the state for a quick lookup. The next `emit` may mutate it, so do not keep, iterate or memoize it. */
   peek(): State
-  /** Takes the next dots of the writer, one if nothing is said, and returns the counter of the first: one per element written. */
+  /** Reserves `count` dots (default: 1) and returns the counter of the first. Reserve one for each element written. */
   take(count?: number): number
   /**
-   * Joins a delta into the state and into the delta of this change. Emit dots in the order in which they were taken.
+   * Applies a delta to the state and adds it to this change. Emit dots in the order in which you reserved them.
    *
-   * @param next the state with the delta, for types that have it at hand.
+   * @param next The resulting state, if the type has already computed it.
    */
   emit(delta: State, next?: State): void
-  /** The token with which the state may be changed in place until it is read. */
+  /** Returns the token that allows changing the state in place until the next `read`. */
   owner(): object | null
-  /** Whether the delta that is emitted with a next state is looked at: not by the first change of all, whose state is its delta. */
+  /** True if `emit` uses its delta even when it receives `next`. False in a replica's first change, whose state is its delta. */
   needsDelta(): boolean
 }
 
 /**
- * What one side of a join has seen. With `names`, that side names every dot that it has seen where it stands, live or
- * gone: then a key that it does not name is untouched by it. An empty context touches nothing either.
+ * The dots that one operand of a join has seen.
+ *
+ * With `names`, the operand lists each of these dots, live or removed, under its key. It then cannot affect keys that it does not
+ * list. The same holds for an empty context.
  */
 export interface Seen extends CausalContext {
   readonly names?: boolean
@@ -290,53 +288,80 @@ export type Horizon = CausalContext & {
   readonly keepsAfter?: number
 }
 
-/** Whether a side of a join leaves alone what it does not name. */
+/**
+ * True if an operand of a join cannot affect keys that it does not list.
+ *
+ * @example
+ * ```ts
+ * import { emptyContext } from 'meldkit/clocks'
+ * import { touchesOnlyNamed } from 'meldkit/types'
+ *
+ * touchesOnlyNamed(emptyContext()) // => true
+ * ```
+ */
 export function touchesOnlyNamed(seen: Seen): boolean {
   return seen.names === true || countReplicas(seen) === 0
 }
 
 /**
- * Whether joining a part with itself gives itself. Not so when just one side names removals of dots of its own: those
- * go, and versions may share the part that holds them.
+ * True if a join may skip the parts that both states share. False if an operand lists removals of its own dots, which the join
+ * drops.
+ *
+ * @example
+ * ```ts
+ * import { emptyContext } from 'meldkit/clocks'
+ * import { keepsShared } from 'meldkit/types'
+ *
+ * keepsShared(emptyContext(), emptyContext()) // => true
+ * ```
  */
 export function keepsShared(seenByA: Seen, seenByB: Seen): boolean {
   return seenByA.names !== true && seenByB.names !== true
 }
 
-/** What two replicas have seen, for `since`. */
+/** The dots that two replicas have seen, as passed to `since`. */
 export interface Gap {
-  /** The dots that the delta will count as seen: the reader lacks them, or some of them. */
+  /** The dots that the delta marks as seen. The receiver lacks some or all of them. */
   readonly claimed: CausalContext
-  /** Whether the reader holds some claimed dots already, beyond a gap; then equal parts must be looked into as well. */
+  /** True if the receiver already has some claimed dots, after a gap. `since` must then also inspect equal parts. */
   readonly resend: boolean
   readonly seenByNewer: CausalContext
   readonly seenByOlder: CausalContext
 }
 
-/** Why a value is what it is. */
+/** The result of `why`: the writes behind a value. */
 export interface Explanation {
-  /** The writes that make the value, as dots with what they wrote. */
+  /** The writes that determine the value. */
   readonly winners: readonly Contribution[]
-  /** The writes that are kept but do not show. */
+  /** The writes that are stored but not visible. */
   readonly losers: readonly Contribution[]
 }
 
-/** One write and what it says. */
+/** One write in an {@link Explanation}. */
 export interface Contribution {
-  /** The text form of a dot, `3@alice`. */
+  /** The id of the write, such as `3@alice` for the third write of `alice`. */
   readonly dot: string
   readonly value?: unknown
-  /** The clock stamp, for types that compare it. */
+  /** The timestamp, for types that compare timestamps. */
   readonly stamp?: number
-  /** The key under which it stands, for maps and sets. */
+  /** The map key or set element that the write belongs to. */
   readonly key?: string | number | boolean | null
 }
 
 // Scopes for parts of a state: how a composite type hands a child its own.
 
 /**
- * A scope for a part of the state: `part` finds it, `wrap` makes a delta of the whole from one of the part, and `put` a
- * whole with another part; without it the part is never changed in place, as the whole would not learn of it.
+ * Creates the scope for a part of a state.
+ *
+ * `part` selects the part, and `wrap` turns its delta into a delta of the parent. `put` replaces the part in the parent. Without
+ * `put`, the part is never changed in place.
+ *
+ * @example
+ * ```ts
+ * import { childScope, type Scope } from 'meldkit/types'
+ *
+ * const first = <T>(pair: Scope<[T[], T[]]>) => childScope(pair, state => state[0], (delta): [T[], T[]] => [delta, []])
+ * ```
  */
 export function childScope<Parent, Child>(
   scope: Scope<Parent>,
@@ -414,7 +439,19 @@ function emitPart(this: unknown, delta: unknown, next?: unknown): void {
   scope.emit(wrap(delta, at), whole)
 }
 
-/** Emits the removal of all that a scope's state shows, if there is any. */
+/**
+ * Emits the delta that removes all content of a scope, if it has any.
+ *
+ * @example
+ * ```ts
+ * import { type AnyCrdt, change, gCounter, replica, view } from 'meldkit'
+ * import { emitClear } from 'meldkit/types'
+ *
+ * const Count: AnyCrdt = { ...gCounter(), edit: scope => () => emitClear(scope, gCounter()) }
+ * const [five] = change(gCounter(), replica(gCounter(), 'alice'), count => count.increment(5))
+ * view(Count, change(Count, five, reset => reset())[0]) // => 0
+ * ```
+ */
 export function emitClear<State>(
   scope: Scope<State>,
   type: { readonly bottom: State; clear(state: State): State },

@@ -27,16 +27,19 @@ import type { Reader, Writer } from '../core/codec/format'
 import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
 import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
-/** What one replica counted up to its dot `at`, and how much of that was cleared away, as of its dot `baseAt`; 0 for never. */
+/**
+ * One replica's row in a counter: its `sum` as of its dot `at`, and the cleared `baseSum` as of its dot `baseAt` (0 if never
+ * cleared).
+ */
 export interface CounterRow {
   readonly at: number
-  /** Increments minus decrements: a function of `at`, since only the replica itself changes its row. */
+  /** Increments minus decrements. `at` determines it, because only the replica itself changes its sum. */
   readonly sum: number
   readonly baseAt: number
   readonly baseSum: number
 }
 
-/** What a counter remembers: a row for each replica that ever counted. */
+/** The state of a counter: one row for each replica that ever wrote. */
 export type CounterState = ReplicaMap<CounterRow>
 
 /** The descriptor of a counter; decoders refuse sums below `sumMin`. */

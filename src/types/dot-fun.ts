@@ -1,13 +1,12 @@
 /**
- * The dot store of values: a map from dots to values, and the one causal join on which most types rest.
+ * The dot store for values: a map from dots to values, with the causal join that most types use.
  *
- * It is an array sorted by dot, almost always of length one. An entry is either live, or *gone*: known to be removed. In a
- * delta, gone entries are its removals, kept where they apply, so that a receiver touches only the keys that the delta
- * names. In a replica they exist only while a gap is open: once the dot's own change has been seen, absence says the
- * same and the entry is dropped. So in a replica that has seen the dots `seen`: live ⊆ seen, and gone ∩ seen = ∅.
+ * It is an array sorted by dot, almost always of length one. An entry is live or a tombstone (`goneStamp`). A delta holds its
+ * removals as tombstones under their keys, so a receiver only touches the keys that the delta names. A replica keeps a tombstone
+ * only until the removed write arrives. So live ⊆ seen, and tombstones ∩ seen = ∅.
  *
- * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotFun). We differ in keeping a removal apart from `seen`: a
- * replica that learns of a removal has not thereby seen the change that it removes from, which may have done more.
+ * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotFun). Unlike the paper, we keep removals out of `seen`: a replica
+ * that receives a removal has not yet seen the original change, which may have written more.
  */
 
 import { type CausalContext, hasSeen } from '../core/clock/causal-context'
@@ -16,7 +15,7 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { goneStamp, type Reader, type Writer } from '../core/codec/format'
 import { type Contribution, type Crdt, emitClear, type Gap, keepsShared, type Scope, type Seen } from './contract'
 
-/** One dot with what it wrote; `stamp` is -1 for a gone dot and 0 where no stamp is kept. */
+/** One write in a dot store. `stamp` is -1 for a tombstone, and 0 in types without timestamps. */
 export interface DotEntry<Value> {
   readonly id: ReplicaId
   readonly counter: number
@@ -24,17 +23,36 @@ export interface DotEntry<Value> {
   readonly value: Value | undefined
 }
 
-/** Entries by ascending replica id, then counter. */
+/** A dot store: an array of writes, sorted by replica id and then by counter. */
 export type DotFun<Value> = readonly DotEntry<Value>[]
 
 const none: DotFun<never> = []
 
-/** The store without entries, one object for all. */
+/**
+ * Returns the empty dot store, which is always the same object.
+ *
+ * @example
+ * ```ts
+ * import { emptyDotFun } from 'meldkit/types'
+ *
+ * emptyDotFun() === emptyDotFun() // => true
+ * ```
+ */
 export function emptyDotFun<Value>(): DotFun<Value> {
   return none
 }
 
-/** Makes one entry; all entries are made here, so that they share a hidden class. */
+/**
+ * Creates an entry of a dot store. Use it for all entries, so that they share a hidden class.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry } from 'meldkit/types'
+ *
+ * dotEntry(replicaId('alice'), 1, 0, 'tea') // => { id: 'alice', counter: 1, stamp: 0, value: 'tea' }
+ * ```
+ */
 export function dotEntry<Value>(
   id: ReplicaId,
   counter: number,
@@ -44,22 +62,63 @@ export function dotEntry<Value>(
   return { id, counter, stamp, value }
 }
 
-/** Whether the entry is a value, not a removal. */
+/**
+ * True if the entry is a value and not a tombstone.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, isLive } from 'meldkit/types'
+ *
+ * isLive(dotEntry(replicaId('alice'), 1, 0, 'tea')) // => true
+ * ```
+ */
 export function isLive(entry: DotEntry<unknown>): boolean {
   return entry.stamp !== goneStamp
 }
 
-/** Whether the store holds a value. O(entries). */
+/**
+ * True if a dot store has an entry that is not a tombstone. O(entries).
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, hasLive } from 'meldkit/types'
+ *
+ * hasLive([dotEntry(replicaId('alice'), 1, 0, 'tea')]) // => true
+ * ```
+ */
 export function hasLive(store: DotFun<unknown>): boolean {
   return store.some(isLive)
 }
 
-/** The entries that are values. */
+/**
+ * Returns the entries that are not tombstones.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, goneStamp, liveEntries } from 'meldkit/types'
+ *
+ * liveEntries([dotEntry(replicaId('alice'), 1, goneStamp, undefined)]) // => []
+ * ```
+ */
 export function liveEntries<Value>(store: DotFun<Value>): DotFun<Value> {
   return store.every(isLive) ? store : store.filter(isLive)
 }
 
-/** The live entry with the largest stamp, of equal ones the one with the larger dot; undefined when nothing is live. */
+/**
+ * Returns the live entry with the largest stamp, or undefined if there is none. The larger dot breaks a tie.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, latestEntry } from 'meldkit/types'
+ *
+ * const writes = [dotEntry(replicaId('alice'), 1, 9, 'tea'), dotEntry(replicaId('bob'), 1, 5, 'jam')]
+ * latestEntry(writes)?.value // => 'tea'
+ * ```
+ */
 export function latestEntry<Value>(store: DotFun<Value>): DotEntry<Value> | undefined {
   let latest: DotEntry<Value> | undefined
   // Entries ascend by dot, and gone ones have a stamp below all others.
@@ -68,10 +127,20 @@ export function latestEntry<Value>(store: DotFun<Value>): DotEntry<Value> | unde
 }
 
 /**
- * The causal join. O(entries).
+ * Merges two dot stores with the causal join. O(entries).
  *
- * A dot is live if every side that holds it has it live, and a side that lacks it has not seen it. A removal stays as
- * long as no side has seen the dot: from then on its absence says it.
+ * A write survives unless one operand has a tombstone for it, or has seen it and no longer holds it. A tombstone stays until an
+ * operand has seen its dot.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { emptyContext } from 'meldkit/clocks'
+ * import { dotEntry, joinDotFuns } from 'meldkit/types'
+ *
+ * const write = dotEntry(replicaId('alice'), 1, 0, 'tea')
+ * joinDotFuns([write], [], emptyContext(), emptyContext()).length // => 1
+ * ```
  */
 export function joinDotFuns<Value>(a: DotFun<Value>, b: DotFun<Value>, seenByA: Seen, seenByB: Seen): DotFun<Value> {
   if (a === b && keepsShared(seenByA, seenByB)) return a
@@ -119,7 +188,21 @@ function orderAt(a: DotFun<unknown>, i: number, b: DotFun<unknown>, j: number): 
   return j === b.length ? -1 : compareDots(a[i] as Dot, b[j] as Dot)
 }
 
-/** What a reader of `older` lacks of `newer`, as a delta. O(entries). */
+/**
+ * Returns the delta that brings a replica with `older` up to `newer`. It implements `since` for a dot store in O(entries).
+ *
+ * @example
+ * ```ts
+ * import { change, lwwRegister, replica } from 'meldkit'
+ * import { emptyContext } from 'meldkit/clocks'
+ * import { dotFunSince } from 'meldkit/types'
+ *
+ * const Title = lwwRegister('')
+ * const { state, seen } = change(Title, replica(Title, 'alice'), title => title.set('tea'))[0]
+ * const gap = { claimed: seen, resend: false, seenByNewer: seen, seenByOlder: emptyContext() }
+ * dotFunSince(state, [], gap).length // => 1
+ * ```
+ */
 export function dotFunSince<Value>(newer: DotFun<Value>, older: DotFun<Value>, gap: Gap): DotFun<Value> {
   if (newer === older && !gap.resend) return none
   const out: DotEntry<Value>[] = []
@@ -140,20 +223,50 @@ export function dotFunSince<Value>(newer: DotFun<Value>, older: DotFun<Value>, g
   return out.length === 0 ? none : out
 }
 
-/** The delta that removes all that `store` shows. */
+/**
+ * Returns the delta that removes all live entries of a dot store.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, isLive, removeLive } from 'meldkit/types'
+ *
+ * removeLive([dotEntry(replicaId('alice'), 1, 0, 'tea')]).map(isLive) // => [false]
+ * ```
+ */
 export function removeLive<Value>(store: DotFun<Value>): DotFun<Value> {
   const gone: DotEntry<Value>[] = []
   for (const entry of store) if (isLive(entry)) gone.push(goneEntry(entry))
   return gone.length === 0 ? none : gone
 }
 
-/** The delta that writes one value in place of all that the scope's store shows, with a fresh dot. */
+/**
+ * Replaces all live entries in a scope with one value under a new dot.
+ *
+ * @example
+ * ```ts
+ * import { type DotFun, overwrite, type Scope } from 'meldkit/types'
+ *
+ * const edit = (scope: Scope<DotFun<string>>) => ({ set: (value: string) => overwrite(scope, value, scope.stamp) })
+ * ```
+ */
 export function overwrite<Value>(scope: Scope<DotFun<Value>>, value: Value | undefined, stamp: number): void {
   const now = scope.peek()
   scope.emit(replacing(now, dotEntry(scope.writer, scope.take(), stamp, value)))
 }
 
-/** The delta that puts a fresh entry, the newest of its writer, in place of all that `store` shows. O(entries). */
+/**
+ * Returns the delta that replaces all live entries with `fresh`, which must be its writer's newest dot. O(entries).
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dotEntry, isLive, replacing } from 'meldkit/types'
+ *
+ * const alice = replicaId('alice')
+ * replacing([dotEntry(alice, 1, 0, 'tea')], dotEntry(alice, 2, 0, 'jam')).map(isLive) // => [false, true]
+ * ```
+ */
 export function replacing<Value>(store: DotFun<Value>, fresh: DotEntry<Value>): DotFun<Value> {
   if (store.length === 0) return [fresh]
   const [only] = store as readonly [DotEntry<Value>]
@@ -170,7 +283,16 @@ function goneEntry<Value>({ id, counter }: Dot): DotEntry<Value> {
   return dotEntry<Value>(id, counter, goneStamp, undefined)
 }
 
-/** Reads the entries, strictly ascending; `readLive` reads what a live one holds besides its dot and stamp. */
+/**
+ * Decodes a dot store, whose dots must be strictly ascending. `readLive` decodes the value of a live entry.
+ *
+ * @example
+ * ```ts
+ * import { type Reader, readDotFun } from 'meldkit/types'
+ *
+ * const read = (reader: Reader) => readDotFun(reader, false, () => reader.value())
+ * ```
+ */
 export function readDotFun<Value>(
   reader: Reader,
   stamped: boolean,
@@ -209,20 +331,40 @@ function walkDots<Value>(
 // Such a type says only what it shows, how it is edited and what a live entry holds; joining, clearing, differences and
 // the codec's frame are the same for all of them. `dotFunFacets` makes the facets.
 
-/** What is particular to one such type. */
+/** The argument of {@link dotFunType}: the parts that differ between types. */
 export interface DotFunParts<Payload, Value, Edit> {
   readonly tag: string
   view(state: DotFun<Payload>): Value
   edit(scope: Scope<DotFun<Payload>>): Edit
-  /** Whether entries keep the stamp of their change; else their stamp is 0. */
+  /** True if entries store the timestamp of their change. Otherwise their stamp is 0. */
   readonly stamped: boolean
   writeValue(writer: Writer, value: Payload): void
   readValue(reader: Reader): Payload
-  /** Drops entries that causal stability allows to drop; nothing if left out. */
+  /** Drops entries that are no longer needed once all replicas have seen `horizon`. Default: drops nothing. */
   compact?(state: DotFun<Payload>, horizon: CausalContext): DotFun<Payload>
 }
 
-/** The descriptor. */
+/**
+ * Creates a type whose state is a single dot store, such as a register or a flag.
+ *
+ * @example
+ * ```ts
+ * import { change, replica, view } from 'meldkit'
+ * import { dotFunType, hasLive, overwrite } from 'meldkit/types'
+ *
+ * const Touched = dotFunType<undefined, boolean, () => void>({
+ *   tag: 'example.touched',
+ *   view: hasLive,
+ *   edit: scope => () => overwrite(scope, undefined, 0),
+ *   stamped: false,
+ *   writeValue: () => undefined,
+ *   readValue: () => undefined,
+ * })
+ * view(Touched, change(Touched, replica(Touched, 'alice'), touch => touch())[0]) // => true
+ * ```
+ *
+ * @see docs/write-a-type.md
+ */
 export function dotFunType<Payload, Value, Edit>(
   parts: DotFunParts<Payload, Value, Edit>,
 ): Crdt<DotFun<Payload>, Value, Edit, 'causal'> {
@@ -251,7 +393,7 @@ export function dotFunType<Payload, Value, Edit>(
   }
 }
 
-/** A set of dots, ascending: a dot store without values. */
+/** A dot store without values. */
 export type DotSet = DotFun<undefined>
 
 // What `enableWinsFlag` and `disableWinsFlag` share: a set of dots, and whether there is one.

@@ -1,9 +1,8 @@
 /**
- * The dot store of keyed parts: a persistent map from keys to states of one type, joined key by key.
+ * The dot store for keyed data: a persistent map from keys to states of one type, joined key by key.
  *
- * A key whose state is bottom does not occur. Parts that both sides share by reference are skipped, so joining versions
- * with shared history costs O(d log n) for d keys that differ, and a delta costs the keys that it names. It is all of a
- * set or a map but the view and the mutators: a set is a map of flags.
+ * Keys with an empty state are omitted. A join skips parts that both states share by reference. So it costs O(d log n) for d
+ * differing keys, and a delta costs only the keys that it names. Sets and maps add a view and mutators; a set is a map of flags.
  *
  * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotMap).
  */
@@ -36,23 +35,34 @@ import {
   touchesOnlyNamed,
 } from './contract'
 
-/** The states of `Child` by key. */
+/** A persistent map from keys to the states of one child type. */
 export type DotMap<Key extends Scalar, ChildState> = Champ<Key, ChildState>
 
-/** All of a keyed descriptor but its identity, view and mutators. */
+/** The members of a keyed type, except for its identity, view and mutators. */
 export type DotMapParts<Key extends Scalar, ChildState> = Omit<
   Crdt<DotMap<Key, ChildState>, unknown, unknown>,
   'tag' | 'version' | 'kind' | 'children' | 'view' | 'edit' | 'facets' | 'join'
 > & {
-  /** The type under each key. */
+  /** The type stored under each key. */
   readonly cell?: AnyCrdt
-  /** The causal join; `visit` is called for each pair of nodes looked into, for complexity tests. */
+  /** Merges two maps key by key. `visit` is called for each pair of nodes inspected, for complexity tests. */
   join(
     ...args: [...Parameters<Crdt<DotMap<Key, ChildState>, unknown, unknown>['join']>, visit?: () => void]
   ): DotMap<Key, ChildState>
 }
 
-/** The dot map over one child type; decoders refuse keys that are not `isKey`. */
+/**
+ * Creates the join, codec and other shared members of a custom map or set. Decoding rejects keys that fail `isKey`.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { dotMapParts } from 'meldkit/types'
+ *
+ * const parts = dotMapParts(pnCounter(), key => typeof key === 'number')
+ * parts.alive(parts.bottom) // => false
+ * ```
+ */
 export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
   child: Child,
   isKey: (key: Scalar) => boolean,
@@ -198,7 +208,18 @@ export function checkKey(key: string): string {
   return key
 }
 
-/** The scope of the state under one key. */
+/**
+ * Creates the scope for the state under one key of a dot map.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { type DotMap, keyScope, type PnCounterState, type Scope } from 'meldkit/types'
+ *
+ * const counterAt = (scope: Scope<DotMap<number, PnCounterState>>, key: number) =>
+ *   pnCounter().edit(keyScope(scope, pnCounter(), key))
+ * ```
+ */
 export function keyScope<Key extends Scalar, Child extends AnyCausalCrdt>(
   scope: Scope<DotMap<Key, State<Child>>>,
   child: Child,

@@ -16,15 +16,27 @@ import { dotFunReasons, dotMapReasons, productReasons } from './reasons'
 /** The facets that edit a state. Those that read one are in `reasons.ts`. */
 export type EditFacets<State> = Pick<Facets<State>, 'reconcile' | 'inverse'>
 
-/** What is particular to the facets of a type made by `dotFunType`. */
+/** The options of {@link dotFunFacets}. */
 export interface DotFunFacetParts<Payload, Value, Edit> {
-  /** Makes the view equal to a plain value from outside, which differs from it. */
+  /** Makes the edits that turn the view `now` into the plain value `next`. Only called if they differ. */
   assign(edit: Edit, next: unknown, now: Value): void
-  /** The entries that make the view, of those that are live; all of them if left out. */
+  /** Selects the live entries that determine the view. Default: all of them. */
   winners?(live: DotFun<Payload>): DotFun<Payload>
 }
 
-/** The facets of a descriptor made by `dotFunType`. */
+/**
+ * Creates the facets (reconcile, undo and `why`) for a type from {@link dotFunType}.
+ *
+ * @example
+ * ```ts
+ * import { lwwRegister, reconcile, replica, view } from 'meldkit'
+ * import { dotFunFacets } from 'meldkit/types'
+ *
+ * const base = lwwRegister('')
+ * const Code = { ...base, facets: dotFunFacets(base, { assign: (edit, next) => edit.set(String(next).trim()) }) }
+ * view(Code, reconcile(Code, replica(Code, 'alice'), ' A1 ')[0]) // => 'A1'
+ * ```
+ */
 export function dotFunFacets<Payload, Value, Edit>(
   type: Pick<Crdt<DotFun<Payload>, Value, Edit>, 'view' | 'edit'>,
   { assign, winners }: DotFunFacetParts<Payload, Value, Edit>,
@@ -41,10 +53,17 @@ export function dotFunFacets<Payload, Value, Edit>(
 }
 
 /**
- * Undoes a change of one store: takes back what it wrote and still stands, and puts back, under fresh dots, what it
- * replaced. Does nothing where somebody has written over the change, or anew since it removed something.
+ * Undoes a change of a dot store: removes its remaining writes, and restores the replaced values under new dots.
  *
- * What comes back keeps its old stamp. So a concurrent write that had lost to the change now wins, whenever it arrives.
+ * It does nothing if a later write has replaced the change, or has followed its removal. Restored values keep their old stamps. So a
+ * concurrent write that had lost to the change now wins, whenever it arrives.
+ *
+ * @example
+ * ```ts
+ * import { type DotFun, type Facets, restore } from 'meldkit/types'
+ *
+ * const inverse: Facets<DotFun<string>>['inverse'] = restore
+ * ```
  */
 export function restore<Value>(
   scope: Scope<DotFun<Value>>,
@@ -78,7 +97,18 @@ export function holds(store: readonly Dot[], dot: Dot): boolean {
   return store.some(entry => entry.counter === dot.counter && entry.id === dot.id)
 }
 
-/** All facets of a dot map but `reconcile`. */
+/**
+ * Creates all facets of a dot map except `reconcile`, from the facets of its child type.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { dotMapFacets, dotMapParts, facetsOf } from 'meldkit/types'
+ *
+ * const facets = dotMapFacets(pnCounter(), facetsOf(pnCounter()))
+ * facets.why(dotMapParts(pnCounter(), () => true).bottom) // => { winners: [], losers: [] }
+ * ```
+ */
 export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
   child: Child,
   facets: Facets<State<Child>>,
@@ -103,7 +133,18 @@ export function dotMapInverse<Key extends Scalar, Child extends AnyCausalCrdt>(
     )
 }
 
-/** All facets of a product but `reconcile`. */
+/**
+ * Creates all facets of a product except `reconcile`, from the facets of its children.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { facetsOf, productFacets, productParts } from 'meldkit/types'
+ *
+ * const children = [pnCounter(), pnCounter()]
+ * productFacets(children, facetsOf).why(productParts(children).bottom) // => { winners: [], losers: [] }
+ * ```
+ */
 export function productFacets(
   children: readonly AnyCrdt[],
   facetsOf: FacetsOf,

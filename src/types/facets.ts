@@ -1,8 +1,8 @@
 /**
- * Finds the facets of a type: plain values in, undo, reasons.
+ * Finds the facets of a type: reconcile, undo and `why`.
  *
- * A custom type brings its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, apart from the types, so that a
- * bundler can leave them out or load them later. The table has one line for each type.
+ * A custom type provides its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, so that a bundler can drop them or
+ * load them later.
  */
 
 import { memoByIdentity } from '../core/base/memo'
@@ -64,7 +64,17 @@ const builtIn: FacetsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
 
 const find: FacetsOf = type => type.facets ?? builtIn(type)
 
-/** Whether a type, and all its children, have facets. */
+/**
+ * True if a type and all its children support reconcile, undo and `why`.
+ *
+ * @example
+ * ```ts
+ * import { orMap, pnCounter } from 'meldkit'
+ * import { hasFacets } from 'meldkit/types'
+ *
+ * hasFacets(orMap(pnCounter())) // => true
+ * ```
+ */
 export function hasFacets(type: AnyCrdt): boolean {
   if (type.facets !== undefined) return true
   const isKnown = type.facetsFrom !== undefined || Object.hasOwn(makers, type.tag)
@@ -72,9 +82,9 @@ export function hasFacets(type: AnyCrdt): boolean {
 }
 
 /**
- * What a type can do besides: `reconcile`, `inverse`, `why`.
+ * Returns the facets of a type: its `reconcile`, `inverse` and `why` functions.
  *
- * @throws InvariantError `argument` when a type from outside brings no facets.
+ * @throws InvariantError `argument` when a custom type has no facets.
  *
  * @example
  * ```ts

@@ -19,47 +19,39 @@ import { setView } from './champ-view'
 import type { Crdt } from './contract'
 import { checkElement, withSize } from './dot-map'
 
-/** What a grow-only set remembers: its elements. */
+/** The state of a `growOnlySet`: its elements. */
 export type GrowOnlySetState<Element extends Scalar> = Champ<Element, true>
 
-/** The mutators of a grow-only set. */
+/** The mutators of a `growOnlySet`. */
 export interface GrowOnlySetEdit<Element> {
-  /** Adds an element; does nothing and takes no dot if it is there. */
+  /** Adds an element. Does nothing if it is present. */
   add(element: Element): void
-  /** Whether an element is present now, within the change. */
+  /** True if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
-  /** How many elements are present now. The first look is O(n). */
+  /** The number of elements. */
   readonly size: number
 }
 
-/** The descriptor type of {@link growOnlySet}. */
+/** The type that {@link growOnlySet} returns. */
 export interface GrowOnlySet<Element extends Scalar>
   extends Crdt<GrowOnlySetState<Element>, ReadonlySet<Element>, GrowOnlySetEdit<Element>, 'lattice'> {}
 
 /**
- * A set of scalars from which nothing is ever removed: strings, finite numbers, booleans, null.
+ * Creates a set of strings, numbers, booleans or null whose elements can never be deleted.
  *
- * Under concurrency: the union.
- *
- * State: `[element, …]` ascending; no dots. Elements are equal as `===` says (-0 is stored as 0); the view iterates in hash
- * order, which is equal on all replicas.
- * Cost: O(log n) an edit; about 1 byte an element besides the element; a merge skips what both sides share. An undo of an
- * add does nothing. It cannot live under a removable key: an `orMap` refuses it by type.
- *
- * @throws InvariantError `value` when an element is not a scalar, is NaN or infinite, or is ill-formed text.
+ * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  *
  * @example
  * ```ts
- * import { change, growOnlySet, merge, replica, view } from 'meldkit'
+ * import { eventual, growOnlySet } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Seen = growOnlySet<string>()
- * const [alice] = change(Seen, replica(Seen, 'alice'), (seen) => seen.add('m1'))
- * const [bob] = change(Seen, replica(Seen, 'bob'), (seen) => seen.add('m2'))
- * view(Seen, merge(Seen, alice, bob)) // => ['m1', 'm2']
- * change(Seen, alice, (seen) => seen.add('m1'))[0] === alice // => true
+ * const store = await open({ handled: eventual(growOnlySet<string>()) })
+ * store.handled.change(handled => handled.add('order-1'))
+ * store.handled.value.has('order-1') // => true
  * ```
  *
- * @see Shapiro et al. (INRIA RR-7506, 2011), section 3.3.1: the G-Set.
+ * @see docs/types/grow-only-set.md
  */
 export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
   const bottom = emptyChamp<Element, true>()

@@ -13,17 +13,30 @@ import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse } from './plain'
 
-/** A join-semilattice with bottom; its states are JSON, so that every lattice has a wire form. */
+/**
+ * A merge rule for JSON values that only grow: a join-semilattice with a least value, `bottom`.
+ *
+ * @see docs/types/lattices.md
+ */
 export interface Lattice<S extends Json> {
   readonly name: string
   readonly bottom: S
-  /** The least upper bound; `a` itself when `b` adds nothing. */
+  /** Returns the least upper bound of two values. It must return `a` itself when `b` adds nothing. */
   join(a: S, b: S): S
-  /** Whether a value is a state of this lattice, in its canonical form. */
+  /** True if a value belongs to this lattice and is in canonical form. */
   accepts(value: unknown): boolean
 }
 
-/** The numbers (and null, the bottom) under max. */
+/**
+ * The lattice that keeps the larger number. Its bottom is null.
+ *
+ * @example
+ * ```ts
+ * import { maxLattice } from 'meldkit/types'
+ *
+ * maxLattice.join(3, 5) // => 5
+ * ```
+ */
 export const maxLattice: Lattice<number | null> = {
   name: 'max',
   bottom: null,
@@ -31,7 +44,16 @@ export const maxLattice: Lattice<number | null> = {
   accepts: value => value === null || isNumber(value),
 }
 
-/** The numbers (and null, the bottom) under min. */
+/**
+ * The lattice that keeps the smaller number. Its bottom is null.
+ *
+ * @example
+ * ```ts
+ * import { minLattice } from 'meldkit/types'
+ *
+ * minLattice.join(3, 5) // => 3
+ * ```
+ */
 export const minLattice: Lattice<number | null> = {
   name: 'min',
   bottom: null,
@@ -39,7 +61,16 @@ export const minLattice: Lattice<number | null> = {
   accepts: value => value === null || isNumber(value),
 }
 
-/** The finite sets of scalars under union, as arrays that ascend strictly. O(n). */
+/**
+ * Creates a lattice of sets, merged by union in O(n). A set is a strictly ascending array of scalars.
+ *
+ * @example
+ * ```ts
+ * import { unionLattice } from 'meldkit/types'
+ *
+ * unionLattice<string>().join(['b'], ['a']) // => ['a', 'b']
+ * ```
+ */
 export function unionLattice<Element extends Scalar>(): Lattice<readonly Element[]> {
   return {
     name: 'union',
@@ -55,7 +86,16 @@ export function unionLattice<Element extends Scalar>(): Lattice<readonly Element
   }
 }
 
-/** The pairs, joined part by part. */
+/**
+ * Creates a lattice of pairs whose two parts merge independently.
+ *
+ * @example
+ * ```ts
+ * import { maxLattice, minLattice, productLattice } from 'meldkit/types'
+ *
+ * productLattice(maxLattice, minLattice).join([3, 3], [5, 5]) // => [5, 3]
+ * ```
+ */
 export function productLattice<A extends Json, B extends Json>(
   first: Lattice<A>,
   second: Lattice<B>,
@@ -72,9 +112,16 @@ export function productLattice<A extends Json, B extends Json>(
 }
 
 /**
- * The pairs in lexicographic order: the larger first part takes its second part along; equal first parts join the second.
+ * Creates a lattice of pairs in which the pair with the larger first part wins. On a tie, the second parts merge.
  *
- * @param first must be totally ordered (max, min, or a lexicographic pair of such), or joins would invent pairs.
+ * @param first A totally ordered lattice: max, min, or a lexicographic pair of those. Otherwise a join could invent pairs.
+ *
+ * @example
+ * ```ts
+ * import { lexicographicLattice, maxLattice } from 'meldkit/types'
+ *
+ * lexicographicLattice(maxLattice, maxLattice).join([1, 9], [2, 0]) // => [2, 0]
+ * ```
  */
 export function lexicographicLattice<A extends Json, B extends Json>(
   first: Lattice<A>,
@@ -93,7 +140,16 @@ export function lexicographicLattice<A extends Json, B extends Json>(
   }
 }
 
-/** The records with text keys, joined key by key; an absent key is bottom. O(n). */
+/**
+ * Creates a lattice of objects, merged key by key in O(n). A missing key counts as bottom.
+ *
+ * @example
+ * ```ts
+ * import { maxLattice, recordLattice } from 'meldkit/types'
+ *
+ * recordLattice(maxLattice).join({ a: 1, b: 7 }, { b: 2 }) // => { a: 1, b: 7 }
+ * ```
+ */
 export function recordLattice<S extends Json>(of: Lattice<S>): Lattice<{ readonly [key: string]: S }> {
   return {
     name: `record(${of.name})`,
@@ -123,37 +179,33 @@ export function recordLattice<S extends Json>(of: Lattice<S>): Lattice<{ readonl
   }
 }
 
-/** The mutators of a lattice register. */
+/** The mutators of a `latticeRegister`. */
 export interface LatticeRegisterEdit<S> {
-  /** Joins a state into the register; does nothing and takes no dot if it adds nothing. */
+  /** Merges a value into the register. Does nothing if the value adds nothing. */
   join(state: S): void
 }
 
-/** The descriptor type of {@link latticeRegister}. */
+/** The type that {@link latticeRegister} returns. */
 export interface LatticeRegister<S extends Json> extends Crdt<S, S, LatticeRegisterEdit<S>, 'lattice'> {}
 
 /**
- * A register whose value is the join of all that was ever written.
+ * Creates a register that merges all writes with the `join` of a lattice, so its value only grows.
  *
- * Under concurrency: everything counts; the value is the least upper bound.
- *
- * State: the lattice's value as JSON. Cost: that of the lattice's join; a delta is what was joined.
- * It cannot live under a removable key: an `orMap` refuses it by type.
- *
- * @throws InvariantError `value` when what is joined is not a state of the lattice in canonical form.
+ * @throws InvariantError `value` when a written value is not a canonical value of the lattice.
  *
  * @example
  * ```ts
- * import { change, merge, replica, view } from 'meldkit'
- * import { latticeRegister, unionLattice } from 'meldkit/types'
+ * import { eventual } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ * import { latticeRegister, maxLattice } from 'meldkit/types'
  *
- * const Features = latticeRegister(unionLattice<string>())
- * const [alice] = change(Features, replica(Features, 'alice'), (features) => features.join(['video']))
- * const [bob] = change(Features, replica(Features, 'bob'), (features) => features.join(['chat']))
- * view(Features, merge(Features, alice, bob)) // => ['chat', 'video']
+ * const store = await open({ level: eventual(latticeRegister(maxLattice)) })
+ * store.level.change(level => level.join(5))
+ * store.level.change(level => level.join(3))
+ * store.level.value // => 5
  * ```
  *
- * @see Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.2.
+ * @see docs/types/lattices.md
  */
 export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeRegister<S> {
   const { bottom } = lattice

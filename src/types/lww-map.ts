@@ -1,6 +1,4 @@
-/**
- * A map from text keys to plain values in which the last write of a key wins, be it a set or a delete.
- */
+/** A map from strings to plain values in which the last `set` or `delete` of a key wins. */
 
 import { once } from '../core/base/memo'
 import { hasSeen } from '../core/clock/causal-context'
@@ -13,64 +11,49 @@ import { checkKey, type DotMap, dotMapParts, isText, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
-/** What a last-writer-wins map remembers, by key: the writes that no later write has seen; a delete writes undefined. */
+/** The state of an `lwwMap`: for each key, the writes that no later write has seen. A delete writes undefined. */
 export type LwwMapState<T> = DotMap<string, DotFun<T | undefined>>
 
-/** The mutators of a last-writer-wins map. */
+/** The mutators of an `lwwMap`. */
 export interface LwwMapEdit<T> {
-  /** Writes a value under a key, over all that was seen there; always a new write, even of an equal value. */
+  /** Sets the value of a key. This is a new write even if the value is equal. */
   set(key: string, value: T): void
-  /** Deletes a key, as a write that later writes win over. Does nothing if it is absent. */
+  /** Deletes a key, unless a later concurrent `set` wins. Does nothing if the key is absent. */
   delete(key: string): void
-  /** Deletes all keys that are present. O(n). */
+  /** Deletes all keys. O(n). */
   clear(): void
-  /** The value under a key now, within the change; undefined if it is absent. */
+  /** Returns the value of a key or undefined, including edits made earlier in this change. */
   get(key: string): T | undefined
-  /** Whether a key is present now, within the change. */
+  /** True if the key exists, including edits made earlier in this change. */
   has(key: string): boolean
-  /** How many keys are present now. The first look is O(n). */
+  /** The number of keys. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link lwwMap}. */
+/** The type that {@link lwwMap} returns. */
 export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, LwwMapEdit<T>, 'causal'> {
   readonly schema?: StandardSchema
 }
 
+// Unlike in Shapiro et al. (2011), a write removes the dots of the writes that it has seen. So a key has one entry after sequential
+// use, and its tombstone can be compacted.
 /**
- * A map from text keys to JSON values: one register a key, and deletes that take part.
+ * Creates a map from strings to plain values in which the last `set` or `delete` of each key wins.
  *
- * Under concurrency: of the writes of one key, deletes among them, one that has seen another wins over it; of concurrent
- * ones the larger stamp wins, then the larger replica id. So a delete hides a concurrent set that is older by its stamp,
- * where an `orMap` would show it.
- *
- * State: `[[key, [["3@alice", stamp, value], …]], …]` ascending by key, then dot; a delete has no value. The view iterates
- * in hash order, which is equal on all replicas with equal content; `toJSON` gives a plain object.
- * Cost: O(log n) an edit; about 6 bytes a key besides the key and the value. A deleted key leaves one write behind until
- * `compact` drops it.
- *
- * With `schema`, a validator by Standard Schema, values that are set are validated, and writes of others that it does
- * not accept are skipped when the map is read. It is not part of the wire identity, so it may change.
- *
- * @throws InvariantError `value` when a key is not well-formed text, or a value is not finite JSON with well-formed text.
- * @throws InvariantError `value` when a value that is set is not accepted by the schema.
- * @throws InvariantError `argument` when the schema answers with a promise.
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON or bytes, or `options.schema` rejects
+ * it.
  *
  * @example
  * ```ts
- * import { change, lwwMap, merge, replica, view } from 'meldkit'
+ * import { eventual, lwwMap } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Settings = lwwMap<string>()
- * const [alice] = change(Settings, replica(Settings, 'alice'), (edit) => edit.set('theme', 'dark'), { now: 1000 })
- * const bob = merge(Settings, replica(Settings, 'bob'), alice)
- * const [set] = change(Settings, alice, (edit) => edit.set('theme', 'light'), { now: 2000 })
- * const [deleted] = change(Settings, bob, (edit) => edit.delete('theme'), { now: 3000 })
- * view(Settings, set).get('theme') // => 'light'
- * view(Settings, merge(Settings, set, deleted)).has('theme') // => false
+ * const store = await open({ settings: eventual(lwwMap<string>()) })
+ * store.settings.change(settings => settings.set('theme', 'dark'))
+ * store.settings.value.get('theme') // => 'dark'
  * ```
  *
- * @see Shapiro et al. (INRIA RR-7506, 2011), sections 3.2.1 and 3.3: LWW registers and element sets. We differ: a write
- *   removes the dots of the writes it has seen, so a key has one entry after any sequential use, and a tombstone can go.
+ * @see docs/types/lww-map.md
  */
 export function lwwMap<T extends Json>(): LwwMap<T>
 export function lwwMap<T>(options: SchemaOptions<T>): LwwMap<T>

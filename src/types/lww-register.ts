@@ -1,6 +1,4 @@
-/**
- * A register in which the last write wins: causally first, by stamp among concurrent writes only.
- */
+/** A register in which the last write wins. Timestamps only decide between concurrent writes. */
 import { type CausalContext, hasSeen } from '../core/clock/causal-context'
 import { checkValue } from '../core/codec/check-value'
 import type { Json } from '../core/codec/value'
@@ -8,53 +6,41 @@ import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
-/** What a last-writer-wins register remembers: the writes that no later write has seen. */
+/** The state of an `lwwRegister`: the writes that no later write has seen. */
 export type LwwRegisterState<T> = DotFun<T>
 
-/** The mutators of a last-writer-wins register. */
+/** The mutators of an `lwwRegister`. */
 export interface LwwRegisterEdit<T> {
-  /** Writes a value over all that was seen; always a new write, even of an equal value. */
+  /** Replaces the value. This is a new write even if the value is equal. */
   set(value: T): void
 }
 
-/** The descriptor type of {@link lwwRegister}. */
+/** The type that {@link lwwRegister} returns. */
 export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegisterEdit<T>, 'causal'> {
   readonly schema?: StandardSchema
 }
 
+// Unlike in Shapiro et al. (2011), causal order comes before stamps: a write removes the dots of the writes that it has seen. So a
+// slow clock cannot hide a later write (the trap of riak_dt issue 100).
 /**
- * A register whose value is the last write.
+ * Creates a single value in which the last write wins.
  *
- * Under concurrency: a write that has seen another always wins over it, whatever the clocks say; of concurrent writes
- * the one with the larger stamp wins, then the larger replica id. Give `change` a wall clock (`{ now }`) and "larger
- * stamp" means "later, as far as clocks agree"; without it stamps are Lamport times.
+ * The value's type follows from `initial`. To narrow it, write `lwwRegister<'on' | 'off'>('off')`.
  *
- * State: the concurrent writes, `[["3@alice", stamp, value], …]` ascending by dot; one after any sequential use.
- * Cost: one entry of about 10 bytes besides the value; a write is O(concurrent writes). Iteration order: none.
- *
- * A plain text, number or boolean as `initial` makes a register of that type; name a narrower one: `lwwRegister<'on' | 'off'>('off')`.
- *
- * With `schema`, a validator by Standard Schema, values that are set are validated, and writes of others that it does
- * not accept are skipped when the register is read. It is not part of the wire identity, so it may change.
- *
- * @param initial what the view gives before any write; not part of the state, so all replicas must name the same.
- * @throws InvariantError `value` when `initial`, or a value set later, is not finite JSON with well-formed text.
- * @throws InvariantError `value` when a value that is set is not accepted by the schema.
- * @throws InvariantError `argument` when the schema answers with a promise.
+ * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
+ * @throws InvariantError `value` when a value is not JSON or bytes, or `options.schema` rejects it.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, merge, replica, view } from 'meldkit'
+ * import { eventual, lwwRegister } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Title = lwwRegister('')
- * const [alice] = change(Title, replica(Title, 'alice'), (title) => title.set('draft'), { now: 1000 })
- * const [bob] = change(Title, replica(Title, 'bob'), (title) => title.set('final'), { now: 2000 })
- * view(Title, merge(Title, alice, bob)) // => 'final'
+ * const store = await open({ title: eventual(lwwRegister('Untitled')) })
+ * store.title.change(title => title.set('Groceries'))
+ * store.title.value // => 'Groceries'
  * ```
  *
- * @see Shapiro et al., "A comprehensive study of Convergent and Commutative Replicated Data Types" (INRIA RR-7506, 2011),
- *   section 3.2.1. We differ: causal order comes before stamps, as a write removes the dots of the writes it has seen,
- *   so a slow clock cannot hide a later write (the trap of riak_dt issue 100).
+ * @see docs/types/lww-register.md
  */
 export function lwwRegister(initial: string): LwwRegister<string>
 export function lwwRegister(initial: number): LwwRegister<number>

@@ -1,6 +1,4 @@
-/**
- * A map from text keys to plain values that keeps every concurrent write of a key, so that the application decides.
- */
+/** A map from strings to plain values that keeps all concurrent writes of a key. */
 
 import type { Json } from '../core/codec/value'
 import { mapView } from './champ-view'
@@ -10,61 +8,48 @@ import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from '
 import { type MvRegister, mvRegister } from './mv-register'
 import type { SchemaOptions, StandardSchema } from './schema'
 
-/** What a multi-value map remembers, by key: the writes that no later write or delete has seen. */
+/** The state of an `mvMap`: for each key, the writes that no later write or delete has seen. */
 export type MvMapState<T> = DotMap<string, DotFun<T>>
 
-/** The mutators of a multi-value map. */
+/** The mutators of an `mvMap`. */
 export interface MvMapEdit<T> {
-  /** Writes a value under a key in place of all values that were seen there. */
+  /** Replaces all current values of a key with one value. */
   set(key: string, value: T): void
-  /** Removes the values of a key that were seen. Does nothing if it is absent. */
+  /** Deletes all current values of a key. Does nothing if the key is absent. */
   delete(key: string): void
-  /** Removes all values that were seen. */
+  /** Deletes all values that this replica has seen. */
   clear(): void
-  /** The values under a key now, within the change; undefined if it is absent. */
+  /** Returns the values of a key or undefined, including edits made earlier in this change. */
   get(key: string): readonly T[] | undefined
-  /** Whether a key is present now, within the change. */
+  /** True if the key exists, including edits made earlier in this change. */
   has(key: string): boolean
-  /** How many keys are present now. The first look is O(n). */
+  /** The number of keys. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link mvMap}. */
+/** The type that {@link mvMap} returns. */
 export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readonly T[]>, MvMapEdit<T>, 'causal'> {
   readonly schema?: StandardSchema
 }
 
+// Unlike Dynamo (DeCandia et al., SOSP 2007), this has one causal context for the whole map instead of one per key.
 /**
- * A map whose values are arrays of all concurrent writes of their key.
+ * Creates a map that keeps all concurrent writes of a key in an array, so that your application can resolve the conflict.
  *
- * Under concurrency: a write replaces exactly the writes of its key that it has seen, a delete removes them; concurrent
- * ones stand side by side as siblings until a later write or delete. So a set survives a concurrent delete.
- *
- * State: `[[key, [["3@alice", value], …]], …]` ascending by key, then dot, which is also the order of siblings. Deleted
- * keys leave nothing behind. The view iterates in hash order, which is equal on all replicas with equal content.
- * Cost: O(log n) an edit; about 3 bytes a key besides the key and the value.
- *
- * With `schema`, a validator by Standard Schema, values that are set are validated, and values of others that it does
- * not accept do not show. It is not part of the wire identity, so it may change.
- *
- * @throws InvariantError `value` when a key is not well-formed text, or a value is not finite JSON with well-formed text.
- * @throws InvariantError `value` when a value that is set is not accepted by the schema.
- * @throws InvariantError `argument` when the schema answers with a promise.
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON or bytes, or `options.schema` rejects
+ * it.
  *
  * @example
  * ```ts
- * import { change, merge, mvMap, replica, view } from 'meldkit'
+ * import { eventual, mvMap } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Seats = mvMap<string>()
- * const [alice] = change(Seats, replica(Seats, 'alice'), (seats) => seats.set('12A', 'Ann'))
- * const [bob] = change(Seats, replica(Seats, 'bob'), (seats) => seats.set('12A', 'Ben'))
- * const both = merge(Seats, alice, bob)
- * view(Seats, both).get('12A') // => ['Ann', 'Ben']
- * view(Seats, change(Seats, both, (seats) => seats.set('12A', 'Ann'))[0]).get('12A') // => ['Ann']
+ * const store = await open({ seats: eventual(mvMap<string>()) })
+ * store.seats.change(seats => seats.set('12A', 'Ann'))
+ * store.seats.value.get('12A') // => ['Ann']
  * ```
  *
- * @see DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.4; Almeida, Shoker &
- *   Baquero (JPDC 2018), section 7.4. We differ from Dynamo in one causal context for the whole map instead of one a key.
+ * @see docs/types/mv-map.md
  */
 export function mvMap<T extends Json>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>

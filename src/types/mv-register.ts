@@ -7,50 +7,36 @@ import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
-/** What a multi-value register remembers: the writes that no later write has seen. */
+/** The state of an `mvRegister`: the writes that no later write has seen. */
 export type MvRegisterState<T> = DotFun<T>
 
-/** The mutators of a multi-value register. */
+/** The mutators of an `mvRegister`. */
 export interface MvRegisterEdit<T> {
-  /** Writes a value in place of all values that were seen. */
+  /** Replaces all current values with one value. */
   set(value: T): void
 }
 
-/** The descriptor type of {@link mvRegister}. */
+/** The type that {@link mvRegister} returns. */
 export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], MvRegisterEdit<T>, 'causal'> {
   readonly schema?: StandardSchema
 }
 
 /**
- * A register whose value is the array of all concurrent writes.
+ * Creates a register that keeps all concurrent writes in an array, so that your application can resolve the conflict.
  *
- * Under concurrency: a write replaces exactly the writes it has seen; concurrent ones stand side by side as siblings
- * until a later write replaces them.
- *
- * State: the siblings, `[["3@alice", value], …]` ascending by dot, which is also the order of the view. Equal values of
- * two writers are two siblings: state equality is not value equality. Before any write the view is empty.
- * Cost: about 2 bytes a sibling besides the value; a write is O(siblings).
- *
- * With `schema`, a validator by Standard Schema, values that are set are validated, and values of others that it does
- * not accept do not show. It is not part of the wire identity, so it may change.
- *
- * @throws InvariantError `value` when a value that is set is not finite JSON with well-formed text.
- * @throws InvariantError `value` when a value that is set is not accepted by the schema.
- * @throws InvariantError `argument` when the schema answers with a promise.
+ * @throws InvariantError `value` when a value is not JSON or bytes, or `options.schema` rejects it.
  *
  * @example
  * ```ts
- * import { change, merge, mvRegister, replica, view } from 'meldkit'
+ * import { eventual, mvRegister } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Owner = mvRegister<string>()
- * const [alice] = change(Owner, replica(Owner, 'alice'), (owner) => owner.set('A'))
- * const [bob] = change(Owner, replica(Owner, 'bob'), (owner) => owner.set('B'))
- * const both = merge(Owner, alice, bob)
- * view(Owner, both) // => ['A', 'B']
- * view(Owner, change(Owner, both, (owner) => owner.set('A'))[0]) // => ['A']
+ * const store = await open({ owner: eventual(mvRegister<string>()) })
+ * store.owner.change(owner => owner.set('Ann'))
+ * store.owner.value // => ['Ann']
  * ```
  *
- * @see Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.4.
+ * @see docs/types/mv-register.md
  */
 export function mvRegister<T extends Json>(): MvRegister<T>
 export function mvRegister<T>(options: SchemaOptions<T>): MvRegister<T>

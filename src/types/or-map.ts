@@ -1,6 +1,4 @@
-/**
- * A map from text keys to replicated children, in which a remove takes away what it has seen and nothing more.
- */
+/** A map from strings to replicated children. A delete removes only the edits that it has seen. */
 
 import { emptyContext } from '../core/clock/causal-context'
 import { mapView } from './champ-view'
@@ -20,63 +18,52 @@ import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from '
 import { type ProductState, partScope, productParts } from './product'
 import { deletionMarks, editing, isCreated, isExpired, isMarked, isPresent, marksType } from './row-marks'
 
-/** What an observed-remove map remembers, by key: the key's own presence and the child's state, as a pair. */
+/** The state of an `orMap`: for each key, a pair of its creation dots and the child's state. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
 
-/** The mutators of an observed-remove map. */
+/** The mutators of an `orMap`. */
 export interface OrMapEdit<ChildEdit> {
-  /** The mutators of the child under `key`; the first edit creates the key. */
+  /** Returns the mutators of the child under `key`. The first edit creates the key. */
   at(key: string): ChildEdit
-  /** Makes the key present even if its child is empty; a fresh creation that survives concurrent removes. */
+  /** Creates the key with an empty child if it is absent. Counts as an edit of the key even if it exists. */
   create(key: string): void
-  /** Removes the key with all that was seen under it. Does nothing if it is absent. */
+  /** Deletes a key and its child. Does nothing if the key is absent. */
   delete(key: string): void
-  /** The same as `delete`. */
+  /** An alias of `delete`. */
   remove(key: string): void
-  /** Removes all keys that were seen. */
+  /** Deletes all keys that this replica has seen. */
   clear(): void
-  /** Whether a key is present now, within the change. */
+  /** True if the key exists, including edits made earlier in this change. */
   has(key: string): boolean
-  /** How many keys are present now. The first look is O(n). */
+  /** The number of keys. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link orMap}. */
+/** The type that {@link orMap} returns. */
 export interface OrMap<Child extends AnyCausalCrdt>
   extends Crdt<OrMapState, ReadonlyMap<string, Value<Child>>, OrMapEdit<Edit<Child>>, 'causal'> {}
 
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), keys have their own presence dots, and counters are removed through baselines.
 /**
- * A map whose values are replicated data of one type.
+ * Creates a map from strings to replicated children of one type, such as records by id.
  *
- * Under concurrency: removing a key removes exactly what the remover had seen under it; a concurrent edit of the child
- * survives, and the key reappears with only the concurrent part. Two replicas that create one key at the same time
- * share one child, because a child is addressed by its key.
- *
- * State: `[[key, [[["3@alice"], …], child]], …]` ascending by key; the dots are the key's own presence, so that an empty
- * child exists. A counter under a removed key keeps its baseline, hidden. The view iterates in hash order, which is equal on
- * all replicas with equal content; `toJSON` gives a plain object.
- * Cost: O(log n) an edit plus the child's; about 3 bytes a key besides the key and the child.
- *
- * @param child a descriptor of kind `causal`: a lattice that only grows cannot be removed, and does not compile here.
- * @param options `onConflict` keeps or deletes a whole row instead; use it when the child is a `struct`.
- * @throws InvariantError `value` when a key is not well-formed text.
+ * @param child The type of the values. It must be of kind `causal`, because a lattice cannot be removed.
+ * @param options Set `onConflict` when the child is a `struct`. Without it, a row that is deleted during an edit keeps only that
+ * edit.
+ * @throws InvariantError `value` when a key is not a well-formed string.
  * @throws InvariantError `argument` when the child is not of kind `causal`.
  *
  * @example
  * ```ts
- * import { change, merge, orMap, pnCounter, replica, view } from 'meldkit'
+ * import { eventual, orMap, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Votes = orMap(pnCounter())
- * const [alice] = change(Votes, replica(Votes, 'alice'), (votes) => votes.at('tea').increment(5))
- * const bob = merge(Votes, replica(Votes, 'bob'), alice)
- * const [removed] = change(Votes, bob, (votes) => votes.delete('tea'))
- * const [more] = change(Votes, alice, (votes) => votes.at('tea').increment(2))
- * view(Votes, removed).has('tea') // => false
- * view(Votes, merge(Votes, removed, more)).get('tea') // => 2
+ * const store = await open({ votes: eventual(orMap(pnCounter())) })
+ * store.votes.change(votes => votes.at('tea').increment())
+ * store.votes.value.get('tea') // => 1
  * ```
  *
- * @see Almeida, Shoker & Baquero (JPDC 2018), section 7.4 (ORMap); riak_dt_map for the observed-remove of children. We
- *   differ: keys have presence dots of their own, and a counter child takes part through baselines.
+ * @see docs/types/or-map.md
  */
 export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): OrMap<Child> {
   checkType('orMap', child, true)

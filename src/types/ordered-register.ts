@@ -9,7 +9,7 @@ import { checkValue } from '../core/codec/check-value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 
-/** What an ordered register remembers: the writes that no write that goes further has seen. */
+/** The state of a max or min register: the writes that no more extreme write has seen. */
 export type OrderedRegisterState = DotFun<number>
 
 /** The descriptor; `way` is 1 if larger numbers go further, -1 if smaller ones do. */

@@ -1,50 +1,40 @@
-/**
- * A counter that goes up and down; every replica adds to its own row.
- */
+/** A counter that goes up and down. Each replica adds to its own row. */
 import type { Crdt } from './contract'
 import { addCount, type CounterState, checkStep, counterType } from './counter-rows'
 
-/** What a PN-counter remembers: a row for each replica that ever counted. */
+/** The state of a `pnCounter`: one row for each replica that ever wrote. */
 export type PnCounterState = CounterState
 
-/** The mutators of a PN-counter. */
+/** The mutators of a `pnCounter`. */
 export interface PnCounterEdit {
-  /** Adds `by`, a safe integer of at least 0, 1 if left out. Adding 0 does nothing. */
+  /** Adds `by`, a safe integer of at least 0. Default: 1. */
   increment(by?: number): void
-  /** Subtracts `by`, a safe integer of at least 0, 1 if left out. */
+  /** Subtracts `by`, a safe integer of at least 0. Default: 1. */
   decrement(by?: number): void
 }
 
-/** The descriptor type of {@link pnCounter}. */
+/** The type that {@link pnCounter} returns. */
 export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, 'causal'> {}
 
+// Unlike in Shapiro et al. (2011), a row has one running sum with its dot, instead of two sums that only grow. See
+// `counter-rows.ts`.
 /**
- * A counter whose value is the sum of all increments minus the sum of all decrements.
+ * Creates a counter that goes up and down. Concurrent increments and decrements all count.
  *
- * Under concurrency: all of them count, each exactly once. When a map key above it is removed, the counts that the
- * remover had seen go, concurrent ones stay, and old ones never come back.
- *
- * State: a row per writer, `[["alice", at, sum, baseAt, baseSum], …]` ascending by id: the running sum as of the writer's
- * dot `at`, and the baseline that was cleared away as of its dot `baseAt`. A sum is left out where its dot is 0.
- * Cost: about 5 bytes per writer and counter, for ever; an edit is O(log w) for w writers. A counter under a removed key
- * keeps its baseline, hidden, because a late increment must find it.
- *
- * @throws InvariantError `value` when `by` is not a safe integer of at least 0, or the writer's sum would pass 2^53 - 1.
+ * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed 2^53 - 1.
  *
  * @example
  * ```ts
- * import { change, merge, pnCounter, replica, view } from 'meldkit'
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Stock = pnCounter()
- * const [west] = change(Stock, replica(Stock, 'west'), (stock) => stock.increment(10))
- * const [east] = change(Stock, replica(Stock, 'east'), (stock) => stock.decrement(3))
- * view(Stock, merge(Stock, west, east)) // => 7
+ * const store = await open({ stock: eventual(pnCounter()) })
+ * store.stock.change(stock => stock.increment(10))
+ * store.stock.change(stock => stock.decrement(3))
+ * store.stock.value // => 7
  * ```
  *
- * @see Shapiro et al. (INRIA RR-7506, 2011), section 3.1.3; Baquero, Almeida & Lerche, "The problem with embedded CRDT
- *   counters and a solution" (PaPoC 2016). We differ: a row keeps one running sum with the dot that
- *   made it, instead of two that only grow, and clearing sets a baseline per row, so the join takes the later of each and
- *   increments concurrent with a removal survive.
+ * @see docs/types/pn-counter.md
  */
 export function pnCounter(): PnCounter {
   return descriptor

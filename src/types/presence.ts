@@ -19,52 +19,42 @@ import {
   removeLive,
 } from './dot-fun'
 
-/** What presence remembers: the slots that are filled, each with the stamp of the change that filled it. */
+/** The state of `presence`: the filled slots, each with the timestamp of its last write. */
 export type PresenceState<T> = DotFun<T>
 
-/** The mutators of presence. */
+/** The mutators of `presence`. */
 export interface PresenceEdit<T> {
-  /** Fills the writer's own slot; a fresh stamp even for an equal value, so that it serves as a heartbeat. */
+  /** Sets this replica's value. An equal value renews the timestamp, so it works as a heartbeat. */
   set(value: T): void
-  /** Empties the writer's own slot. Does nothing if it is empty. */
+  /** Removes this replica's value, if it has one. */
   leave(): void
-  /** Empties the slots of others that were seen and are stamped before that wall time, in milliseconds since 1970. */
+  /** Removes the values that other replicas set before `beforeMs`, in milliseconds since 1970. */
   evict(beforeMs: number): void
 }
 
-/** The descriptor type of {@link presence}. */
+/** The type that {@link presence} returns. */
 export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>, 'causal'> {}
 
+// Unlike in the registers of Almeida, Shoker & Baquero (JPDC 2018), a write replaces only the dots of its own writer.
 /**
- * A map from replica ids to what each replica says of itself: a cursor, a name, a status.
+ * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
- * Under concurrency: a replica writes its own slot only, so nothing conflicts. Evicting a slot takes away what was seen of
- * it; a value that its owner set at the same time stays.
- *
- * State: `[["3@alice", stamp, value], …]` ascending by id. The view is a map ascending by id, with the newest value of each;
- * `presentSince` leaves out what is old. Give `change` a wall clock (`{ now }`), or stamps say nothing about time. The keys
- * are full ids: a replica that restarts under another incarnation has another slot, and the old one stays until it is evicted.
- * Cost: O(w) an edit or a merge for w slots; about 10 bytes a slot besides the value. Every `set` is a change with a dot, so
- * what moves many times a second is better declared `weak` in a store, which keeps nothing of it.
- *
- * @throws InvariantError `value` when a value that is set is not finite JSON with well-formed text.
- * @throws InvariantError `argument` when `beforeMs` is not a whole number of at least 0.
- * @throws InvariantError `clock-exhausted` when `beforeMs` is in the year 2074 or later.
+ * @throws InvariantError `value` when a value is not JSON or bytes.
+ * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted` from the year
+ * 2074.
  *
  * @example
  * ```ts
- * import { change, merge, presence, replica, view } from 'meldkit'
+ * import { presence, weak } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Cursors = presence<number>()
- * const [alice] = change(Cursors, replica(Cursors, 'alice'), (cursors) => cursors.set(12), { now: 1000 })
- * const [bob] = change(Cursors, replica(Cursors, 'bob'), (cursors) => cursors.set(40), { now: 9000 })
- * const both = merge(Cursors, bob, alice)
- * view(Cursors, both) // => { alice: 12, bob: 40 }
- * view(Cursors, change(Cursors, both, (cursors) => cursors.evict(5000))[0]) // => { bob: 40 }
+ * const store = await open({ cursors: weak(presence<number>()) }, { replica: 'alice' })
+ * store.cursors.change(cursors => cursors.set(12))
+ * store.cursors.value.get('alice') // => 12
+ * await store.close()
  * ```
  *
- * @see Almeida, Shoker & Baquero (JPDC 2018), section 7: the dot fun. We differ from its registers in that a write
- *   replaces the writer's own dots, and nobody else's.
+ * @see docs/types/presence.md
  */
 export function presence<T extends Json>(): Presence<T> {
   return dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
@@ -89,25 +79,21 @@ export function presence<T extends Json>(): Presence<T> {
 }
 
 /**
- * The slots that were filled at or after a wall time: expiry as a question, which changes nothing.
+ * Returns the presence values that were set at or after `sinceMs`, without changing the replica.
  *
- * The very view when nothing is older; for one version and the same slots always the same map.
- * Cost: O(w) for w slots.
+ * For the same version and the same slots it returns the same map. It costs O(slots).
  *
- * @param sinceMs whole milliseconds since 1970, such as your clock's reading minus ten seconds.
- * @throws InvariantError `argument` when `sinceMs` is not a whole number of at least 0.
- * @throws InvariantError `clock-exhausted` when `sinceMs` is in the year 2074 or later.
+ * @param sinceMs Milliseconds since 1970, such as `Date.now() - 10_000`.
+ * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` from the year 2074.
  *
  * @example
  * ```ts
- * import { change, merge, presence, presentSince, replica, view } from 'meldkit'
+ * import { change, presence, presentSince, replica } from 'meldkit'
  *
  * const Cursors = presence<number>()
- * const [alice] = change(Cursors, replica(Cursors, 'alice'), (cursors) => cursors.set(12), { now: 1000 })
- * const [bob] = change(Cursors, replica(Cursors, 'bob'), (cursors) => cursors.set(40), { now: 9000 })
- * const both = merge(Cursors, bob, alice)
- * presentSince(Cursors, both, 5000) // => { bob: 40 }
- * presentSince(Cursors, both, 1000) === view(Cursors, both) // => true
+ * const [alice] = change(Cursors, replica(Cursors, 'alice'), cursors => cursors.set(12), { now: 1000 })
+ * presentSince(Cursors, alice, 500) // => { alice: 12 }
+ * presentSince(Cursors, alice, 5000).size // => 0
  * ```
  */
 export function presentSince<T extends Json>(

@@ -1,23 +1,33 @@
 /**
- * The product of several types: their states side by side, each joined by its own rule.
+ * The product of several types: a tuple of their states, each joined by its own rule.
  *
- * It is all of a struct but its names, and what stands under the key of a map. Source: Almeida, Shoker & Baquero, "Delta
- * State Replicated Data Types" (JPDC 2018), section 4.
+ * Structs and the rows of an `orMap` are products. Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC
+ * 2018), section 4.
  */
 
 import type { CausalContext } from '../core/clock/causal-context'
 import { type AnyCrdt, type Crdt, keepsShared, type Scope, scopeAt } from './contract'
 
-/** The children's states, in the children's order; bottom, one object, when all of them are. */
+/** The states of a product's children, in order. If all are empty, it is the product's `bottom` object. */
 export type ProductState = readonly unknown[]
 
-/** All of a product's descriptor but its identity, view and mutators. */
+/** The members of a product type, except for its identity, view and mutators. */
 export type ProductParts = Omit<
   Crdt<ProductState, unknown, unknown>,
   'tag' | 'version' | 'kind' | 'children' | 'view' | 'edit' | 'facets'
 >
 
-/** The product of some children. Every operation is O(children) plus theirs. */
+/**
+ * Creates the join, codec and other shared members of a tuple of types. Each operation visits every child.
+ *
+ * @example
+ * ```ts
+ * import { enableWinsFlag, pnCounter } from 'meldkit'
+ * import { productParts } from 'meldkit/types'
+ *
+ * productParts([pnCounter(), enableWinsFlag()]).bottom.length // => 2
+ * ```
+ */
 export function productParts(children: readonly AnyCrdt[]): ProductParts {
   const bottom: ProductState = children.map(child => child.bottom as unknown)
   /** Applies `next` to each child; `keep` itself, or bottom, when that is what comes out. */
@@ -67,7 +77,18 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
   }
 }
 
-/** The scope of one child; `others` is what a delta holds besides it. */
+/**
+ * Creates the scope for child `i` of a product. `others` fills the rest of each delta, and is usually the product's `bottom`.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { type PnCounterState, type ProductState, partScope, productParts, type Scope } from 'meldkit/types'
+ *
+ * const { bottom } = productParts([pnCounter(), pnCounter()])
+ * const first = (scope: Scope<ProductState>) => pnCounter().edit(partScope(scope, bottom, 0) as Scope<PnCounterState>)
+ * ```
+ */
 export function partScope(scope: Scope<ProductState>, others: ProductState, i: number): Scope<unknown> {
   return scopeAt(scope, { others, i }, partAt, deltaAt, withPart)
 }

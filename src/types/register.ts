@@ -11,53 +11,41 @@ import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
-/** What a register remembers: the write that wins, or none. */
+/** The state of a `register`: the winning write, if any. */
 export type RegisterState<T> = DotFun<T>
 
-/** The mutators of a register. */
+/** The mutators of a `register`. */
 export interface RegisterEdit<T> {
-  /** Writes a value; always a new write, even of an equal value. */
+  /** Replaces the value. This is a new write even if the value is equal. */
   set(value: T): void
 }
 
-/** The descriptor type of {@link register}. */
+/** The type that {@link register} returns. */
 export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 'lattice'> {
   readonly schema?: StandardSchema
 }
 
+// Unlike in the LWW-Register of Shapiro et al. (2011), a stamp is never below one that its writer has seen, and ties have an order.
 /**
- * A register that keeps one write and forgets the others.
+ * Creates a single value for `strong` and `quorum` fields. It keeps only the last write, so it cannot be the child of an `orMap`.
  *
- * Under concurrency: the write with the largest stamp wins, of equal stamps that of the larger replica id, then the later
- * one. A stamp is larger than every stamp that its writer has seen, so a write that has seen another always wins over it.
+ * The value's type follows from `initial`. To narrow it, write `register<'on' | 'off'>('off')`.
  *
- * State: `[["3@alice", stamp, value]]`, or `[]` before any write. An undo writes the value before again.
- * Cost: about 10 bytes besides the value; O(1). Iteration order: none.
- * It cannot live under a removable key: an `orMap` refuses it by type. There, and wherever replicas write alone, an
- * `lwwRegister` has the same view.
- *
- * A plain text, number or boolean as `initial` makes a register of that type; name a narrower one: `register<'on' | 'off'>('off')`.
- *
- * With `schema`, a validator by Standard Schema, values that are set are validated, and a value of others that it does
- * not accept does not show. It is not part of the wire identity, so it may change.
- *
- * @param initial what the view gives before any write; not part of the state, so all replicas must name the same.
- * @throws InvariantError `value` when `initial`, or a value set later, is not finite JSON with well-formed text.
- * @throws InvariantError `value` when a value that is set is not accepted by the schema.
- * @throws InvariantError `argument` when the schema answers with a promise.
+ * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
+ * @throws InvariantError `value` when a value is not JSON or bytes, or `options.schema` rejects it.
  *
  * @example
  * ```ts
- * import { change, merge, register, replica, view } from 'meldkit'
+ * import { register, strong } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Leader = register('nobody')
- * const [alice] = change(Leader, replica(Leader, 'alice'), (leader) => leader.set('alice'), { now: 1000 })
- * const [bob] = change(Leader, replica(Leader, 'bob'), (leader) => leader.set('bob'), { now: 2000 })
- * view(Leader, merge(Leader, alice, bob)) // => 'bob'
+ * const store = await open({ seats: strong(register(10)) })
+ * const sale = await store.seats.update(seats => seats - 1)
+ * sale.kind === 'ok' && sale.value // => 9
+ * await store.close()
  * ```
  *
- * @see Shapiro et al. (INRIA RR-7506, 2011), section 3.2.1: the state-based LWW-Register. We differ: the stamp is a clock
- *   that never falls behind what was seen, and ties have an order.
+ * @see docs/types/register.md
  */
 export function register(initial: string): Register<string>
 export function register(initial: number): Register<number>

@@ -1,6 +1,4 @@
-/**
- * A set in which a remove survives every add that has not seen it.
- */
+/** A set in which a delete wins over a concurrent add. */
 
 import { hasSeen } from '../core/clock/causal-context'
 import type { Scalar } from '../core/collections/key'
@@ -9,59 +7,47 @@ import type { Crdt, Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
 import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
 
-/** What a remove-wins set remembers: for each element the adds (true) and removes (false) that no later one has seen. */
+/** The state of a `removeWinsSet`: for each element, the adds (true) and deletes (false) that no later write has seen. */
 export type RemoveWinsSetState<Element extends Scalar> = DotMap<Element, DotFun<boolean>>
 
-/** The mutators of a remove-wins set. */
+/** The mutators of a `removeWinsSet`. */
 export interface RemoveWinsSetEdit<Element> {
-  /** Adds an element, in place of the adds and removes of it that were seen. */
+  /** Adds an element, overriding the deletes that this replica has seen. */
   add(element: Element): void
-  /** Removes an element; a fresh remove even if it is absent, so that it beats concurrent adds. */
+  /** Deletes an element. This is a new write even if the element is absent, so it wins over concurrent adds. */
   delete(element: Element): void
-  /** The same as `delete`. */
+  /** An alias of `delete`. */
   remove(element: Element): void
-  /** Removes all elements that are present. */
+  /** Deletes all elements that this replica has seen. */
   clear(): void
-  /** Whether an element is present now, within the change. */
+  /** True if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
-  /** How many elements are present now. The first look is O(n). */
+  /** The number of elements. The first read is O(n). */
   readonly size: number
 }
 
-/** The descriptor type of {@link removeWinsSet}. */
+/** The type that {@link removeWinsSet} returns. */
 export interface RemoveWinsSet<Element extends Scalar>
   extends Crdt<RemoveWinsSetState<Element>, ReadonlySet<Element>, RemoveWinsSetEdit<Element>, 'causal'> {}
 
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot fun of booleans instead of a map from booleans to dots.
+// Removes can be compacted once they are stable.
 /**
- * A set of scalars for what must not come back by accident: permissions, members, published items.
+ * Creates a set of strings, numbers, booleans or null in which a delete wins over a concurrent add.
  *
- * Under concurrency: a remove beats every add that has not seen it, also a remove of what is absent, so one can ban
- * before somebody else invites. An add that has seen the remove brings the element back.
- *
- * State: `[[element, [["3@alice", true], …]], …]` ascending by element, then dot; false for a remove. A removed element
- * stays as such a mark until `compact` drops it. When the set stands under a map key that is removed, its seen removes go
- * as well. Elements are equal as `===` says (-0 is stored as 0); the view iterates in hash order, equal on all replicas.
- * Cost: O(log n) an edit, for n elements present or removed; about 5 bytes each besides the element.
- *
- * @throws InvariantError `value` when an element is not a scalar, is NaN or infinite, or is ill-formed text.
+ * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  *
  * @example
  * ```ts
- * import { change, merge, removeWinsSet, replica, view } from 'meldkit'
+ * import { eventual, removeWinsSet } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Admins = removeWinsSet<string>()
- * const [alice] = change(Admins, replica(Admins, 'alice'), (admins) => admins.add('mallory'))
- * const bob = merge(Admins, replica(Admins, 'bob'), alice)
- * const [removed] = change(Admins, bob, (admins) => admins.delete('mallory'))
- * const [added] = change(Admins, alice, (admins) => admins.add('mallory'))
- * const both = merge(Admins, removed, added)
- * view(Admins, both).has('mallory') // => false
- * view(Admins, change(Admins, both, (admins) => admins.add('mallory'))[0]).has('mallory') // => true
+ * const store = await open({ admins: eventual(removeWinsSet<string>()) })
+ * store.admins.change(admins => admins.add('ann'))
+ * store.admins.value.has('ann') // => true
  * ```
  *
- * @see Bieniusa et al., "Brief Announcement: Semantics of Eventually Consistent Replicated Sets" (DISC 2012); Almeida,
- *   Shoker & Baquero (JPDC 2018), section 7.4. We differ: an element has one dot fun of booleans instead of a map from
- *   booleans to dots, and removes can be compacted once they are stable.
+ * @see docs/types/remove-wins-set.md
  */
 export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> {
   const flag = removeWinsFlag()

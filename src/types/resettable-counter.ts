@@ -5,52 +5,43 @@ import { emptyReplicaMap } from '../core/clock/replica-map'
 import { type Crdt, emitClear } from './contract'
 import { addCount, type CounterRow, type CounterState, checkStep, clearRows, counterType } from './counter-rows'
 
-/** What a resettable counter remembers: a row for each replica that ever counted. */
+/** The state of a `resettableCounter`: one row for each replica that ever wrote. */
 export type ResettableCounterState = CounterState
 
-/** The mutators of a resettable counter. */
+/** The mutators of a `resettableCounter`. */
 export interface ResettableCounterEdit {
-  /** Adds `by`, a safe integer of at least 0, 1 if left out. Adding 0 does nothing. */
+  /** Adds `by`, a safe integer of at least 0. Default: 1. */
   increment(by?: number): void
-  /** Subtracts `by`, a safe integer of at least 0, 1 if left out. */
+  /** Subtracts `by`, a safe integer of at least 0. Default: 1. */
   decrement(by?: number): void
-  /** Takes away all counts that were seen. Does nothing if there are none. */
+  /** Sets the counter to zero. Concurrent increments and decrements still count. */
   reset(): void
 }
 
-/** The descriptor type of {@link resettableCounter}. */
+/** The type that {@link resettableCounter} returns. */
 export interface ResettableCounter extends Crdt<ResettableCounterState, number, ResettableCounterEdit, 'causal'> {}
 
 const rows = { bottom: /* @__PURE__ */ emptyReplicaMap<CounterRow>(), clear: clearRows }
 
+// Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline. The join keeps the later of each, so
+// a reset needs no new row.
 /**
- * A counter that can be set back to zero.
+ * Creates a counter that can be reset to zero. A reset removes only the counts that it has seen.
  *
- * Under concurrency: a reset takes away exactly the counts it has seen; concurrent ones survive, and old ones never come
- * back. Concurrent resets of the same counts are as good as one.
- *
- * State: a row per writer, `[["alice", at, sum, baseAt, baseSum], …]` ascending by id: the running sum as of the writer's
- * dot `at`, and the baseline that was reset as of its dot `baseAt`. A sum is left out where its dot is 0.
- * Cost: about 5 bytes per writer and counter, 10 after a reset, for ever; an edit is O(log w) for w writers. An undo of a
- * reset counts what it took away again, in the row of the undoer.
- *
- * @throws InvariantError `value` when `by` is not a safe integer of at least 0, or the writer's sum would pass 2^53 - 1.
+ * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed 2^53 - 1.
  *
  * @example
  * ```ts
- * import { change, merge, replica, resettableCounter, view } from 'meldkit'
+ * import { eventual, resettableCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Unread = resettableCounter()
- * const [phone] = change(Unread, replica(Unread, 'phone'), (unread) => unread.increment(5))
- * const laptop = merge(Unread, replica(Unread, 'laptop'), phone)
- * const [read] = change(Unread, laptop, (unread) => unread.reset())
- * const [more] = change(Unread, phone, (unread) => unread.increment(2))
- * view(Unread, read) // => 0
- * view(Unread, merge(Unread, read, more)) // => 2
+ * const store = await open({ unread: eventual(resettableCounter()) })
+ * store.unread.change(unread => unread.increment(5))
+ * store.unread.change(unread => unread.reset())
+ * store.unread.value // => 0
  * ```
  *
- * @see Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). We differ: one
- *   running sum and one baseline per row, so the join takes the later of each, and a reset needs no new row.
+ * @see docs/types/resettable-counter.md
  */
 export function resettableCounter(): ResettableCounter {
   return descriptor

@@ -10,7 +10,7 @@ import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { checkValue } from '../core/codec/check-value'
 
-/** A validator of a library that follows Standard Schema: Zod, Valibot, ArkType and others. */
+/** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
 export interface StandardSchema<Output = unknown> {
   readonly '~standard': {
     readonly version: 1
@@ -20,18 +20,22 @@ export interface StandardSchema<Output = unknown> {
   }
 }
 
-/** What a validator answers: the value, or why it is none. */
+/** The result of a validator: the output value, or a list of issues. */
 export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] }
 
-/** One thing that is wrong with a value, and where in it. */
+/** One validation problem, with its path in the value. */
 export interface SchemaIssue {
   readonly message: string
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
-/** Options of a register that validates. */
+/**
+ * Options for validating the values of a register or map.
+ *
+ * @see docs/validation.md
+ */
 export interface SchemaOptions<Output> {
   readonly schema: StandardSchema<Output>
 }

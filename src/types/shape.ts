@@ -6,8 +6,15 @@ import { hashKey } from '../core/collections/key'
 import type { AnyCrdt } from './contract'
 
 /**
- * The wire identity of a descriptor: tags, versions and children, such as `struct1(likes:pnCounter1)`. What is open says
- * nothing of its children.
+ * Returns the wire identity of a type: its tag, version and children. The children of an open type are omitted.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter, struct } from 'meldkit'
+ * import { shapeOf } from 'meldkit/types'
+ *
+ * shapeOf(struct({ likes: pnCounter() })) // => 'struct1(likes:pnCounter1)'
+ * ```
  */
 export const shapeOf: (type: AnyCrdt) => string = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): string => {
   const named = `${type.tag}${type.version}`

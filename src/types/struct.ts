@@ -15,50 +15,40 @@ import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, shapeOf } from './shape'
 import { type ViewSource, withSource } from './view-source'
 
-/** What a struct remembers: its children's states, ascending by field name. */
+/** The state of a `struct`: the states of its fields, sorted by name. */
 export type StructState = ProductState
 
-/** The named children of a struct. */
+/** The fields of a `struct`: a type for each name. */
 export interface Fields {
   readonly [name: string]: AnyCrdt
 }
 
-/** What a struct's view gives: a plain object. */
+/** The value of a `struct`: a plain object with the value of each field. */
 export type StructValue<F extends Fields> = { readonly [Name in keyof F]: Value<F[Name]> } & {}
-/** The mutators of a struct: those of its children, by field. */
+/** The mutators of a `struct`, by field. */
 export type StructEdit<F extends Fields> = { readonly [Name in keyof F]: Edit<F[Name]> } & {}
-/** A struct can live under a removable key when all its children can. */
+/** The kind of a `struct`: `causal` if all its fields are causal, otherwise `lattice`. */
 export type StructKind<F extends Fields> = F extends { readonly [name: string]: AnyCausalCrdt } ? 'causal' : 'lattice'
 
-/** The descriptor type of {@link struct}. */
+/** The type that {@link struct} returns. */
 export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<F>, StructEdit<F>, StructKind<F>> {}
 
 /**
- * A record of replicated children.
+ * Creates a record with named fields. Each field merges by the rule of its own type.
  *
- * Under concurrency: each field keeps the rule of its own type; one change may edit several fields and is seen as a whole.
- *
- * State: the children's states as an array, ascending by field name. The view is a frozen plain object with the fields in
- * that order; parts that did not change stay `===`. In a store, later versions may add and remove fields; `decode` needs the same fields.
- * Cost: O(fields) a change, plus the children's.
- *
- * @param fields descriptors by name. The struct is of kind `causal`, and may live in an `orMap`, if all of them are.
- * @throws InvariantError `argument` when a field name is ill-formed text or `__proto__`.
+ * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, pnCounter, replica, struct, view } from 'meldkit'
+ * import { eventual, lwwRegister, pnCounter, struct } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Shop = struct({ cart: addWinsSet<string>(), visits: pnCounter() })
- * const [shop] = change(Shop, replica(Shop, 'till-1'), (edit) => {
- *   edit.cart.add('milk')
- *   edit.visits.increment()
- * })
- * view(Shop, shop).visits // => 1
- * view(Shop, shop).cart.has('milk') // => true
+ * const store = await open({ post: eventual(struct({ title: lwwRegister(''), likes: pnCounter() })) })
+ * store.post.change(post => post.likes.increment())
+ * store.post.value // => { likes: 1, title: '' }
  * ```
  *
- * @see Almeida, Shoker & Baquero (JPDC 2018), section 4: products of lattices.
+ * @see docs/types/struct.md
  */
 export function struct<const F extends Fields>(fields: F): Struct<F> {
   const parts = structParts(fields)
@@ -139,24 +129,20 @@ export function editOf(
 const bytesField = '\0'
 const bytesMark = [0x11, 0] as const
 
-/** The descriptor type of {@link openStruct}. */
+/** The type that {@link openStruct} returns. */
 export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructValue<F>, StructEdit<F>, StructKind<F>> {}
 
+// It is written as `[[name, type, state], …]`, sorted by name and without empty fields. `type` is a number that stands for the
+// field's shape. So equal content has equal bytes in all versions of a program. A change costs O(fields) plus the children's cost.
+// Source: Almeida, Shoker & Baquero (JPDC 2018), section 4: a product of lattices, here over unlimited names of which almost all are
+// bottom.
 /**
- * A record of replicated children, to which later versions of a program may add fields.
+ * Creates a `struct` whose bytes include field names, so that `decode` still works after you add fields.
  *
- * Under concurrency: each field keeps the rule of its own type; one change may edit several fields and is seen as a whole.
+ * A store does not need it: there, a plain `struct` can gain fields too.
  *
- * State: the children's states as in a struct; written as `[[name, type, state], …]` ascending by name, without fields that
- * hold nothing, where the type is a number that stands for the {@link shapeOf} of the field. So programs with different
- * fields read each other as long as nobody writes a field that the other does not know, and equal content has equal bytes
- * in all of them. `decode` refuses an unknown field with the code `upgrade`. A store keeps it, also in a plain `struct`.
- * Cost: O(fields) a change, plus the children's; 4 bytes and the name for each field that holds something.
- *
- * @param fields descriptors by name. It is of kind `causal`, and may live in an `orMap`, if all of them are.
- * @throws InvariantError `argument` when a field name is ill-formed text or `__proto__`.
- * @throws DecodeError `upgrade` when bytes hold a field that is not in `fields`: a newer program wrote them.
- * @throws DecodeError `type` when they hold one of these fields with another type.
+ * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
+ * @throws DecodeError `upgrade` when the bytes contain an unknown field, and `type` when a known field has another type.
  *
  * @example
  * ```ts
@@ -164,13 +150,11 @@ export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructVa
  *
  * const Before = openStruct({ title: lwwRegister('') })
  * const After = openStruct({ title: lwwRegister(''), likes: pnCounter() })
- * const [old] = change(Before, replica(Before, 'old'), (note) => note.title.set('tea'))
+ * const [old] = change(Before, replica(Before, 'old'), note => note.title.set('tea'))
  * view(After, decode(After, encode(Before, old))) // => { likes: 0, title: 'tea' }
- * const [fresh] = change(After, replica(After, 'new'), (note) => note.title.set('coffee'))
- * view(Before, decode(Before, encode(After, fresh))) // => { title: 'coffee' }
  * ```
  *
- * @see Almeida, Shoker & Baquero (JPDC 2018), section 4: products of lattices, here over names without end, all but a few bottom.
+ * @see docs/schema-evolution.md
  */
 export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
   const parts = structParts(fields)

@@ -1,7 +1,7 @@
 /**
- * A type whose values are read in a newer form than some of them were written in.
+ * A type that converts older values to a newer form when they are read.
  *
- * Only the view differs. Left out: rewriting what is stored, since every replica would do so and each write would be a change.
+ * Only the view differs. Stored values are not rewritten, because every replica would do so and each write would be a change.
  */
 
 import { memoByIdentity } from '../core/base/memo'
@@ -10,34 +10,31 @@ import { mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
 import { hiddenIn } from './view-source'
 
-/** The descriptor type of {@link upcast}. */
+/** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
 
+// Source: Young, "Versioning in an Event Sourced System" (2016), on upcasters. We upcast the view instead of each event, once per
+// version of the state.
 /**
- * The same type, whose view is given in a newer form.
+ * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *
- * Under concurrency: as the type; states, deltas and bytes are its own, so programs with and without the upcaster go together.
+ * `type` must accept both forms. Write new values in the new form, also with `reconcile`, which skips values that already read as
+ * equal.
  *
- * Write new values in the new form: `type` holds both, as `lwwRegister<Old | New>(…)` does. A plain next value of `reconcile`
- * is in the new form, too, and what reads equal already is not written. Cost: `upcaster` once for each version of the state.
- *
- * @param upcaster pure, and idempotent: a value in the new form is given back as it is. All replicas need the same one.
+ * @param upcaster A pure function that returns values in the new form unchanged. All replicas need the same one.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, replica, upcast, view } from 'meldkit'
+ * import { eventual, lwwRegister, upcast } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Name = lwwRegister<string | { first: string; last: string }>('')
- * const FullName = upcast(Name, (name) => {
- *   if (typeof name !== 'string') return name
- *   const [first = '', last = ''] = name.split(' ')
- *   return { first, last }
- * })
- * const [old] = change(Name, replica(Name, 'old'), (name) => name.set('Ada Lovelace'))
- * view(FullName, old) // => { first: 'Ada', last: 'Lovelace' }
+ * const Tags = upcast(lwwRegister<string | string[]>(''), tags => (typeof tags === 'string' ? tags.split(',') : tags))
+ * const store = await open({ tags: eventual(Tags) })
+ * store.tags.change(tags => tags.set('tea,jam')) // the old form
+ * store.tags.value // => ['tea', 'jam']
  * ```
  *
- * @see Young, "Versioning in an Event Sourced System" (2016), on upcasters. We differ: a view is upcast, not each event.
+ * @see docs/schema-evolution.md
  */
 export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value<T>) => Next): Upcast<T, Next> {
   /** The views that upcast values were made from, since only those lead to carried fields. */

@@ -1,11 +1,10 @@
 /**
- * Nominal types: two strings, or two numbers, that must not be swapped.
+ * Nominal types, for strings or numbers that must not be mixed up.
  *
- * A brand exists in the type only; the value stays a plain string or number. Each brand has one constructor, in the
- * file that owns it, which checks its input. No other file casts.
+ * A brand exists only at compile time. Each brand has one constructor that checks its input, and no other file casts to it.
  */
 
 declare const brand: unique symbol
 
-/** A `Base` that went through the constructor of `Name`. */
+/** A `Base` value that the constructor for `Name` has checked. At run time it is a plain string or number. */
 export type Brand<Base, Name extends string> = Base & { readonly [brand]: Name }

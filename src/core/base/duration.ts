@@ -13,10 +13,9 @@ const unitsMs: { readonly [unit: string]: number } = { ms: 1, s: 1000, m: 60_000
 const textForm = /^([0-9]{1,15})(?:\.([0-9]{1,6}))?(ms|s|m|h|d)$/
 
 /**
- * The milliseconds of a duration.
+ * Converts a duration such as `'10s'` to milliseconds.
  *
- * @throws InvariantError `duration` when the text is not a decimal number followed by `ms`, `s`, `m`, `h` or `d`.
- * @throws InvariantError `duration` when it is not a whole number of milliseconds from 0 to 2^53 - 1.
+ * @throws InvariantError `duration` when the format is invalid, or the result is not an integer from 0 to 2^53 - 1.
  *
  * @example
  * ```ts

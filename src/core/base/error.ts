@@ -1,11 +1,11 @@
 /**
- * The error class for wrong use of the library, and the helpers that throw it and word its messages.
+ * The error class for incorrect use of the library, and helpers that build its messages.
  *
- * Expected outcomes (a quorum that was not reached) are values, see `outcome.ts`; malformed bytes are a `DecodeError`,
- * see `core/codec/decode-error.ts`. Both say the same three things: what was expected, what came, what to do.
+ * Expected outcomes, such as a missed quorum, are values (`outcome.ts`). Malformed bytes cause a `DecodeError`. Each message states
+ * what was expected, what was received, and what to do.
  */
 
-/** What went wrong, as a literal that programs may compare; the message is for people and may change. */
+/** The `code` of an {@link InvariantError}. Compare the code in programs, because messages may change. */
 export type InvariantCode =
   | 'argument'
   | 'clock-exhausted'
@@ -27,19 +27,17 @@ export type InvariantCode =
   | 'value'
 
 /**
- * Thrown when a caller broke a stated precondition; nothing was changed.
+ * Thrown when a call has an invalid argument or is not allowed in the current state. The call has changed nothing.
  *
  * @example
  * ```ts
  * import { InvariantError, replicaId } from 'meldkit'
  *
- * let caught: unknown
  * try {
  *   replicaId('a@b')
  * } catch (error) {
- *   caught = error
+ *   error instanceof InvariantError && error.code // => 'replica-id'
  * }
- * caught instanceof InvariantError && caught.code // => 'replica-id'
  * ```
  */
 export class InvariantError extends Error {
@@ -48,7 +46,7 @@ export class InvariantError extends Error {
   constructor(
     readonly code: InvariantCode,
     message: string,
-    /** The offending values, for programs; the message already shows them. */
+    /** The invalid values or the validator's issues, for use in code. */
     readonly detail?: unknown,
   ) {
     super(message)

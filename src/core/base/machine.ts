@@ -1,27 +1,24 @@
 /**
- * A protocol as a pure state machine: what is known, what happened, what to do about it.
+ * A protocol as a pure state machine.
  *
- * Time, random numbers and messages arrive inside events; sends, timers and answers leave as effects. So one step can be
- * repeated, recorded and simulated, and production runs the very code that the simulator searched. Left out: whatever
- * runs the effects; that is the shell in `store/`, or the simulator.
+ * Time, random numbers and messages arrive in events. Sends, timers and replies are returned as effects. So steps can be replayed
+ * and simulated, and production runs the same code as the simulator. The store or the simulator executes the effects.
  */
 
-/** The next state, and what the outside is asked to do, in order. */
+/** The result of a step: the next state, and the effects to execute in order. */
 export interface Step<State, Effect> {
   readonly state: State
   readonly effects: readonly Effect[]
 }
 
-/** Where a machine starts and how it goes on. `step` is pure and total: an event that means nothing changes nothing. */
+/** A state machine. `step` is pure and never throws: it ignores events that do not apply. */
 export interface Machine<State, Event, Effect> {
   readonly initial: State
   readonly step: (state: State, event: Event) => Step<State, Effect>
 }
 
 /**
- * The state after some events, and all effects on the way.
- *
- * O(events + effects), plus the steps.
+ * Runs a machine over a sequence of events, and returns the final state and all effects.
  *
  * @example
  * ```ts

@@ -1,13 +1,12 @@
 /**
- * Logarithm and exponential that give the same bits on every engine.
+ * A logarithm and an exponential with bit-identical results on every JavaScript engine.
  *
- * The language lets `Math.log` and `Math.exp` differ in the last bits from engine to engine, and a simulation or a
- * placement that branches on such a bit differs altogether. These use + − × ÷, comparison and `Math.round`, which IEEE
- * 754 and the language fix exactly. The price is 7 (`exp`) to 20 (`ln`) times the run time. Left out: other functions;
- * nothing needs them.
+ * `Math.log` and `Math.exp` may differ in the last bits between engines, which would change simulations and placements. These
+ * functions use only + − × ÷, comparisons and `Math.round`, which IEEE 754 and the language specify exactly. They are 7 (`exp`) to
+ * 20 (`ln`) times slower.
  *
- * Source: the reductions of fdlibm (Sun Microsystems, 1993), with ln 2 in two parts. We differ in summing the plain
- * Taylor and atanh series, whose remainders can be bounded on paper, instead of fitted polynomials.
+ * Source: the reductions of fdlibm (Sun Microsystems, 1993), with ln 2 in two parts. Instead of fitted polynomials we sum the Taylor
+ * and atanh series, whose remainders can be bounded by hand.
  */
 
 /** ln 2 rounded to 32 bits, so that times a whole number of up to 21 bits it is exact; and what is missing. */
@@ -15,9 +14,9 @@ const ln2High = 0.6931471803691238
 const ln2Low = 1.9082149292705877e-10
 
 /**
- * The natural logarithm, within 1e-15 of it, relatively.
+ * Returns the natural logarithm, with the same result on every JavaScript engine.
  *
- * The edges are those of `Math.log`: `-Infinity` at 0, `NaN` below, `Infinity` at `Infinity`.
+ * The relative error is at most 1e-15. Edge cases match `Math.log`.
  *
  * @example
  * ```ts
@@ -57,9 +56,9 @@ export function ln(x: number): number {
 }
 
 /**
- * e to the power of `x`, within 1e-15 of it, relatively, unless the result is so small that its own precision ends.
+ * Returns e to the power of `x`, with the same result on every JavaScript engine.
  *
- * The edges are those of `Math.exp`: 0 far below, `Infinity` far above, `NaN` for `NaN`.
+ * The relative error is at most 1e-15, except for subnormal results. Edge cases match `Math.exp`.
  *
  * @example
  * ```ts

@@ -1,15 +1,21 @@
 /**
- * Remembers what was computed from an immutable object, by the object's identity.
+ * Caches results by the identity of an immutable object.
  *
- * This is how the pure core caches: a WeakMap from an immutable value to a thing computed
- * purely from it. It cannot be observed except as speed and as `===` of equal results, and it dies with its key.
- * Left out: any limit or eviction, since the garbage collector is the policy.
+ * This is the cache of the pure core. It only affects speed and the identity of results. It has no size limit, because an entry is
+ * garbage-collected with its key.
  */
 
 /**
- * A function that computes `compute(key)` once per `key` object and then returns the same result.
+ * Wraps a pure function so that it runs once for each argument object. Errors are not cached.
  *
- * `compute` must be pure; a throw is not remembered.
+ * @example
+ * ```ts
+ * import { memoByIdentity } from 'meldkit/types'
+ *
+ * const sorted = memoByIdentity((items: readonly string[]) => [...items].sort())
+ * const items = ['b', 'a']
+ * sorted(items) === sorted(items) // => true
+ * ```
  */
 export function memoByIdentity<Key extends object, Result>(compute: (key: Key) => Result): (key: Key) => Result {
   const known = new WeakMap<Key, Result>()

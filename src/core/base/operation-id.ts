@@ -1,14 +1,13 @@
 /**
- * The name of one attempt to change something: with it an unknown outcome is asked about, resumed or found again.
+ * Operation ids, which identify an attempt so that an unknown outcome can be resolved later.
  *
- * A retry reuses the id of the first attempt, so that a store which remembers ids does the work at most once. The text
- * form is `replica/number`; a replica's name may contain `/` itself, the last one counts. Left out: what the operation
- * does. `base` knows no replica ids, so the replica is checked here only as far as the text form needs it.
+ * A retry reuses the id of the first attempt, so a store that remembers ids applies it at most once. The format is `replica/number`,
+ * split at the last `/`. `base` does not know replica ids, so it checks only what this format needs.
  */
 import type { Brand } from './brand'
 import { invariant, show } from './error'
 
-/** `replica/number`, as `alice/3`. Equal text, same operation. */
+/** The id of an operation, such as `alice/3`. Retry with the same id to apply the operation at most once. */
 export type OperationId = Brand<string, 'OperationId'>
 
 /** The longest accepted text form, in UTF-16 code units: a replica id of 128, the slash and 16 digits. */
@@ -18,19 +17,17 @@ const textForm = /^(.+)\/([1-9][0-9]{0,15})$/s
 const loneSurrogate = /\p{Surrogate}/u
 
 /**
- * Makes an operation id from the replica that starts the operation and its number there.
+ * Creates an operation id from a replica id and a sequence number.
  *
- * @param replica the text of a replica id: 1 to 128 UTF-16 code units, well-formed.
- * @param number a safe integer of at least 1, never used twice by one replica.
- * @throws InvariantError `operation-id` when the replica is empty, too long or ill-formed.
- * @throws InvariantError `operation-id` when the number is not a safe integer of at least 1.
+ * @param replica A well-formed string of 1 to 128 UTF-16 code units.
+ * @param number A safe integer of at least 1. A replica must never reuse one.
+ * @throws InvariantError `operation-id` when an argument is invalid.
  *
  * @example
  * ```ts
- * import { operationId, operationIdParts } from 'meldkit'
+ * import { operationId } from 'meldkit'
  *
  * operationId('alice', 3) // => 'alice/3'
- * operationIdParts(operationId('eu/alice', 3)) // => { replica: 'eu/alice', number: 3 }
  * ```
  */
 export function operationId(replica: string, number: number): OperationId {
@@ -45,9 +42,9 @@ export function operationId(replica: string, number: number): OperationId {
 }
 
 /**
- * Checks the text form of an operation id, as it comes back from storage or a user.
+ * Validates a string from storage or user input, and returns it as an operation id.
  *
- * @throws InvariantError `operation-id` when the text is not `replica/number` in the only form that `operationId` writes.
+ * @throws InvariantError `operation-id` when the string is not in the exact format of `operationId`.
  *
  * @example
  * ```ts
@@ -65,7 +62,7 @@ export function parseOperationId(text: string): OperationId {
 }
 
 /**
- * The replica and the number of an operation id.
+ * Splits an operation id into its replica and number.
  *
  * @example
  * ```ts

@@ -1,49 +1,48 @@
 /**
- * What came of an attempt that others had to take part in: three answers, never two.
+ * The three outcomes of an operation that involves other replicas.
  *
- * Over a network "no" splits in two: it certainly did not happen and never will, or nobody here can say. Code that
- * treats the second as the first charges a card twice. So both are values of their own, and `unknown` carries the
- * operation id with which the attempt is resumed. Left out: an `unwrap` that throws, since it would make three answers
- * two again; compare `kind`.
+ * Over a network, an operation that did not succeed has either certainly failed or may still take effect. Code that confuses the two
+ * charges a card twice. So `unknown` is a separate value, with the operation id for a retry. There is no `unwrap` that throws,
+ * because it would merge the two cases again.
  */
 import type { OperationId } from './operation-id'
 
-/** Who answered, as far as the attempt counted answers. Every field may be absent, none is ever undefined. */
+/** The replies that an operation received, if it counted them. A field may be absent, but is never undefined. */
 export interface Answers {
-  /** How many answers the attempt needed. */
+  /** The number of replies required. */
   readonly needed?: number
-  /** How many it got. */
+  /** The number of replies received. */
   readonly got?: number
-  /** The replicas that answered yes. */
+  /** The replicas that accepted. */
   readonly by?: readonly string[]
-  /** The replicas that answered no. */
+  /** The replicas that declined. */
   readonly refused?: readonly string[]
 }
 
-/** It happened. */
+/** The outcome of an operation that succeeded. */
 export interface Ok<Value> extends Answers {
   readonly kind: 'ok'
   readonly value: Value
 }
 
-/** It had certainly no effect and never will have one; a new attempt is safe. */
+/** The outcome of an operation that had no effect and never will. It is safe to try again. */
 export interface Failed extends Answers {
   readonly kind: 'failed'
   readonly reason: string
 }
 
-/** It may have happened, or may still happen; resume `operation`, do not start another. */
+/** The outcome of an operation that may have taken effect, or still may. Retry with the same `operation` id. */
 export interface Unknown extends Answers {
   readonly kind: 'unknown'
   readonly operation: OperationId
   readonly reason: string
 }
 
-/** One of three, told apart by `kind`. */
+/** The result of an operation that involves other replicas. Check `kind`: `ok`, `failed` or `unknown`. */
 export type Outcome<Value> = Ok<Value> | Failed | Unknown
 
 /**
- * The outcome of an attempt that succeeded.
+ * Creates an `ok` outcome.
  *
  * @example
  * ```ts
@@ -57,15 +56,15 @@ export function ok<Value>(value: Value, answers?: Answers): Ok<Value> {
 }
 
 /**
- * The outcome of an attempt that had no effect and never will have one.
+ * Creates a `failed` outcome, for an operation that had no effect and never will.
  *
- * @param reason a sentence for people that says why, and what to do about it.
+ * @param reason A readable sentence with the cause and what to do.
  *
  * @example
  * ```ts
  * import { failed } from 'meldkit'
  *
- * failed('Too few replicas took the proposal.', { needed: 2, got: 1, refused: ['bob'] }).kind // => 'failed'
+ * failed('No quorum.', { needed: 2, got: 1 }).kind // => 'failed'
  * ```
  */
 export function failed(reason: string, answers?: Answers): Failed {
@@ -73,10 +72,10 @@ export function failed(reason: string, answers?: Answers): Failed {
 }
 
 /**
- * The outcome of an attempt of which nobody here knows whether it happened or still will.
+ * Creates an `unknown` outcome, for an operation that may have taken effect or still may.
  *
- * @param operation what to resume.
- * @param reason a sentence for people that says why nobody knows.
+ * @param operation The id to retry with.
+ * @param reason A readable sentence with the cause.
  *
  * @example
  * ```ts
@@ -90,7 +89,7 @@ export function unknown(operation: OperationId, reason: string, answers?: Answer
 }
 
 /**
- * The same outcome with another value; `failed` and `unknown` pass by reference, and `change` is not called for them.
+ * Transforms the value of an `ok` outcome. Returns `failed` and `unknown` outcomes unchanged.
  *
  * @example
  * ```ts

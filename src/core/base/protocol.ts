@@ -1,75 +1,74 @@
 /**
- * What a protocol hears and what it asks for: the one vocabulary of events and effects that every machine of a node uses.
+ * The events and effects that all state machines of a node use.
  *
- * A protocol gives each node a machine. The shell that runs it, in production or in the simulator, turns messages, timers,
- * disks and clients into events, and carries out the effects in their order. Everything that a machine cannot compute is in
- * the event: two clocks and one random number. Left out: who is reachable. A protocol learns that from answers that come or
- * do not come.
+ * A protocol creates one machine per node. The runtime or the simulator turns messages, timers, disk results and requests into
+ * events, and executes the effects in order. Each event carries two clocks and a random number. No event reports reachability: a
+ * protocol infers it from replies.
  */
 import type { Machine } from './machine'
 import type { OperationId } from './operation-id'
 import type { Outcome } from './outcome'
 
-/** What every event tells besides what happened. */
+/** The clock readings and the random number that every event carries. */
 export interface Moment {
-  /** The node's wall clock, whole milliseconds: may be skewed, frozen, or jump either way. */
+  /** The node's wall clock, in whole milliseconds. It may be skewed, stop, or jump in either direction. */
   readonly wallMs: number
-  /** Whole milliseconds since some moment before the start, by a clock that never goes back but may run fast or slow. */
+  /** A monotonic clock, in whole milliseconds since an arbitrary point before the start. It may run fast or slow. */
   readonly monotonicMs: number
-  /** A whole number from 0 to 2^32 - 1 that nobody can foretell; more from `randomFrom(random)`. */
+  /** An unpredictable integer from 0 to 2^32 - 1. Use `randomFrom(random)` for more numbers. */
   readonly random: number
 }
 
-/** What happens to a node. */
+/** An input to a node's state machine. */
 export type ProtocolEvent<Message, Request, Stored> = Moment &
   (
     | {
-        /** The node starts, for the first time or again. Everything but its records is forgotten. */
+        /** The node starts or restarts. Only its records survive a restart. */
         readonly kind: 'start'
         readonly members: readonly string[]
-        /** Of the members. News of an earlier epoch may still be under way. */
+        /** The epoch of the member list. Messages from an earlier epoch may still arrive. */
         readonly epoch: number
-        /** What the disk holds, by key. */
+        /** The records on disk, by key. */
         readonly records: ReadonlyMap<string, Stored>
-        /** Keys of records whose last write was found damaged; `records` has what stood there before, if anything did. */
+        /** The keys of records whose last write is corrupt. `records` has their previous value, if any. */
         readonly damaged: readonly string[]
       }
     | { readonly kind: 'message'; readonly from: string; readonly message: Message }
-    /** A timer has run out. `detail` is that of the effect that set it. */
+    /** A timer has fired. `detail` comes from the effect that set it. */
     | { readonly kind: 'timer'; readonly timer: string; readonly detail?: unknown }
-    /** A client asks. A retry comes with the id of the first attempt, perhaps to another node or before it. */
+    /** A client request. A retry has the id of the first attempt, and may arrive before it or at another node. */
     | {
         readonly kind: 'request'
         readonly operation: OperationId
         readonly request: Request
         readonly isRetry?: boolean
       }
-    /** What was persisted under this token, and all before it, will survive a crash. */
+    /** The write with this token and all earlier writes are durable. */
     | { readonly kind: 'persisted'; readonly token: number }
-    /** The configured members are others now. */
+    /** The member list has changed. */
     | { readonly kind: 'members'; readonly members: readonly string[]; readonly epoch: number }
   )
 
-/** What a node asks for. */
+/** An action that a node's state machine requests. */
 export type ProtocolEffect<Message, Reply, Stored> =
-  /** Best effort: may be lost, doubled, late and out of order. */
+  /** Sends a message. It may be lost, duplicated, delayed or reordered. */
   | { readonly kind: 'send'; readonly to: string; readonly message: Message }
-  /** Sets a timer, in place of one of the same name. `detail` is returned with the event, so the name need not be parsed. */
+  /** Sets a timer, replacing one with the same name. The timer event includes `detail`. */
   | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number; readonly detail?: unknown }
   | { readonly kind: 'cancel'; readonly timer: string }
-  /** Writes one record; undefined deletes it. Answered by `persisted`, in the order of the effects. */
+  /** Writes a record, or deletes it if `value` is undefined. `persisted` events confirm writes in order. */
   | { readonly kind: 'persist'; readonly token: number; readonly key: string; readonly value: Stored | undefined }
   | { readonly kind: 'reply'; readonly operation: OperationId; readonly outcome: Outcome<Reply> }
-  /** Something rare was reached; simulations count how often. */
+  /** Reports that a rare case was reached. Simulations count these notes. */
   | { readonly kind: 'note'; readonly note: string }
 
-/** Who a node is. */
+/** The identity of a node. */
 export interface Self {
-  /** The node's name, which is never given to another. A restart keeps it; what was remembered is in the records. */
+  /** The node's name. It stays the same across restarts and is never reused for another node. */
   readonly id: string
 }
 
-/** The machine of each node. Pure: the same `self` gives a machine that does the same. */
+/** A pure function that creates the state machine of a node. */
 export type Protocol<State, Message = unknown, Request = unknown, Reply = unknown, Stored = unknown> = (
   self: Self,
 ) => Machine<State, ProtocolEvent<Message, Request, Stored>, ProtocolEffect<Message, Reply, Stored>>

@@ -10,7 +10,7 @@
  */
 import { invariant, show } from './error'
 
-/** A generator; four 32-bit integers. */
+/** The immutable state of a seeded random number generator: four 32-bit integers. Do not use it for secrets. */
 export interface Random {
   readonly a: number
   readonly b: number
@@ -18,16 +18,15 @@ export interface Random {
   readonly count: number
 }
 
-/** What was drawn, and the generator to draw from next. */
+/** A random value, and the generator for the next draw. */
 export type Draw<Value> = readonly [value: Value, next: Random]
 
 const twoTo32 = 4294967296
 
 /**
- * The generator of a seed.
+ * Creates a random number generator from a seed.
  *
- * @param seed a safe integer of at least 0.
- * @throws InvariantError `argument` when the seed is not one.
+ * @throws InvariantError `argument` when `seed` is not a safe integer of at least 0.
  *
  * @example
  * ```ts
@@ -44,7 +43,7 @@ export function randomFrom(seed: number): Random {
 }
 
 /**
- * A whole number from 0 to 2^32 - 1, all equally likely.
+ * Draws a uniformly distributed integer from 0 to 2^32 - 1.
  *
  * @example
  * ```ts
@@ -63,13 +62,11 @@ export function randomBits(random: Random): Draw<number> {
   return [drawn >>> 0, generator(b ^ (b >>> 9), (c + (c << 3)) | 0, (turned + drawn) | 0, (count + 1) | 0)]
 }
 
+// Rejection sampling avoids a bias towards small numbers. It needs fewer than two draws on average.
 /**
- * A whole number from 0 to `below - 1`, all equally likely: draws that would favour small numbers are thrown away.
+ * Draws a uniformly distributed integer from 0 to `below - 1`.
  *
- * Less than two draws on average.
- *
- * @param below from 1 to 2^32.
- * @throws InvariantError `argument` when `below` is not a whole number in that range.
+ * @throws InvariantError `argument` when `below` is not an integer from 1 to 2^32.
  *
  * @example
  * ```ts
@@ -89,7 +86,7 @@ export function randomInt(random: Random, below: number): Draw<number> {
 }
 
 /**
- * A multiple of 2^-53 that is at least 0 and less than 1, all equally likely. Two draws.
+ * Draws a uniformly distributed number that is at least 0 and less than 1, with 53 random bits.
  *
  * @example
  * ```ts
@@ -107,9 +104,9 @@ export function randomFraction(random: Random): Draw<number> {
 }
 
 /**
- * One of the items, all equally likely.
+ * Picks one item, each with equal probability.
  *
- * @throws InvariantError `argument` when there are none.
+ * @throws InvariantError `argument` when `items` is empty.
  *
  * @example
  * ```ts
@@ -124,7 +121,7 @@ export function randomPick<Item>(random: Random, items: readonly Item[]): Draw<I
 }
 
 /**
- * The items in another order, every order equally likely (Fisher-Yates); the input stays as it is. O(n).
+ * Returns a uniformly shuffled copy of the items (Fisher-Yates). O(n).
  *
  * @example
  * ```ts
@@ -148,8 +145,7 @@ export function randomShuffle<Item>(random: Random, items: readonly Item[]): Dra
 }
 
 /**
- * Two generators from one, for two parts of a program that draw independently, so that neither disturbs the other's
- * numbers. The first is new, the second goes on.
+ * Splits a generator into two independent ones. The first is new, and the second continues the original.
  *
  * @example
  * ```ts
