@@ -120,7 +120,7 @@ const [same] = draft(Sheet, sheet, sheet => {
 same === sheet // => true
 messageOf(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { best: 3 }))) // => 'At best: A maxRegister cannot go back from 7 to 3. Remove its key, or use an lwwRegister.'
 messageOf(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { on: 'yes' }))) // => 'At on: Expected a boolean, got "yes". Nothing was written.'
-messageOf(() => draft(Sheet, sheet, sheet => void sheet.owner.push('bob'))) // => 'At owner: Expected an array of the one value to write, got ["alice","bob"]. Nothing was written.'
+messageOf(() => draft(Sheet, sheet, sheet => void sheet.owner.push('bob'))) // => 'At owner: Expected an array with one value, got ["alice","bob"]. Nothing was written.'
 
 // #endregion
 
@@ -227,7 +227,7 @@ const rows = [
 const [listed] = reconcile(Board, two, { todos: rows }, { key: 'id' })
 view(Board, listed).todos // => { t4: { done: false, tags: [], title: 'salt' }, t1: { done: true, tags: ['loose', 'green'], title: 'tea' } }
 messageOf(() => reconcile(Board, two, { todos: [rows[0], rows[0]] }, { key: 'id' })) // => 'At todos: Expected records with different keys, got "t1". Nothing was written.'
-messageOf(() => reconcile(Board, two, { todos: rows })) // => 'At todos: Expected records that each have a text as their key (see the option "key"), got {"id":"t1","title":"tea","done":true}. Nothing was written.'
+messageOf(() => reconcile(Board, two, { todos: rows })) // => 'At todos: Expected records with a string key (see the option "key"), got {"id":"t1","title":"tea","done":true}. Nothing was written.'
 
 // #endregion
 

@@ -88,7 +88,7 @@ messageOf(() => change(Worst, nine, worst => worst.raise(NaN))) // => 'A maxRegi
 // #endregion
 
 // #region counter
-messageOf(() => change(Likes, tab1, likes => likes.increment(-1))) // => 'A counter moves by a safe integer of at least 0, got -1. Nothing was written.'
+messageOf(() => change(Likes, tab1, likes => likes.increment(-1))) // => 'An amount must be a safe integer of at least 0, got -1. Nothing was written.'
 // #endregion
 
 // #region object-in-set

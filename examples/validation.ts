@@ -18,7 +18,7 @@ import { z } from 'zod'
 const Age = lwwRegister(0, { schema: z.number().int().min(0) })
 const [alice] = change(Age, replica(Age, 'alice'), age => age.set(31), { now: 1000 })
 view(Age, alice) // => 31
-messageOf(() => change(Age, alice, age => age.set(-1))).startsWith('Expected a value that the schema accepts') // => true
+messageOf(() => change(Age, alice, age => age.set(-1))).startsWith('The schema rejects -1') // => true
 
 // #endregion
 
@@ -52,5 +52,5 @@ const Name = lwwRegister('', { schema: z.string().trim().min(1) })
 view(Name, replica(Name, 'alice')) // => ''
 view(Name, change(Name, replica(Name, 'alice'), name => name.set('  Ann '))[0]) // => 'Ann'
 const Length = lwwRegister(0, { schema: z.string().transform(text => text.length) })
-messageOf(() => change(Length, replica(Length, 'alice'), length => length.set('abc' as never))) // => 'Expected a value that the schema accepts, and its output as well, got 3: Invalid input: expected string, received number. Nothing was written.'
+messageOf(() => change(Length, replica(Length, 'alice'), length => length.set('abc' as never))) // => 'The schema rejects its own output 3: Invalid input: expected string, received number. Nothing was written.'
 // #endregion

@@ -185,7 +185,7 @@ function readVote(reader: Reader, id: ReplicaId): Vote {
   const choice = at === 0 ? '' : reader.value()
   if (typeof choice !== 'string' || (at > 0 && choice === '')) return reader.refuse('a choice', choice)
   const gone = reader.uint()
-  if (gone > counterMax || (at === 0 && gone === 0)) reader.refuse('a row that says something', gone)
+  if (gone > counterMax || (at === 0 && gone === 0)) reader.refuse('a non-empty row', gone)
   return makeVote(at, choice, gone)
 }
 

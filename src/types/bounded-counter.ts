@@ -207,7 +207,7 @@ function sumOf(a: number, b: number): number {
   invariant(
     Number.isSafeInteger(a + b),
     'value',
-    () => `A sum of a writer is a safe integer, got ${show(a + b)}. Nothing was written.`,
+    () => `A replica's total must be a safe integer, got ${show(a + b)}. Nothing was written.`,
   )
   return a + b
 }
@@ -221,6 +221,6 @@ function readRow(reader: Reader, id: ReplicaId): BoundedCounterRow {
     const amount = reader.uint()
     return amount > 0 && to !== id ? amount : reader.refuse('rights given to another replica', amount)
   })
-  if (granted + used + countReplicas(given) === 0) reader.refuse('a row that says something', 0)
+  if (granted + used + countReplicas(given) === 0) reader.refuse('a non-empty row', 0)
   return { at, granted, used, given }
 }

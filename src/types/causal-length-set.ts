@@ -117,7 +117,7 @@ export function incrementLength(scope: Scope<number>): void {
   invariant(
     length < counterMax,
     'counter-exhausted',
-    () => `An element can come and go 2^50 - 1 times, got ${length}. Put it under another name.`,
+    () => `An element can be added or deleted 2^50 - 1 times, got ${length}. Use a new element.`,
   )
   scope.emit(length + 1)
 }

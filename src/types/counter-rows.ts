@@ -133,7 +133,7 @@ export function checkStep(by: number): number {
   invariant(
     Number.isSafeInteger(by) && by >= 0,
     'value',
-    () => `A counter moves by a safe integer of at least 0, got ${show(by)}. Nothing was written.`,
+    () => `An amount must be a safe integer of at least 0, got ${show(by)}. Nothing was written.`,
   )
   return by
 }
@@ -149,7 +149,7 @@ export function emitCount(scope: Scope<CounterState>, by: number): void {
   invariant(
     Number.isSafeInteger(sum),
     'value',
-    () => `A counter's sum per writer is a safe integer, got ${show(sum)}. Nothing was written.`,
+    () => `A replica's total must be a safe integer, got ${show(sum)}. Nothing was written.`,
   )
   scope.emit({ ids: [scope.writer], values: [makeRow(scope.take(), sum, 0, 0)] })
 }

@@ -165,7 +165,7 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
           previous = key
           keys.push(key)
           const part = child.read(reader) as S
-          return part === none ? reader.refuse('a key with something under it', key) : part
+          return part === none ? reader.refuse('a non-empty entry', key) : part
         }),
       )
       return champFrom(keys, parts)

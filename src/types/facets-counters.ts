@@ -57,7 +57,7 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
       if (by > 0) return type.edit(scope).increment(by)
       const spent = type.edit(scope).decrement(-by)
       invariant(spent.kind === 'ok', 'value', () => {
-        return `A decrement by ${-by} needs as many rights, and ${scope.writer} holds fewer. Get them by transfer first.`
+        return `Cannot decrement by ${-by}: ${scope.writer} has too few rights. Transfer rights to it first.`
       })
     },
     inverse(scope, before, after) {

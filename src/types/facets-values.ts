@@ -41,7 +41,7 @@ export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterS
   // A plain next value is an array of one: several siblings are never written by a single writer.
   return dotFunFacets(type, {
     assign(edit, next) {
-      if (!Array.isArray(next) || next.length !== 1) refuse('an array of the one value to write', next)
+      if (!Array.isArray(next) || next.length !== 1) refuse('an array with one value', next)
       edit.set(next[0] as Json)
     },
   })

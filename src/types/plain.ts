@@ -72,7 +72,7 @@ function readRecords(items: readonly unknown[], keyOf: KeyOf): MapLike {
   const records = new Map<string, unknown>()
   for (const item of items) {
     const key = keyOf(item)
-    if (typeof key !== 'string') refuse('records that each have a text as their key (see the option "key")', item)
+    if (typeof key !== 'string') refuse('records with a string key (see the option "key")', item)
     if (records.has(key)) refuse('records with different keys', key)
     records.set(key, item)
   }

@@ -81,7 +81,7 @@ function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; read
 export function noFacets(type: AnyCrdt): InvariantError {
   return new InvariantError(
     'argument',
-    `The type ${type.tag} has no facets. Give its descriptor "facets" to use it so.`,
+    `The type ${type.tag} has no facets. Add "facets" for undo, reconcile and why.`,
   )
 }
 

@@ -73,7 +73,7 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
     write: (writer, state) => writer.dots(state, true, ({ value }) => writer.value(value)),
     read(reader) {
       const state = readDotFun<T>(reader, true, () => reader.value() as T)
-      return state.length < 2 && state.every(isLive) ? state : reader.refuse('one write at most', state.length)
+      return state.length < 2 && state.every(isLive) ? state : reader.refuse('at most one write', state.length)
     },
   }
   return options === undefined ? type : { ...type, schema: options.schema }

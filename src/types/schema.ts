@@ -37,6 +37,7 @@ export interface SchemaIssue {
  * @see docs/validation.md
  */
 export interface SchemaOptions<Output> {
+  /** Validates local writes, and hides invalid values from other replicas. It must be synchronous and accept its own output. */
   readonly schema: StandardSchema<Output>
 }
 
@@ -55,7 +56,7 @@ export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
     store(value) {
       const stored = checkValue(accepted(schema, value))
       // What is stored is validated again wherever it is read, so a schema must accept what it gives.
-      accepted(schema, stored)
+      accepted(schema, stored, 'its own output ')
       return stored as T
     },
     shows: memoByIdentity((entry: { readonly value: unknown }) => ask(schema, entry.value).issues === undefined),
@@ -76,11 +77,11 @@ function ask(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
   if (!('then' in result)) return result
   throw new InvariantError(
     'argument',
-    `A schema must answer at once, got a promise from ${schema['~standard'].vendor}. Check what needs waiting before the change.`,
+    `A schema must be synchronous, got a promise from ${schema['~standard'].vendor}. Run async checks before the change.`,
   )
 }
 
-function accepted(schema: StandardSchema, value: unknown): unknown {
+function accepted(schema: StandardSchema, value: unknown, label = ''): unknown {
   const result = ask(schema, value)
   if (result.issues === undefined) return result.value
   const issues = result.issues.map(({ message, path = [] }) =>
@@ -88,7 +89,7 @@ function accepted(schema: StandardSchema, value: unknown): unknown {
   )
   throw new InvariantError(
     'value',
-    `Expected a value that the schema accepts, and its output as well, got ${show(value)}: ${issues.join('; ')}. Nothing was written.`,
+    `The schema rejects ${label}${show(value)}: ${issues.join('; ')}. Nothing was written.`,
     result.issues,
   )
 }

@@ -234,7 +234,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
     reader.memory?.field(name)
     if (own === undefined) admitCarried(reader, name)
     const part: unknown = (other ?? type).read(reader)
-    if (part === type.bottom) reader.refuse('a field that holds something', name, 'non-canonical')
+    if (part === type.bottom) reader.refuse('a non-empty field', name, 'non-canonical')
     if (own === undefined) carried.push(carriedField({ name, type }, part))
     else state[own.at] = part
     previous = name
@@ -242,7 +242,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
   const { length } = reader.list(() => reader.tuple(readField))
   if (named !== undefined && length > 1) reader.refuse('nothing after the named form', length)
   if ((reader.takeBytes?.(start) ?? false) !== isMarked)
-    reader.refuse('a mark where values hold bytes, and only there', isMarked, 'non-canonical')
+    reader.refuse('a marker only if values contain bytes', isMarked, 'non-canonical')
   return named ?? (length === 0 || carried.length > 0 ? withCarried(record, state, carried) : state)
 }
 

@@ -68,7 +68,7 @@ test.each<[what: string, value: unknown, message: string]>([
   [
     'an instance of no named class',
     Object.create({ a: 1 }),
-    'an object with a prototype of its own. Use a plain object.',
+    'an object with a custom prototype. Use a plain object.',
   ],
   ['NaN', { items: [1, 2, 3, { price: Number.NaN }] }, 'NaN in `items[3].price`. Use a finite number or null.'],
   ['infinity', { max: -1 / 0 }, '-Infinity in `max`. Use a finite number or null.'],

@@ -242,7 +242,7 @@ describe('mvMap', () => {
     expect([...view(Seats, reconcile(Seats, both, { '12A': ['Ben'] })[0])]).toEqual([['12A', ['Ben']]])
     expect(reconcile(Seats, both, { '12A': ['Ann', 'Ben'] })[0]).toBe(both)
     expect(() => reconcile(Seats, both, { '12A': ['Ben', 'Ann'] })).toThrow(
-      /^At \["12A"\]: Expected an array of the one value/,
+      /^At \["12A"\]: Expected an array with one value/,
     )
     expect(view(Seats, draft(Seats, both, seats => void seats.delete('12A'))[0]).size).toBe(0)
   })

@@ -147,7 +147,7 @@ describe('what is stored', () => {
   test('must be accepted by the schema again, since it is validated wherever it is read', () => {
     const Length = lwwRegister(0 as number, { schema: z.string().transform(text => text.length) })
     const error = errorOf(() => change(Length, replica(Length, 'a'), length => length.set('abc' as never)))
-    expect(error.message).toContain('and its output as well, got 3: ')
+    expect(error.message).toContain('The schema rejects its own output 3: ')
   })
 
   test('issues are listed with their paths', () => {

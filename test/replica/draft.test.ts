@@ -479,7 +479,7 @@ describe('what an assignment takes', () => {
     const both = merge(Owner, set('alice', 'A'), set('bob', 'B'))
     expect(view(Owner, draft(Owner, both, () => ['C'])[0])).toEqual(['C'])
     expect(view(Owner, draft(Owner, both, owner => void owner.pop())[0])).toEqual(['A'])
-    expect(() => draft(Owner, both, owner => void owner.push('C'))).toThrow(/the one value to write/)
+    expect(() => draft(Owner, both, owner => void owner.push('C'))).toThrow(/an array with one value/)
   })
 
   test('keys that every object inherits, in maps and in records', () => {

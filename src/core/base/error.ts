@@ -61,7 +61,7 @@ export function show(value: unknown): string {
     const shown = typeof value === 'object' || typeof value === 'string' ? JSON.stringify(value) : String(value)
     return shown.length > 80 ? `${shown.slice(0, 77)}...` : shown
   } catch {
-    return 'an object that JSON cannot show'
+    return 'an unserializable object'
   }
 }
 
@@ -78,7 +78,7 @@ export function kindOf(value: unknown): string {
   const name = typeof value === 'object' ? prototype?.constructor?.name : typeof value
   return typeof name === 'string' && name !== '' && name !== 'Object'
     ? `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`
-    : 'an object with a prototype of its own'
+    : 'an object with a custom prototype'
 }
 
 /** The text of a value as `show` has it, but for what JSON shows nothing or something else of: a Map, a Date, a bigint. */

@@ -21,7 +21,7 @@ interface Shown {
 }
 
 /** Stands in each facade, so that cloning throws a DataCloneError, of which this text is a part. */
-const hint = (): string => 'A view cannot be cloned. Use JSON.parse(JSON.stringify(view)) in its place.'
+const hint = (): string => 'A view cannot be cloned. Use JSON.parse(JSON.stringify(view)) instead.'
 
 const content: PropertyDescriptor & ThisType<Shown> = {
   enumerable: true,
