@@ -304,7 +304,17 @@ export function readDotFun<Value>(
   return entries.length === 0 ? none : entries
 }
 
-/** An entry as `why` shows it. */
+/**
+ * Converts an entry to the format that `why` returns.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { contribution, dotEntry } from 'meldkit/types'
+ *
+ * contribution(dotEntry(replicaId('alice'), 1, 0, 'tea')) // => { dot: '1@alice', value: 'tea' }
+ * ```
+ */
 export function contribution(entry: DotEntry<unknown>): Contribution {
   return {
     dot: dotText(entry),

@@ -79,10 +79,7 @@ function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; read
 
 /** The error for a custom type without facets. */
 export function noFacets(type: AnyCrdt): InvariantError {
-  return new InvariantError(
-    'argument',
-    `The type ${type.tag} has no facets. Add "facets" for undo, reconcile and why.`,
-  )
+  return new InvariantError('argument', `The type ${type.tag} has no facets. Add "facets" for undo, reconcile and why.`)
 }
 
 /** The reasons of a dot store. `winners` picks the live entries that make the view; the default is all of them. */

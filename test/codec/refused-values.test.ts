@@ -65,11 +65,7 @@ test.each<[what: string, value: unknown, message: string]>([
     { icon: new Float32Array(3) },
     'a Float32Array in `icon`. Use new Uint8Array(array.buffer, array.byteOffset, array.byteLength).',
   ],
-  [
-    'an instance of no named class',
-    Object.create({ a: 1 }),
-    'an object with a custom prototype. Use a plain object.',
-  ],
+  ['an instance of no named class', Object.create({ a: 1 }), 'an object with a custom prototype. Use a plain object.'],
   ['NaN', { items: [1, 2, 3, { price: Number.NaN }] }, 'NaN in `items[3].price`. Use a finite number or null.'],
   ['infinity', { max: -1 / 0 }, '-Infinity in `max`. Use a finite number or null.'],
   ['a hole', { items: hole }, 'a hole of a sparse array in `items[1]`. Use null.'],

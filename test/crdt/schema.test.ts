@@ -60,7 +60,10 @@ describe.each([
   test('refuses a local write with what is wrong, and changes nothing', () => {
     const [seven] = change(Age, replica(Age, 'alice'), age => age.set(7))
     const error = errorOf(() => change(Age, seven, age => age.set(-1)))
-    expect([error.code, error.message]).toEqual(['value', expect.stringMatching(/got -1: .+\. Nothing was written\.$/)])
+    expect([error.code, error.message]).toEqual([
+      'value',
+      expect.stringMatching(/^The schema rejects -1: .+\. Nothing was written\.$/),
+    ])
     expect(error.detail).toHaveLength(1)
     expect(view(Age, seven)).toBe(7)
   })

@@ -120,7 +120,11 @@ describe('a next value of the wrong shape', () => {
       { board: { todos: { a: { title: 1n } } } },
       /^At board.todos.a.title: Cannot save a bigint/,
     ],
-    ['an array for a map', { board: { todos: [{ title: 'x' }] } }, /^At board.todos: Expected records with a string key/],
+    [
+      'an array for a map',
+      { board: { todos: [{ title: 'x' }] } },
+      /^At board.todos: Expected records with a string key/,
+    ],
     ['a function for a register', { note: () => 1 }, /^At note: Cannot save a function/],
     ['a date in a register', { note: { at: new Date(0) } }, /^At note: Cannot save a Date in `at`/],
     ['undefined for a register', { note: undefined }, /^At note: Cannot save undefined/],
