@@ -1,6 +1,5 @@
-// Measures what an entry costs on the wire; docs/types/README.md and the pages of the types quote it.
+// Measures the wire size per entry for the table in docs/types/README.md.
 
-// #region measure
 import {
   type AnyCrdt,
   addWinsSet,
@@ -31,7 +30,7 @@ import {
 const entries = 1000
 const keyOf = (i: number): string => `item-${String(i).padStart(4, '0')}`
 
-/** Bytes an entry in the encoding of 1,000 entries, each made in a change of its own by one of the writers in turn. */
+/** Returns the encoded bytes per entry for 1,000 entries. The writers alternate, with one change per entry. */
 function bytesPerEntry<T extends AnyCrdt>(type: T, edit: (edit: Edit<T>, i: number) => void, writers: number): number {
   let all = replica(type, 'w0')
   let states = Array.from({ length: writers }, (_, w) => replica(type, `w${w}`))
@@ -44,63 +43,43 @@ function bytesPerEntry<T extends AnyCrdt>(type: T, edit: (edit: Edit<T>, i: numb
   for (const state of states) all = merge(type, all, state)
   return Math.ceil(encode(type, all).length / entries)
 }
-// #endregion
 
-// #region set
 const Names = addWinsSet<string>()
 bytesPerEntry(Names, (names, i) => names.add(keyOf(i)), 1) // => 4
 bytesPerEntry(Names, (names, i) => names.add(keyOf(i)), 3) // => 6
-// #endregion
 
-// #region growing
 const Handled = growOnlySet<string>()
 bytesPerEntry(Handled, (handled, i) => handled.add(keyOf(i)), 1) // => 3
 bytesPerEntry(Handled, (handled, i) => handled.add(keyOf(i)), 3) // => 3
-// #endregion
 
-// #region remove-wins
 const Admins = removeWinsSet<string>()
 bytesPerEntry(Admins, (admins, i) => admins.add(keyOf(i)), 1) // => 5
 bytesPerEntry(Admins, (admins, i) => admins.add(keyOf(i)), 3) // => 7
-// #endregion
 
-// #region lengths
 const Stars = causalLengthSet<string>()
 bytesPerEntry(Stars, (stars, i) => stars.add(keyOf(i)), 1) // => 4
 bytesPerEntry(Stars, (stars, i) => stars.add(keyOf(i)), 3) // => 4
-// #endregion
 
-// #region lww
 const Prices = orMap(lwwRegister(0))
 bytesPerEntry(Prices, (prices, i) => prices.at(keyOf(i)).set(7), 1) // => 10
 bytesPerEntry(Prices, (prices, i) => prices.at(keyOf(i)).set(7), 3) // => 13
-// #endregion
 
-// #region mv
 const Owners = orMap(mvRegister<number>())
 bytesPerEntry(Owners, (owners, i) => owners.at(keyOf(i)).set(7), 1) // => 7
 bytesPerEntry(Owners, (owners, i) => owners.at(keyOf(i)).set(7), 3) // => 8
-// #endregion
 
-// #region max
 const Delays = orMap(maxRegister())
 bytesPerEntry(Delays, (delays, i) => delays.at(keyOf(i)).raise(7), 1) // => 7
 bytesPerEntry(Delays, (delays, i) => delays.at(keyOf(i)).raise(7), 3) // => 8
-// #endregion
 
-// #region flag
 const Alerts = orMap(enableWinsFlag())
 bytesPerEntry(Alerts, (alerts, i) => alerts.at(keyOf(i)).enable(), 1) // => 6
 bytesPerEntry(Alerts, (alerts, i) => alerts.at(keyOf(i)).enable(), 3) // => 7
-// #endregion
 
-// #region counter
 const Votes = orMap(pnCounter())
 bytesPerEntry(Votes, (votes, i) => votes.at(keyOf(i)).increment(7), 1) // => 11
 bytesPerEntry(Votes, (votes, i) => votes.at(keyOf(i)).increment(7), 3) // => 12
-// #endregion
 
-// #region kin
 const Visits = orMap(gCounter())
 bytesPerEntry(Visits, (visits, i) => visits.at(keyOf(i)).increment(7), 1) // => 11
 bytesPerEntry(Visits, (visits, i) => visits.at(keyOf(i)).increment(7), 3) // => 12
@@ -113,29 +92,21 @@ bytesPerEntry(Bids, (bids, i) => bids.at(keyOf(i)).lower(7), 3) // => 8
 const Doors = orMap(disableWinsFlag())
 bytesPerEntry(Doors, (doors, i) => doors.at(keyOf(i)).disable(), 1) // => 6
 bytesPerEntry(Doors, (doors, i) => doors.at(keyOf(i)).disable(), 3) // => 7
-// #endregion
 
-// #region map
 bytesPerEntry(Votes, (votes, i) => votes.create(keyOf(i)), 1) // => 5
 bytesPerEntry(Votes, (votes, i) => votes.create(keyOf(i)), 3) // => 7
-// #endregion
 
-// #region maps
 const Settings = lwwMap<number>()
 bytesPerEntry(Settings, (settings, i) => settings.set(keyOf(i), 7), 1) // => 8
 bytesPerEntry(Settings, (settings, i) => settings.set(keyOf(i), 7), 3) // => 12
 const Seats = mvMap<number>()
 bytesPerEntry(Seats, (seats, i) => seats.set(keyOf(i), 7), 1) // => 5
 bytesPerEntry(Seats, (seats, i) => seats.set(keyOf(i), 7), 3) // => 7
-// #endregion
 
-// #region presence
 const Cursors = orMap(presence<number>())
 bytesPerEntry(Cursors, (cursors, i) => cursors.at(keyOf(i)).set(7), 1) // => 10
 bytesPerEntry(Cursors, (cursors, i) => cursors.at(keyOf(i)).set(7), 3) // => 13
-// #endregion
 
-// #region struct
 const Rows = orMap(struct({ title: lwwRegister(''), done: enableWinsFlag() }))
 const fill = (rows: Edit<typeof Rows>, i: number): void => {
   rows.at(keyOf(i)).title.set('milk')
@@ -143,9 +114,7 @@ const fill = (rows: Edit<typeof Rows>, i: number): void => {
 }
 bytesPerEntry(Rows, fill, 1) // => 15
 bytesPerEntry(Rows, fill, 3) // => 18
-// #endregion
 
-// #region writers
 const Likes = pnCounter()
 const bytesOf = (writers: number): number => {
   let all = replica(Likes, 'reader')
@@ -156,11 +125,8 @@ const bytesOf = (writers: number): number => {
   return encode(Likes, all).length
 }
 Math.round((bytesOf(101) - bytesOf(1)) / 100) // => 29
-// #endregion
 
-// #region delta
 const [, delta] = change(Likes, change(Likes, replica(Likes, 'alice'), likes => likes.increment())[0], likes =>
   likes.increment(),
 )
 encode(Likes, delta).length < 64 // => true
-// #endregion

@@ -1,6 +1,5 @@
 // The code of docs/internals: what the design pages claim.
 
-// #region ahead
 import { addWinsSet, change, merge, replica, toJson, view } from 'meldkit'
 
 const Tags = addWinsSet<string>()
@@ -14,14 +13,12 @@ removes.seen // => { ids: ['bob'], values: [[1, 1]] }
 removes.ahead // => { ids: ['alice'], values: [[1, 1]] }
 toJson(Tags, removes).state // => [["tea", [["-1@alice"]]]]
 
-// Carol gets the removal first: she keeps the gone dot where it applies, and counts no change of Alice's as seen.
+// Carol gets the removal first: she keeps a tombstone, and does not mark Alice's change as seen.
 const early = merge(Tags, replica(Tags, 'carol'), removes)
 toJson(Tags, early).state // => [["tea", [["-1@alice"]]]]
 const carol = merge(Tags, early, adds)
 toJson(Tags, carol).state // => [["jam", [["2@alice"]]]]
 carol.ahead.ids // => []
-
-// #endregion
 
 // #region function-of-seen
 import { encode, equal } from 'meldkit'

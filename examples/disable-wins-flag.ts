@@ -1,7 +1,18 @@
 // The code of docs/types/disable-wins-flag.md.
 
-// #region story
-import { change, disableWinsFlag, merge, replica, toJson, view } from 'meldkit'
+// #region use
+import { disableWinsFlag, eventual } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ sharing: eventual(disableWinsFlag()) })
+store.sharing.change(sharing => sharing.disable())
+store.sharing.value // => false
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Consent = disableWinsFlag()
 const [off] = change(Consent, replica(Consent, 'alice'), consent => consent.disable())
@@ -11,15 +22,10 @@ const [again] = change(Consent, off, consent => consent.disable())
 view(Consent, replica(Consent, 'carol')) // => true
 view(Consent, on) // => true
 view(Consent, merge(Consent, on, again)) // => false
-// #endregion
 
-// #region json
 toJson(Consent, off).state // => [["1@alice"]]
 toJson(Consent, on).state // => []
 toJson(Consent, turnedOn).state // => [["-1@alice"]]
 toJson(Consent, again).state // => [["2@alice"]]
-// #endregion
 
-// #region nothing
 change(Consent, on, consent => consent.enable())[0] === on // => true
-// #endregion

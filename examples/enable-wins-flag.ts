@@ -1,7 +1,18 @@
 // The code of docs/types/enable-wins-flag.md.
 
-// #region story
-import { change, enableWinsFlag, merge, replica, toJson, view } from 'meldkit'
+// #region use
+import { enableWinsFlag, eventual } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ alarm: eventual(enableWinsFlag()) })
+store.alarm.change(alarm => alarm.enable())
+store.alarm.value // => true
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Alert = enableWinsFlag()
 const [on] = change(Alert, replica(Alert, 'alice'), alert => alert.enable())
@@ -10,15 +21,10 @@ const [off, turnedOff] = change(Alert, bob, alert => alert.disable())
 const [again] = change(Alert, on, alert => alert.enable())
 view(Alert, off) // => false
 view(Alert, merge(Alert, off, again)) // => true
-// #endregion
 
-// #region json
 toJson(Alert, on).state // => [["1@alice"]]
 toJson(Alert, off).state // => []
 toJson(Alert, turnedOff).state // => [["-1@alice"]]
 toJson(Alert, again).state // => [["2@alice"]]
-// #endregion
 
-// #region nothing
 change(Alert, off, alert => alert.disable())[0] === off // => true
-// #endregion

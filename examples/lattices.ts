@@ -1,5 +1,19 @@
 // The code of docs/types/lattices.md.
 
+// #region use
+import { eventual } from 'meldkit'
+import { open } from 'meldkit/store'
+import { latticeRegister, unionLattice } from 'meldkit/types'
+
+const store = await open({ features: eventual(latticeRegister(unionLattice<string>())) })
+store.features.change(features => features.join(['video']))
+store.features.change(features => features.join(['chat']))
+store.features.value // => ['chat', 'video']
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
 import type { InvariantError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,24 +25,17 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
 import { change, merge, replica, toJson, view } from 'meldkit'
-import { latticeRegister, unionLattice } from 'meldkit/types'
 
 const Features = latticeRegister(unionLattice<string>())
 const [alice] = change(Features, replica(Features, 'alice'), features => features.join(['video']))
 const [bob] = change(Features, replica(Features, 'bob'), features => features.join(['chat']))
 const both = merge(Features, alice, bob)
 view(Features, both) // => ['chat', 'video']
-// #endregion
 
-// #region json
 toJson(Features, both).state // => ["chat", "video"]
 toJson(Features, both).type // => 'latticeRegister:union1'
 
-// #endregion
-
-// #region combine
 import { lexicographicLattice, maxLattice, minLattice, productLattice, recordLattice } from 'meldkit/types'
 
 minLattice.join(3, 5) // => 3
@@ -37,8 +44,6 @@ productLattice(maxLattice, minLattice).join([3, 3], [5, 5]) // => [5, 3]
 lexicographicLattice(maxLattice, unionLattice<string>()).join([1, ['a']], [2, ['b']]) // => [2, ['b']]
 lexicographicLattice(maxLattice, unionLattice<string>()).join([2, ['a']], [2, ['b']]) // => [2, ['a', 'b']]
 recordLattice(maxLattice).join({ a: 1, b: 7 }, { b: 2, c: 3 }) // => { a: 1, b: 7, c: 3 }
-
-// #endregion
 
 // #region own
 import type { Lattice } from 'meldkit/types'
@@ -52,13 +57,11 @@ const stageLattice: Lattice<Stage> = {
   join: (a, b) => (stages.indexOf(b) > stages.indexOf(a) ? b : a),
   accepts: value => stages.includes(value as Stage),
 }
+// #endregion
 const Article = latticeRegister(stageLattice)
 const [reviewed] = change(Article, replica(Article, 'alice'), article => article.join('review'))
 view(Article, reviewed) // => 'review'
 change(Article, reviewed, article => article.join('draft'))[0] === reviewed // => true
-codeOf(() => change(Article, reviewed, article => article.join('gone' as Stage))) // => 'value'
-// #endregion
+codeOf(() => change(Article, reviewed, article => article.join('archived' as Stage))) // => 'value'
 
-// #region canonical
 codeOf(() => change(Features, both, features => features.join(['b', 'a']))) // => 'value'
-// #endregion

@@ -1,5 +1,18 @@
 // The code of docs/types/pn-counter.md.
 
+// #region use
+import { eventual, pnCounter } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ stock: eventual(pnCounter()) })
+store.stock.change(stock => stock.increment(10))
+store.stock.change(stock => stock.decrement(3))
+store.stock.value // => 7
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
 import type { InvariantError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,22 +24,16 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { change, merge, pnCounter, replica, toJson, view } from 'meldkit'
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Stock = pnCounter()
 const [west] = change(Stock, replica(Stock, 'west'), stock => stock.increment(10))
 const [east] = change(Stock, replica(Stock, 'east'), stock => stock.decrement(3))
 const both = merge(Stock, west, east)
 view(Stock, both) // => 7
-// #endregion
 
-// #region json
 toJson(Stock, both).state // => [["east", 1, -3, 0], ["west", 1, 10, 0]]
 
-// #endregion
-
-// #region removed
 import { orMap } from 'meldkit'
 
 const Votes = orMap(pnCounter())
@@ -38,17 +45,12 @@ view(Votes, removed).has('tea') // => false
 view(Votes, merge(Votes, removed, more)).get('tea') // => 2
 toJson(Votes, removed).state // => [["tea", [[], [["alice", 1, 5, 1, 5]]]]]
 toJson(Votes, merge(Votes, removed, more)).state // => [["tea", [[], [["alice", 3, 7, 1, 5]]]]]
-// #endregion
 
-// #region limits
 codeOf(() => change(Stock, west, stock => stock.increment(-1))) // => 'value'
 codeOf(() => change(Stock, west, stock => stock.increment(0.5))) // => 'value'
 codeOf(() => change(Stock, west, stock => stock.increment(Number.MAX_SAFE_INTEGER))) // => 'value'
 change(Stock, west, stock => stock.increment(0))[0] === west // => true
-// #endregion
 
-// #region oversold
 const [saleWest] = change(Stock, west, stock => stock.decrement(10))
 const [saleEast] = change(Stock, merge(Stock, east, west), stock => stock.decrement(7))
 view(Stock, merge(Stock, saleWest, saleEast)) // => -10
-// #endregion

@@ -1,5 +1,17 @@
 // The code of docs/types/register.md.
 
+// #region use
+import { register, strong } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ seats: strong(register(10)) })
+const sale = await store.seats.update(seats => seats - 1)
+sale.kind === 'ok' && sale.value // => 9
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
 import type { InvariantError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,8 +23,7 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { change, merge, register, replica, toJson, view } from 'meldkit'
+import { change, merge, replica, toJson, view } from 'meldkit'
 
 const Leader = register('nobody')
 const [alice] = change(Leader, replica(Leader, 'alice'), leader => leader.set('alice'), { now: 1000 })
@@ -20,23 +31,16 @@ const [bob] = change(Leader, replica(Leader, 'bob'), leader => leader.set('bob')
 const both = merge(Leader, alice, bob)
 view(Leader, replica(Leader, 'carol')) // => 'nobody'
 view(Leader, both) // => 'bob'
-// #endregion
 
-// #region json
 toJson(Leader, both).state // => [["1@bob", 2048000, "bob"]]
 toJson(Leader, replica(Leader, 'carol')).state // => []
-// #endregion
 
-// #region causal
 const [later] = change(Leader, both, leader => leader.set('carol'), { now: 5 })
 view(Leader, merge(Leader, bob, later)) // => 'carol'
 toJson(Leader, later).state // => [["2@alice", 2048001, "carol"]]
-// #endregion
 
-// #region limits
 const [same] = change(Leader, alice, leader => leader.set('alice'))
 same === alice // => false
 const Mode = register<'light' | 'dark'>('light')
 view(Mode, replica(Mode, 'alice')) // => 'light'
 codeOf(() => change(Leader, alice, leader => leader.set('\ud800'))) // => 'value'
-// #endregion

@@ -1,5 +1,17 @@
 // The code of docs/types/struct.md.
 
+// #region use
+import { eventual, lwwRegister, pnCounter, struct } from 'meldkit'
+import { open } from 'meldkit/store'
+
+const store = await open({ post: eventual(struct({ title: lwwRegister(''), likes: pnCounter() })) })
+store.post.change(post => post.likes.increment())
+store.post.value // => { likes: 1, title: '' }
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts, limits and state.
+
 import type { DecodeError } from 'meldkit'
 
 const codeOf = (run: () => unknown): string => {
@@ -11,8 +23,7 @@ const codeOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region story
-import { addWinsSet, change, merge, pnCounter, replica, struct, toJson, view } from 'meldkit'
+import { addWinsSet, change, merge, replica, toJson, view } from 'meldkit'
 
 const Shop = struct({ visits: pnCounter(), cart: addWinsSet<string>() })
 const [, delta] = change(Shop, replica(Shop, 'alice'), shop => {
@@ -22,22 +33,15 @@ const [, delta] = change(Shop, replica(Shop, 'alice'), shop => {
 const [bob] = change(Shop, replica(Shop, 'bob'), shop => shop.visits.increment())
 const both = merge(Shop, bob, delta)
 view(Shop, both) // => { cart: ['milk'], visits: 2 }
-// #endregion
 
-// #region json
 toJson(Shop, both).state // => [[["milk", [["1@alice"]]]], [["alice", 2, 1, 0], ["bob", 1, 1, 0]]]
 toJson(Shop, both).type // => 'struct1(cart:addWinsSet1,visits:pnCounter1)'
-// #endregion
 
-// #region parts
 const [visited] = change(Shop, both, shop => shop.visits.increment())
 view(Shop, visited).cart === view(Shop, both).cart // => true
 Object.isFrozen(view(Shop, visited)) // => true
 Object.keys(view(Shop, visited)) // => ['cart', 'visits']
 
-// #endregion
-
-// #region kind
 import { orMap } from 'meldkit'
 import { latticeRegister, maxLattice } from 'meldkit/types'
 
@@ -45,11 +49,7 @@ struct({ visits: pnCounter() }).kind // => 'causal'
 struct({ visits: pnCounter(), best: latticeRegister(maxLattice) }).kind // => 'lattice'
 orMap(struct({ visits: pnCounter() })).tag // => 'orMap'
 
-// #endregion
-
-// #region evolve
 import { decode, encode } from 'meldkit'
 
 const Shop2 = struct({ visits: pnCounter(), cart: addWinsSet<string>(), closed: pnCounter() })
 codeOf(() => decode(Shop2, encode(Shop, both))) // => 'type'
-// #endregion

@@ -1,5 +1,19 @@
 // The code of docs/validation.md.
 
+// #region use
+import { eventual, lwwRegister } from 'meldkit'
+import { open } from 'meldkit/store'
+import { z } from 'zod'
+
+const store = await open({ age: eventual(lwwRegister(0, { schema: z.number().min(0) })) })
+store.age.change(age => age.set(31))
+store.age.change(age => age.set(-1)) // => throws InvariantError
+store.age.value // => 31
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about remote writes and stored values.
+
 import type { InvariantError } from 'meldkit'
 
 const messageOf = (run: () => unknown): string => {
@@ -11,18 +25,13 @@ const messageOf = (run: () => unknown): string => {
   return 'nothing was thrown'
 }
 
-// #region write
-import { change, lwwRegister, replica, view } from 'meldkit'
-import { z } from 'zod'
+import { change, replica, view } from 'meldkit'
 
 const Age = lwwRegister(0, { schema: z.number().int().min(0) })
 const [alice] = change(Age, replica(Age, 'alice'), age => age.set(31), { now: 1000 })
 view(Age, alice) // => 31
 messageOf(() => change(Age, alice, age => age.set(-1))).startsWith('The schema rejects -1') // => true
 
-// #endregion
-
-// #region read
 import { merge } from 'meldkit'
 import { facetsOf } from 'meldkit/types'
 
@@ -35,9 +44,6 @@ view(Age, both) // => 31
 view(Age, merge(Age, replica(Age, 'carol'), bob)) // => 0
 facetsOf(Age).why(both.state).losers // => [{ dot: '1@bob', value: -5, stamp: 2048000 }]
 
-// #endregion
-
-// #region others
 import { mvRegister, register } from 'meldkit'
 import * as v from 'valibot'
 
@@ -45,12 +51,9 @@ const Theme = register('light', { schema: v.picklist(['light', 'dark']) })
 view(Theme, replica(Theme, 'alice')) // => 'light'
 const Owners = mvRegister({ schema: v.pipe(v.string(), v.nonEmpty()) })
 view(Owners, change(Owners, replica(Owners, 'alice'), owners => owners.set('Ann'))[0]) // => ['Ann']
-// #endregion
 
-// #region output
 const Name = lwwRegister('', { schema: z.string().trim().min(1) })
 view(Name, replica(Name, 'alice')) // => ''
 view(Name, change(Name, replica(Name, 'alice'), name => name.set('  Ann '))[0]) // => 'Ann'
 const Length = lwwRegister(0, { schema: z.string().transform(text => text.length) })
 messageOf(() => change(Length, replica(Length, 'alice'), length => length.set('abc' as never))) // => 'The schema rejects its own output 3: Invalid input: expected string, received number. Nothing was written.'
-// #endregion

@@ -1,9 +1,17 @@
 // The code of docs/whole-records.md.
 
-// #region keep
-import { change, lwwRegister, merge, orMap, replica, struct, view } from 'meldkit'
+// #region use
+import { eventual, lwwRegister, orMap, struct } from 'meldkit'
+import { open } from 'meldkit/store'
 
 const Item = struct({ title: lwwRegister(''), done: lwwRegister(false) })
+const store = await open({ items: eventual(orMap(Item, { onConflict: 'keep' })) })
+// #endregion
+await store.close()
+
+// The rest checks the page's statements about conflicts.
+
+import { change, merge, replica, view } from 'meldkit'
 
 function deleteWhileTicking(onConflict?: 'keep' | 'delete') {
   const Items = orMap(Item, { onConflict })
@@ -17,4 +25,3 @@ function deleteWhileTicking(onConflict?: 'keep' | 'delete') {
 deleteWhileTicking('keep') // => [{ done: true, title: 'milk' }]
 deleteWhileTicking('delete') // => []
 deleteWhileTicking() // => [{ done: true, title: '' }]
-// #endregion

@@ -1,22 +1,20 @@
-// The code of docs/write-a-type.md: two types of one's own, one from parts and one against the bare contract.
+// The code of docs/write-a-type.md: two custom types. One uses `dotFunType`, and one implements `Crdt` directly.
 
 // #region flag
 import { type Crdt, type DotFun, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
-/** What a unanimous flag remembers: the writes that no later write has seen. */
-type UnanimousFlagState = DotFun<boolean>
-
-interface UnanimousFlagEdit {
+interface FlagEdit {
   set(on: boolean): void
 }
+interface UnanimousFlag extends Crdt<DotFun<boolean>, boolean, FlagEdit, 'causal'> {}
 
-interface UnanimousFlag extends Crdt<UnanimousFlagState, boolean, UnanimousFlagEdit, 'causal'> {}
-
-/** A boolean that starts false. Under concurrency it is on only if every write that stands says so. */
 function unanimousFlag(): UnanimousFlag {
-  const type = dotFunType<boolean, boolean, UnanimousFlagEdit>({
+  const type = dotFunType<boolean, boolean, FlagEdit>({
     tag: 'example.unanimousFlag',
-    view: isOn,
+    view(state) {
+      const writes = liveEntries(state)
+      return writes.length > 0 && writes.every(write => write.value === true)
+    },
     edit: scope => ({ set: on => overwrite(scope, on, 0) }),
     stamped: false,
     writeValue: (writer, on) => writer.value(on),
@@ -28,14 +26,8 @@ function unanimousFlag(): UnanimousFlag {
   return { ...type, facets: dotFunFacets(type, { assign: (edit, next) => edit.set(next === true) }) }
 }
 
-function isOn(state: UnanimousFlagState): boolean {
-  const live = liveEntries(state)
-  return live.length > 0 && live.every(entry => entry.value === true)
-}
-
 // #endregion
 
-// #region flag-use
 import { change, merge, orMap, replica, view } from 'meldkit'
 
 const Open = unanimousFlag()
@@ -49,32 +41,30 @@ const Doors = orMap(unanimousFlag())
 const [front] = change(Doors, replica(Doors, 'carol'), doors => doors.at('front').set(true))
 view(Doors, front) // => { front: true }
 
-// #endregion
-
 // #region ballot-state
 import { emptyReplicaMap, type ReplicaMap } from 'meldkit/clocks'
 
-/** The vote of one replica, and how much of it has been cleared away. */
+/** The latest vote of one replica. */
 interface Vote {
-  /** The counter of the replica's dot that wrote the choice; 0 when none is known here. */
+  /** The counter of the dot that wrote the choice, or 0 if it has not arrived. */
   readonly at: number
   readonly choice: string
-  /** The highest counter whose vote was withdrawn or cleared; 0 for none. */
-  readonly gone: number
+  /** The counter of the last vote that was withdrawn or cleared, or 0. */
+  readonly cleared: number
 }
 
 type BallotState = ReplicaMap<Vote>
 
 const noVote = makeVote(0, '', 0)
 
-/** All votes are made here, so that they share a hidden class. */
-function makeVote(at: number, choice: string, gone: number): Vote {
-  return { at, choice, gone }
+/** Creates all votes, so that they share a hidden class. */
+function makeVote(at: number, choice: string, cleared: number): Vote {
+  return { at, choice, cleared }
 }
 
-/** A vote counts while nothing that has seen it took it away. */
+/** True if the vote has not been withdrawn or cleared. */
 function counts(vote: Vote): boolean {
-  return vote.at > vote.gone
+  return vote.at > vote.cleared
 }
 
 // #endregion
@@ -82,33 +72,33 @@ function counts(vote: Vote): boolean {
 // #region ballot-join
 import { joinReplicaMaps, mapReplicas } from 'meldkit/clocks'
 
-/** One writer makes its votes one after the other, so the later one holds, and so does the higher mark of removal. */
+/** Keeps the later vote and the later removal. Only one replica writes a row's votes, so `at` orders them. */
 function joinVotes(a: Vote, b: Vote): Vote {
-  if (b.at <= a.at && b.gone <= a.gone) return a
-  if (a.at <= b.at && a.gone <= b.gone) return b
-  return a.at > b.at ? makeVote(a.at, a.choice, b.gone) : makeVote(b.at, b.choice, a.gone)
+  if (b.at <= a.at && b.cleared <= a.cleared) return a
+  if (a.at <= b.at && a.cleared <= b.cleared) return b
+  return a.at > b.at ? makeVote(a.at, a.choice, b.cleared) : makeVote(b.at, b.choice, a.cleared)
 }
 
 const joinBallots = (a: BallotState, b: BallotState): BallotState => joinReplicaMaps(a, b, joinVotes)
 
-/** The delta that takes away every vote that counts. */
+/** Returns the delta that removes all votes. A concurrent vote has a higher counter and survives. */
 const clearBallot = (state: BallotState): BallotState =>
   mapReplicas(state, vote => (counts(vote) ? makeVote(0, '', vote.at) : undefined))
 
 // #endregion
 
-// #region ballot-edit
 import { InvariantError } from 'meldkit'
 import { getOf } from 'meldkit/clocks'
 import { checkValue, type Scope } from 'meldkit/types'
 
 interface BallotEdit {
-  /** Votes for `choice`, in place of the replica's vote before. */
+  /** Replaces this replica's vote. */
   vote(choice: string): void
-  /** Takes the replica's vote back. Does nothing if it has none. */
+  /** Withdraws this replica's vote, if it has one. */
   withdraw(): void
 }
 
+// #region ballot-mutators
 const ownVote = (scope: Scope<BallotState>): Vote => getOf(scope.peek(), scope.writer) ?? noVote
 
 const emitVote = (scope: Scope<BallotState>, vote: Vote): void => scope.emit({ ids: [scope.writer], values: [vote] })
@@ -117,7 +107,7 @@ function editBallot(scope: Scope<BallotState>): BallotEdit {
   return {
     vote(choice) {
       if (typeof choice !== 'string' || choice === '')
-        throw new InvariantError('value', 'A choice must be a text that is not empty.')
+        throw new InvariantError('value', 'A choice must be a non-empty string.')
       const checked = checkValue(choice)
       emitVote(scope, makeVote(scope.take(), checked, 0))
     },
@@ -130,29 +120,26 @@ function editBallot(scope: Scope<BallotState>): BallotEdit {
 
 // #endregion
 
-// #region ballot-since
 import { hasSeen } from 'meldkit/clocks'
 import type { Gap } from 'meldkit/types'
 
 function ballotSince(newer: BallotState, older: BallotState, gap: Gap): BallotState {
   return mapReplicas(newer, (vote, id) => {
     const known = getOf(older, id) ?? noVote
-    // The vote: if it is later than the reader's, or if its dot is among those that the delta counts as seen.
-    const isNews = vote.at > known.at || (vote.at > 0 && hasSeen(gap.claimed, id, vote.at))
-    // The removal: if it reaches further, or if the delta repeats what the reader holds beyond a gap.
-    const gone = vote.gone > known.gone || gap.resend ? vote.gone : 0
-    if (isNews) return makeVote(vote.at, vote.choice, gone)
-    return gone > 0 ? makeVote(0, '', gone) : undefined
+    // Send the vote if it is newer than the receiver's, or if the delta claims its dot.
+    const isNewer = vote.at > known.at || (vote.at > 0 && hasSeen(gap.claimed, id, vote.at))
+    // Send the removal if it is newer, or if the delta repeats dots that the receiver already has.
+    const cleared = vote.cleared > known.cleared || gap.resend ? vote.cleared : 0
+    if (isNewer) return makeVote(vote.at, vote.choice, cleared)
+    return cleared > 0 ? makeVote(0, '', cleared) : undefined
   })
 }
 
-// #endregion
-
-// #region ballot-codec
 import type { ReplicaId } from 'meldkit'
 import { counterMax } from 'meldkit/clocks'
 import type { Reader, Writer } from 'meldkit/types'
 
+/** Encodes bytes and JSON alike. In JSON, lists and tuples become arrays. */
 function writeBallot(writer: Writer, state: BallotState): void {
   writer.list(state.ids, (id, i) =>
     writer.tuple(() => {
@@ -160,11 +147,12 @@ function writeBallot(writer: Writer, state: BallotState): void {
       writer.id(id)
       writer.uint(vote.at)
       if (vote.at > 0) writer.value(vote.choice)
-      writer.uint(vote.gone)
+      writer.uint(vote.cleared)
     }),
   )
 }
 
+/** Rejects everything that `writeBallot` would not write: unsorted rows, empty rows and unseen dots. */
 function readBallot(reader: Reader): BallotState {
   const ids: ReplicaId[] = []
   const values = reader.list(() =>
@@ -184,14 +172,11 @@ function readVote(reader: Reader, id: ReplicaId): Vote {
   if (at > 0 && !reader.hasSeen(id, at)) reader.refuse('the counter of a vote that was seen', at)
   const choice = at === 0 ? '' : reader.value()
   if (typeof choice !== 'string' || (at > 0 && choice === '')) return reader.refuse('a choice', choice)
-  const gone = reader.uint()
-  if (gone > counterMax || (at === 0 && gone === 0)) reader.refuse('a non-empty row', gone)
-  return makeVote(at, choice, gone)
+  const cleared = reader.uint()
+  if (cleared > counterMax || (at === 0 && cleared === 0)) reader.refuse('a non-empty row', cleared)
+  return makeVote(at, choice, cleared)
 }
 
-// #endregion
-
-// #region ballot-type
 import { memoByIdentity } from 'meldkit/types'
 
 interface Ballot extends Crdt<BallotState, ReadonlyMap<string, number>, BallotEdit, 'causal'> {}
@@ -219,11 +204,12 @@ const ballotDescriptor: Ballot = {
     reconcile() {
       throw new InvariantError('value', 'The sums of a ballot cannot be assigned. Vote in a change.')
     },
+    // Undoes only this replica's vote. A restored vote has a new dot, which `restored` maps to the old one.
     inverse(scope, before, after, restored) {
       const id = scope.writer
       const was = getOf(before, id) ?? noVote
       const became = getOf(after, id) ?? noVote
-      // Nothing to undo when the change did not vote, or the replica has voted again since, other than by an undo.
+      // Skip if the change did not vote, or if the replica has voted again since (other than by an undo).
       if (was === became || ownVote(scope).at !== restored.find({ id, counter: became.at }).counter) return
       const mutators = editBallot(scope)
       if (!counts(was)) mutators.withdraw()
@@ -242,14 +228,14 @@ const ballotDescriptor: Ballot = {
   },
 }
 
-/** A poll in which each replica has one vote. */
+/**
+ * A poll in which each replica has one vote. Rows are kept forever, as in a `pnCounter`. A restarted replica has a new id and
+ * can vote again, so a real poll would group votes by `replicaIdParts(id).name`.
+ */
 function ballot(): Ballot {
   return ballotDescriptor
 }
 
-// #endregion
-
-// #region ballot-use
 import { decode, diff, encode, equal, toJson } from 'meldkit'
 
 const Lunch = ballot()
@@ -266,13 +252,11 @@ equal(Lunch, decode(Lunch, encode(Lunch, withdrawn)), withdrawn) // => true
 view(Lunch, merge(Lunch, bo, diff(Lunch, withdrawn, bo))) // => { soup: 1 }
 
 const Polls = orMap(ballot())
-const [asked] = change(Polls, replica(Polls, 'al'), polls => polls.at('lunch').vote('soup'))
-const late = merge(Polls, replica(Polls, 'bo'), asked)
-const [closed] = change(Polls, asked, polls => polls.remove('lunch'))
+const [started] = change(Polls, replica(Polls, 'al'), polls => polls.at('lunch').vote('soup'))
+const late = merge(Polls, replica(Polls, 'bo'), started)
+const [closed] = change(Polls, started, polls => polls.remove('lunch'))
 const [voted] = change(Polls, late, polls => polls.at('lunch').vote('rice'))
 view(Polls, merge(Polls, closed, voted)).get('lunch') // => { rice: 1 }
-
-// #endregion
 
 // #region flag-laws
 import fc from 'fast-check'
@@ -284,14 +268,13 @@ const flagSubject: Subject<UnanimousFlag, boolean> = {
   edits: fc.boolean(),
   apply: (edit, on) => edit.set(on),
   oracle(writes) {
-    const standing = writes.filter(write => !writes.some(other => other.saw.has(write.number)))
-    return standing.length > 0 && standing.every(write => write.op)
+    const current = writes.filter(write => !writes.some(other => other.saw.has(write.number)))
+    return current.length > 0 && current.every(write => write.op)
   },
 }
 checkLaws(flagSubject, { histories: 50 }).issues // => []
 // #endregion
 
-// #region ballot-laws
 const latestBy = (writes: readonly Write<string>[]): readonly Write<string>[] =>
   writes.filter(write => !writes.some(other => other.by === write.by && other.number > write.number))
 
@@ -308,4 +291,3 @@ const ballotSubject: Subject<Ballot, string> = {
   reconciles: () => false,
 }
 checkLaws(ballotSubject, { histories: 50 }).issues // => []
-// #endregion
