@@ -40,7 +40,7 @@ await heard // => 'tooStale'
 const menu = till.menu.value
 menu.kind === 'tooStale' && menu.value?.get('tea') // => 3
 const late = await till.price.fresh({ deadline: 20 })
-late.kind === 'failed' && late.reason // => 'Not all is here that office had, or there is no answer. Not within 20 ms.'
+late.kind === 'failed' && late.reason // => 'Not all is here that office had, or there is no answer. Timed out after 20 ms.'
 // #endregion
 
 // #region heal

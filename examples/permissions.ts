@@ -1,4 +1,4 @@
-// The code of docs/store.md about permissions: a server with an editor and a reader, in one process.
+// The code of docs/security.md about permissions: a server with an editor and a reader, in one process.
 
 import { strict as assert } from 'node:assert'
 import { addWinsSet, eventual, lwwMap } from 'meldkit'
@@ -12,38 +12,32 @@ const until = async (holds: () => boolean) => {
   assert(holds())
 }
 
-// #region authorize
 const server = await open(schema, {
   replica: 'server',
   peers: [hub.transport('server')],
   authorize: (_, hello) => (hello.credentials === 'a token' ? { write: ['notes'] } : {}),
 })
-// #endregion
 
-// #region reader
 const reader = await open(schema, { replica: 'reader', peers: [hub.transport('reader')] })
 await reader.synced({ deadline: '5s' })
 reader.status().readOnly // => ['notes', 'prices']
-// #endregion
 
-// #region permit
 server.permit('reader', { write: ['notes'] })
 await until(() => !reader.status().readOnly.includes('notes'))
 reader.notes.change(notes => notes.add('milk'))
-// #endregion
 await until(() => server.notes.value.has('milk'))
 await Promise.all([server.close(), reader.close()])
 
-// #region rule
 const shop = await open(schema, {
   replica: 'shop',
   peers: [hub.transport('shop')],
+  // #region rule
   canApply: ({ from, data, value }) => {
     if (data.includes('prices') && from !== 'owner') return false
     return value.notes === undefined || value.notes.size <= 50
   },
+  // #endregion
 })
-// #endregion
 const guest = await open(schema, { replica: 'guest', peers: [hub.transport('guest')], onRejected() {} })
 for (let i = 0; i < 52; i++) guest.notes.change(notes => notes.add(`note ${i}`))
 guest.prices.change(prices => prices.set('milk', 0))

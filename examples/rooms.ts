@@ -24,23 +24,24 @@ import { addWinsSet, causal, eventual, register, strong, text } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 
 const schema = { note: causal(text()), cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
-const first = await rooms(schema, { port: 0, host: '127.0.0.1' }) // 0 takes a free port
+const demo = await rooms(schema, { port: 0, host: '127.0.0.1' }) // 0 picks a free port
 
 // #endregion
+const port = demo.address()?.port
 
 // #region first-client
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 
-const page = await open(schema, { peers: [webSocket(`ws://127.0.0.1:${first.address()?.port}/board-7`)] })
-await page.synced()
-first.openRooms() // => ['board-7']
+const page = await open(schema, { peers: [webSocket(`ws://127.0.0.1:${port}/board-7`)] })
 // #endregion
-await Promise.all([page.close(), first.close()])
+await page.synced()
+demo.openRooms() // => ['board-7']
+await Promise.all([page.close(), demo.close()])
 
-// #region rules
 import { rulesOf } from 'meldkit/store'
 
+// #region rules
 const rules = rulesOf<typeof schema, { id: string }>(schema, {
   cart: ({ after }) => after.size <= 50 || 'The cart is full',
   stock: ({ user, before, after }) => after === before - 1 || user.id === 'owner' || 'Buy one at a time',
@@ -48,11 +49,11 @@ const rules = rulesOf<typeof schema, { id: string }>(schema, {
 
 // #endregion
 
-// #region server
 import { createServer } from 'node:http'
 import { checkToken } from 'meldkit/store'
 
 const http = createServer().listen(0, '127.0.0.1')
+// #region server
 const server = await rooms(schema, {
   server: http,
   path: '/rooms',
@@ -69,7 +70,6 @@ const server = await rooms(schema, {
 if (!http.listening) await once(http, 'listening')
 const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}`
 
-// #region client
 const board = await open(schema, {
   replica: 'ann:phone',
   peers: [webSocket(`${url}/rooms/board-7`)],
@@ -77,55 +77,50 @@ const board = await open(schema, {
   rules,
   onRefused: (_, reason) => console.log(reason),
 })
-// #endregion
 
-// #region accepted
 const receipt = board.note.change(note => note.insert(0, 'green tea'))
 const outcome = await receipt.reached('accepted', { deadline: '5s' })
 outcome.kind // => 'ok'
-// #endregion
 
 // #region open
 const room = await server.open('board-7')
-room.note.value // => 'green tea'
 room.cart.change(cart => cart.add('milk'))
 await room.close()
 // #endregion
 
+room.note.value // => 'green tea'
+
 // #region versions
 const versions = server.versions('board-7')
 const draft = await versions.save('Before the review')
+await versions.restore(draft.id, ['note'])
+// #endregion
 await board.note.change(note => note.replace(0, 5, 'black')).reached('accepted')
 await versions.compare(draft.id) // => [{ kind: 'text', path: ['note'], index: 0, before: 'green', after: 'black' }]
 await versions.restore(draft.id, ['note'])
-// #endregion
 await until(() => board.note.value === 'green tea')
 
-// #region reauthorize
 banned.add('ann')
 await server.reauthorize({ user: { id: 'ann' } })
-// #endregion
 await until(() => board.status().isRefusedForGood)
 await Promise.all([board.close(), server.close()])
 http.close()
 
 const bucket = new Map<string, Uint8Array>()
-// #region save
 const saving = await rooms(schema, {
   port: 0,
   host: '127.0.0.1',
+  // #region save
   load: room => bucket.get(room), // SELECT bytes FROM rooms WHERE name = $1
   save: (room, bytes) => bucket.set(room, bytes), // INSERT … ON CONFLICT (name) DO UPDATE
+  // #endregion
 })
-// #endregion
 await (await saving.open('board-7')).close()
 assert(bucket.has('board-7'))
 await saving.close()
 
 const engine = memoryEngine().relay()
-// #region cluster
 // In each process. The engine is redisRelay(url), natsRelay({ servers }) or postgresRelay(pool).
 const member = await rooms(schema, { port: 0, host: '127.0.0.1', engine })
-// #endregion
 await (await member.open('board-7')).close()
 await member.close()

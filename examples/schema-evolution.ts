@@ -1,17 +1,25 @@
 // The code of docs/schema-evolution.md.
 
-// #region start
 import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
+// #region add
 const v1 = { items: eventual(orMap(struct({ title: lwwRegister('') }))) }
 const v2 = {
   items: eventual(orMap(struct({ title: lwwRegister(''), amount: lwwRegister(1) }))),
   likes: eventual(pnCounter()),
 }
 
+const [before, after] = [await open(v1), await open(v2)]
+before.items.change(items => items.at('1').title.set('milk'))
+after.import(before.export()) // instead of a network
+after.items.value.get('1') // => { amount: 1, title: 'milk' }
+// #endregion
+await Promise.all([before.close(), after.close()])
+
+// A rolling release of three replicas.
 const hub = inProcessHub()
 const disks = { a: memoryStorage(), b: memoryStorage(), c: memoryStorage() }
 const on = (replica: 'a' | 'b' | 'c') => ({
@@ -23,17 +31,15 @@ const on = (replica: 'a' | 'b' | 'c') => ({
 
 const [oldA, oldB, oldC] = [await open(v1, on('a')), await open(v1, on('b')), await open(v1, on('c'))]
 await oldA.items.change(items => items.at('1').title.set('milk')).reached('all')
-// #endregion
 
-// #region upgrade
+// Two of them upgrade.
 await oldA.close()
 const a = await open(v2, on('a'))
 await oldB.close()
 const b = await open(v2, on('b'))
 a.items.value.get('1') // => { amount: 1, title: 'milk' }
-// #endregion
 
-// #region together
+// Both versions write. The old replica saves the new fields too.
 await a.items.change(items => items.at('1').amount.set(3)).reached('all')
 await b.likes.change(likes => likes.increment()).reached('all')
 await oldC.items.change(items => items.at('1').title.set('oat milk')).reached('all')
@@ -42,9 +48,8 @@ b.items.value.get('1') // => { amount: 3, title: 'oat milk' }
 
 a.status().schema.olderWriters // => ['c']
 Object.keys(oldC.status().schema.unknownFields) // => ['likes', 'items']
-// #endregion
 
-// #region last
+// The last replica upgrades, and finds the new fields on its own disk.
 await Promise.all([a.close(), b.close(), oldC.close()])
 const c = await open(v2, on('c'))
 c.items.value.get('1') // => { amount: 3, title: 'oat milk' }
@@ -52,20 +57,13 @@ c.likes.value // => 1
 c.status().schema.unknownBytes // => 0
 await c.close()
 
-// #endregion
-
-// #region upcast
 import { change, replica, upcast, view } from 'meldkit'
 
-type Name = { readonly first: string; readonly last: string }
-const Name = upcast(lwwRegister<string | Name>(''), name => {
-  if (typeof name !== 'string') return name
-  const [first = '', last = ''] = name.split(' ')
-  return { first, last }
-})
-const Person = struct({ name: Name })
-const [ada] = change(Person, replica(Person, 'a'), person => person.name.set('Ada Lovelace'))
-view(Person, ada).name // => { first: 'Ada', last: 'Lovelace' }
-const [king] = change(Person, ada, person => person.name.set({ first: 'Ada', last: 'King' }))
-view(Person, king).name.last // => 'King'
+// #region upcast
+const Tags = upcast(lwwRegister<string | string[]>([]), tags => (typeof tags === 'string' ? tags.split(',') : tags))
 // #endregion
+const Post = struct({ tags: Tags })
+const [older] = change(Post, replica(Post, 'a'), post => post.tags.set('tea,green'))
+view(Post, older).tags // => ['tea', 'green']
+const [newer] = change(Post, older, post => post.tags.set(['black']))
+view(Post, newer).tags // => ['black']

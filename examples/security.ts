@@ -23,25 +23,21 @@ const server = await open(schema, {
 // #endregion
 const url = `ws://127.0.0.1:${listener.address()?.port}`
 
-// #region token
 import { issueToken } from 'meldkit/store'
 
+// #region token
 const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h', claims: { role: 'editor' } })
 
 // #endregion
 
-// #region client
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
 
-const phone = await open(schema, {
-  replica: 'ann:phone',
-  peers: [webSocket(url, { WebSocket })],
-  // Is called for each connection: return the newest token.
-  credentials: () => token,
-})
+Object.assign(globalThis, { WebSocket })
+// #region client
+const phone = await open(schema, { replica: 'ann:phone', peers: [webSocket(url)], credentials: () => token })
+// #endregion
 phone.notes.change(notes => notes.add('milk'))
 await until(() => server.notes.value.has('milk'))
-// #endregion
 
 for (const store of [phone, server]) await store.close()

@@ -1,75 +1,70 @@
 // The code of docs/store.md: a shop with three tills, in one process.
 
 // #region open
-import { addWinsSet, causal, eventual, pnCounter, register, strong, text } from 'meldkit'
-import { memoryStorage } from 'meldkit/storage/memory'
+import { addWinsSet, eventual, pnCounter, register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
+
+const schema = { cart: eventual(addWinsSet<string>()), visits: eventual(pnCounter()), stock: strong(register(10)) }
+const store = await open(schema)
+store.cart.change(cart => cart.add('milk'))
+store.cart.value.has('milk') // => true
+
+// #endregion
+
+import { strict as assert } from 'node:assert'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub() // in place of a network
-
-const schema = {
-  cart: eventual(addWinsSet<string>()),
-  visits: eventual(pnCounter()),
-  notes: causal(text()),
-  stock: strong(register(10)),
-}
+const hub = inProcessHub() // instead of a network
 const members = ['till-1', 'till-2', 'till-3']
 const openTill = (replica: string) =>
   open(schema, { replica, members, peers: [hub.transport(replica)], storage: memoryStorage() })
+const [other, third] = [await openTill('till-2'), await openTill('till-3')]
 
-const [shop, other, third] = await Promise.all(members.map(openTill))
-// #endregion
-if (shop === undefined || other === undefined || third === undefined) throw new Error('three tills')
-
-// #region change
-const before = shop.cart.value
-const receipt = shop.cart.change(cart => cart.add('milk'))
-const after = shop.cart.value
-after.has('milk') // => true
-after === before // => false
-shop.cart.value === after // => true
+// #region options
+const shop = await open(schema, {
+  replica: 'till-1',
+  storage: memoryStorage(), // in a browser: indexedDbStorage('shop')
+  peers: [hub.transport('till-1')], // in a browser: webSocket(url)
+  members: ['till-1', 'till-2', 'till-3'],
+})
 // #endregion
 
 // #region receipt
-const safe = await receipt.reached('majority', { deadline: '5s' })
-safe.kind // => 'ok'
-if (receipt.operation !== undefined) {
-  // The same receipt, as a program finds it after a restart.
-  shop.receipt(receipt.operation).state().isSaved // => true
-}
+const receipt = shop.cart.change(cart => cart.add('milk'))
+const saved = await receipt.reached('majority', { deadline: '5s' })
+saved.kind // => 'ok'
 // #endregion
+assert(receipt.operation !== undefined && shop.receipt(receipt.operation).state().isSaved)
 
+const values: number[] = []
+const render = (visits: number) => values.push(visits)
 // #region subscribe
-const heard: number[] = []
-const stop = shop.visits.subscribe(visits => heard.push(visits))
+const unsubscribe = shop.visits.subscribe(visits => render(visits))
+// #endregion
 for (let i = 0; i < 3; i++) shop.visits.change(visits => visits.increment())
 await Promise.resolve()
-const told = [...heard] // => [3]
-stop()
-// #endregion
+assert.deepEqual(values, [3])
+unsubscribe()
 
 // #region transaction
-shop.transaction('eventual', edit => {
-  edit.cart.remove('milk')
-  edit.visits.increment()
+shop.transaction('eventual', ({ cart, visits }) => {
+  cart.remove('milk')
+  visits.increment()
 })
-shop.value.visits // => 4
 // #endregion
+shop.value.visits // => 4
 
 // #region strong
-/** Throws if nothing is left: then nothing is sold, and the caller gets the error. */
 const sellOne = (left: number) => {
   if (left === 0) throw new Error('sold out')
   return left - 1
 }
 const sold = await shop.stock.update(sellOne, { deadline: '5s' })
 sold.kind === 'ok' && sold.value // => 9
-const seen = await other.stock.read({ deadline: '5s' })
-seen.kind === 'ok' && seen.value // => 9
 // #endregion
 
-// #region live
+// A live value at another till.
 const label = await new Promise<string>(resolve => {
   const stop = other.stock.subscribe(stock => {
     if (stock.kind !== 'current') return
@@ -77,43 +72,31 @@ const label = await new Promise<string>(resolve => {
     stop()
   })
 })
-label // => '9 left'
-// #endregion
+assert.equal(label, '9 left')
 
-// #region resume
+// Retrying after an unknown outcome sells only once.
 hub.cut('till-1', 'till-2')
 hub.cut('till-1', 'till-3')
 const early = await shop.stock.update(sellOne, { deadline: 50 })
-early.kind // => 'unknown'
+assert(early.kind === 'unknown')
 hub.heal('till-1', 'till-2')
 hub.heal('till-1', 'till-3')
-if (early.kind === 'unknown') {
-  const { operation } = early
-  const again = await shop.stock.update(sellOne, { operation, deadline: '5s' })
-  again.kind === 'ok' && again.value // => 8
-}
-// #endregion
+const retried = await shop.stock.update(sellOne, { operation: early.operation, deadline: '5s' })
+retried.kind === 'ok' && retried.value // => 8
 
 // #region status
-const { storage, data, peers } = shop.status()
-storage.kind // => 'open'
-data.notes?.needsUpgrade // => false
-const names = Object.keys(peers) // => ['till-2', 'till-3']
+await shop.synced({ deadline: '5s' })
+shop.status().storage.kind // => 'open'
 // #endregion
 
-// #region first-sync
-const late = await open(schema, { peers: [hub.transport('phone')] })
-const synced = await late.synced({ deadline: '5s' })
-synced.kind // => 'ok'
-late.visits.value // => 4
-// #endregion
+// A new client catches up, and removes a member.
+const phone = await open(schema, { peers: [hub.transport('phone')] })
+await phone.synced({ deadline: '5s' })
+phone.visits.value // => 4
+const removal = await phone.members.remove(['till-3'], { deadline: '5s' })
+removal.kind === 'ok' && removal.value.members // => ['till-1', 'till-2']
 
-// #region members
-const now = await late.members.remove(['till-3'], { deadline: '5s' })
-now.kind === 'ok' && now.value.members // => ['till-1', 'till-2']
-// #endregion
-
-// #region export
+// Export and backup.
 const copy = await open(schema)
 copy.import(shop.export())
 copy.visits.value // => 4
@@ -121,10 +104,5 @@ const vault = memoryStorage()
 await shop.backup(vault)
 const restored = await open(schema, { storage: vault })
 restored.visits.value // => 4
-// #endregion
 
-// #region close
-await Promise.all([shop, other, third, late, copy, restored].map(each => each.close()))
-// #endregion
-
-void [told, names, label]
+await Promise.all([store, shop, other, third, phone, copy, restored].map(each => each.close()))

@@ -15,13 +15,9 @@ const store = await open(schema, {
 
 // #endregion
 
-// #region notes
 import { bindTextarea } from 'meldkit/editor/textarea'
 
-bindTextarea(store.notes, document.querySelector('textarea') as HTMLTextAreaElement)
-// #endregion
-
-// #region view
+const textarea = document.querySelector('textarea') as HTMLTextAreaElement
 const todos = document.querySelector('#todos') as HTMLElement
 const status = document.querySelector('#status') as HTMLElement
 const form = document.querySelector('form') as HTMLFormElement
@@ -37,8 +33,11 @@ function render(): void {
     }),
   )
 }
+// #region view
 store.todos.subscribe(render)
 render()
+bindTextarea(store.notes, textarea)
+// #endregion
 
 form.onsubmit = event => {
   event.preventDefault()
@@ -52,4 +51,3 @@ setInterval(() => {
   const count = Object.values(peers).filter(({ isConnected }) => isConnected).length
   status.textContent = `storage: ${storage.kind}, connected to ${count}, ${store.visits.value} visits`
 }, 250)
-// #endregion

@@ -1,6 +1,5 @@
-// What the pages and the server share: the data, and the name by which they know each other.
+// The schema and the store name, shared by the pages and the server.
 
-// #region schema
 import { addWinsSet, causal, eventual, pnCounter, text } from 'meldkit'
 
 export const schema = {
@@ -9,4 +8,3 @@ export const schema = {
   notes: causal(text()),
 }
 export const storeName = 'tabs-example'
-// #endregion

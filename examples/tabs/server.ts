@@ -1,6 +1,5 @@
-// The server: one more replica, which is there when no tab is, with its data in a folder. Serves the page as well.
+// The server: one more replica, which keeps its data in a folder. It also serves the page.
 
-// #region server
 import { createServer } from 'node:http'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { open } from 'meldkit/store'
@@ -16,12 +15,14 @@ export async function serve(port: number, folder: string, script: string) {
   })
   await new Promise<void>(resolve => http.listen(port, '127.0.0.1', resolve))
   const url = `http://127.0.0.1:${(http.address() as { readonly port: number }).port}`
+  // #region server
   const store = await open(schema, {
     replica: 'server',
     store: storeName,
     storage: classicLevelStorage(folder),
     peers: [webSocketServer({ server: http, path: '/sync', allowedOrigins: [url] })],
   })
+  // #endregion
   return {
     store,
     url,
@@ -32,7 +33,6 @@ export async function serve(port: number, folder: string, script: string) {
     },
   }
 }
-// #endregion
 
 const html = `<!doctype html>
 <meta charset="utf-8">

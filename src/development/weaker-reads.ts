@@ -30,25 +30,25 @@ export function reporting<R>(run: () => R, report?: ReadReport): R {
 }
 
 /**
- * Reads a weaker value inside the function of a strong change, and says that an old value is good enough there.
+ * Marks a read of a weaker field inside a strong update as safe, even if the value is stale.
  *
- * Without it, such a read logs a warning during development.
+ * Without `assume`, such a read logs a warning in development.
  *
  * @example
  * ```ts
  * import { assume, eventual, pnCounter, register, strong } from 'meldkit'
  * import { open } from 'meldkit/store'
  *
- * const schema = { likes: eventual(pnCounter()), shown: strong(register(0)) }
- * const page = await open(schema, { replica: 'page-1', members: ['page-1'] })
+ * const page = await open({ likes: eventual(pnCounter()), shown: strong(register(0)) })
  * page.likes.change(likes => likes.increment(3))
  * const shown = await page.shown.update(() => assume(() => page.likes.value))
  * shown.kind === 'ok' && shown.value // => 3
- * await page.close()
  * ```
+ *
+ * @see docs/guarantees/weaker-values.md
  */
 export function assume<T>(read: () => T): T
-/** @deprecated Returns the value as it is. Write `assume(() => store.likes.value)`. */
+/** @deprecated Returns the value unchanged. Pass a function instead: `assume(() => store.likes.value)`. */
 export function assume<T>(value: T): T
 export function assume(given: unknown): unknown {
   return typeof given === 'function' ? reporting(given as () => unknown) : given

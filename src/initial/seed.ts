@@ -65,7 +65,7 @@ function written({ type, content }: Template, writer: string): Delta<AnyCrdt> {
     !/^(presence|boundedCounter)$/.test(type.tag) &&
       (staysWritten || markerOf(type, { id: empty.id, counter: 1 }) !== undefined),
     'value',
-    () => `The type ${type.tag} cannot have any. Write it with a change.`,
+    () => `The type ${type.tag} does not support it. Write the content with a change instead.`,
   )
   return reconcile(type, empty, content)[0]
 }

@@ -14,7 +14,8 @@ import { isStruct } from '../types/shape'
 import { type OpenStruct, openStruct, type Struct, struct } from '../types/struct'
 import { seeding } from './seeding'
 
-/** The plain value that {@link withInitial} takes for a type. `AnyCrdt` matches every container, so it ends the search. */
+// `AnyCrdt` matches every container, so it ends the search.
+/** The plain value that {@link withInitial} accepts for a type. */
 export type InitialContent<T> = T extends AnyCrdt
   ? unknown extends T['bottom']
     ? unknown
@@ -47,30 +48,31 @@ interface InitialNode<Content> {
 }
 
 /**
- * Returns the same type with content that every replica starts with.
+ * Declares the content that a field starts with, such as a template or default rows.
  *
- * Under concurrency: the content merges as if it had been written once, before all edits. See docs/initial-content.md.
+ * The content is never duplicated: it merges as if it had been written once, before all edits.
  *
- * @param content a plain value, as `reconcile` takes it. If it is invalid, `open` and `replica` throw with the code `value`.
+ * @param content A plain value, as for `reconcile`. If it is invalid, `open` and `replica` fail with the code `value`.
  * @throws InvariantError `argument` for a register, and for the result of `evolve` or `upcast`.
  *
  * @example
  * ```ts
- * import { change, merge, replica, text, view, withInitial } from 'meldkit'
+ * import { causal, text, withInitial } from 'meldkit'
+ * import { open } from 'meldkit/store'
  *
- * const Note = withInitial(text(), 'Agenda: ')
- * const [alice] = change(Note, replica(Note, 'alice'), note => note.insert(8, 'tea'))
- * const [bob] = change(Note, replica(Note, 'bob'), note => note.insert(0, '# '))
- * view(Note, merge(Note, alice, bob)) // => '# Agenda: tea'
+ * const store = await open({ note: causal(withInitial(text(), 'Agenda: ')) })
+ * store.note.value // => 'Agenda: '
  * ```
+ *
+ * @see docs/initial-content.md
  */
 export function withInitial<T extends AnyCrdt>(type: T, content: InitialContent<T>): T {
   checkType('withInitial', type)
   invariant(!/^(register|lwwRegister)$/.test(type.tag), 'argument', () => {
-    return `withInitial: a register takes its initial value itself. Write ${type.tag}(value).`
+    return `withInitial: a register has its own initial value. Write ${type.tag}(value).`
   })
   invariant(!type.isUpcast && !isMigrated(type), 'argument', () => {
-    return 'withInitial: got the result of evolve or upcast. Give the content to the type that you pass to them.'
+    return 'withInitial: got the result of evolve or upcast. Call withInitial on the type that you pass to them.'
   })
   return withTemplate(type, content) as T
 }

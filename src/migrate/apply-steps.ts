@@ -39,7 +39,7 @@ export function applySteps(slots: readonly Slot[], steps: unknown, isSchema: boo
       if (step.kind === 'added') return added.push(addedSlot(slots, label, step, isSchema))
       const slot = findSlot(slots, step.kind === 'removed' ? label : step.from)
       if (changed.has(slot))
-        impossible(`two steps use ${show(slot.label)}. Keep one, and put the other in a further evolve.`)
+        impossible(`two steps use ${show(slot.label)}. Keep one, and move the other to a second evolve call.`)
       return changed.set(slot, {
         ...slot,
         label,
@@ -121,7 +121,7 @@ function addedSlot(slots: readonly Slot[], label: string, { field, derived }: Ad
   const sources = derived.from.map(name => findSlot(slots, name))
   if (isSchema && [slot, ...sources].some(each => homeOf(each) === undefined))
     impossible(
-      'weak, strong and quorum fields cannot have or give a derived default. Leave it out, and write the value.',
+      'weak, strong and quorum fields cannot have a derived default or be its source. Write the value instead.',
     )
   const apart = sources.find(source => homeOf(source) !== homeOf(slot))
   if (apart !== undefined)
@@ -145,12 +145,12 @@ function changeOf(slot: Slot, step: Exclude<Step, Added | Removed>): Partial<Slo
       if (!isType(step.type)) impossible('retyped needs a type without a guarantee, such as retyped(name, text()).')
       if (declarations?.[0].guarantee === 'weak')
         impossible(`weak data keeps its type. Use mapped(…). Otherwise: ${copyInstead}`)
-      if (step.type.seeding) impossible('the new type cannot have initial content. Give it to the first type.')
+      if (step.type.seeding) impossible('the new type cannot have initial content. Declare it on the original type.')
       checkRetyped(type, step.type, step.conversion)
       return wrapped(slot, old => retypedType(old, step.type, step.conversion))
     case 'withGuarantee': {
       if (declarations === undefined)
-        impossible('a field of a record has no guarantee. Change that of the whole field.')
+        impossible('a field of a record has no guarantee. Change the guarantee of the top-level field.')
       const next = typeof step.declare === 'function' ? step.declare(type as never) : undefined
       if (!isDeclaration(next) || next.type !== type)
         impossible('expected a function that keeps the type, such as withGuarantee(name, type => causal(type)).')

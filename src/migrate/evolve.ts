@@ -1,5 +1,5 @@
 /**
- * Declares the next version of a schema, and tells a store how that version is stored.
+ * Declares the next version of a schema, and records how that version is stored.
  *
  * A changed field carries its slot, and each call leaves a note under a new symbol. So schemas can be spread and combined.
  */
@@ -23,11 +23,11 @@ interface Note extends Migrating {
 }
 
 /**
- * Returns the next version of a schema, or of a type that holds records. Old and new clients share their data through it.
+ * Declares the next version of a schema, so that old and new clients keep sharing their data.
  *
- * Under concurrency: each field keeps the rule of its first type. See docs/migrations.md.
+ * It also accepts a type that contains structs. Each field keeps the conflict rule of its original type.
  *
- * @throws InvariantError `schema` when a step on a type is impossible. For a schema, `open` rejects with that error.
+ * @throws InvariantError `schema` if a step on a type is impossible. For a schema, `open` rejects with that error instead.
  *
  * @example
  * ```ts
@@ -38,6 +38,8 @@ interface Note extends Migrating {
  * const second = evolve(first, { title: renamed('name'), likes: added(eventual(pnCounter())) })
  * Object.keys(second) // => ['title', 'likes']
  * ```
+ *
+ * @see docs/migrations.md
  */
 export function evolve<Previous extends Schema | AnyCrdt, const S extends Steps<FieldsIn<Previous>>>(
   previous: Previous,
@@ -89,7 +91,7 @@ function slotsIn(schema: Schema): readonly Slot[] {
   const replaced = changed.find(slot => isMissing(slot) && Object.hasOwn(schema, slot.label))
   if (replaced !== undefined)
     impossible(
-      `Migration of ${show(replaced.label)}: the field was replaced after evolve, which would hide its data. Change it in a further evolve.`,
+      `Migration of ${show(replaced.label)}: the field was replaced after evolve, which would hide its data. Change it in another evolve call.`,
     )
   // A schema that picks some fields of another still needs the sources of their defaults.
   for (const { sources = [] } of slots)

@@ -13,12 +13,12 @@ import type { MovableListOf } from '../types/sequences/list/movable-list'
 import type { Tree } from '../types/sequences/tree/tree'
 import type { Fields, OpenStruct, Struct } from '../types/struct'
 
-/** The steps of one version, by the new name of each field. `F` are the previous fields. */
+/** The migration steps of one version, keyed by the new name of each field. `F` holds the previous fields. */
 export interface Steps<F> {
   readonly [name: string]: StepOn<F> & { readonly from?: keyof F }
 }
 
-/** What all steps have in common. */
+/** The base type of migration steps. */
 export interface StepOn<F> {
   readonly kind: 'added' | 'removed' | 'renamed' | 'mapped' | 'retyped' | 'withGuarantee' | 'inside'
   /** Never set. It passes the previous fields to the compiler, so that the functions of a step need no annotations. */
@@ -28,10 +28,11 @@ export interface StepOn<F> {
 /** The data type of a field, with or without a guarantee. */
 export type TypeOfField<Field> = Field extends { readonly type: infer T extends AnyCrdt } ? T : Extract<Field, AnyCrdt>
 
-/** The value that `mapped` converts: that of a register, or of one writer in a presence. */
+/** The value that `mapped` converts: the value of a register, or of one writer in a presence. */
 export type MappedValue<T extends AnyCrdt> = T extends Presence<infer V> ? V : Value<T>
 
-/** The fields of a schema, or of the record inside a type. `AnyCrdt` matches every container, so it ends the search. */
+// `AnyCrdt` matches every container, so it ends the search.
+/** The fields of a schema, or of the struct inside a type. */
 export type FieldsIn<T> = T extends AnyCrdt
   ? unknown extends T['bottom']
     ? unknown

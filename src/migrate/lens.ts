@@ -58,4 +58,4 @@ export function messageOf(error: unknown): string {
 
 /** The instruction for changes that no lens can make. */
 export const copyInstead =
-  'Add a field with a new name by added(…), and let one replica copy the value once the old clients are gone.'
+  'Add a field with a new name using added(…), and let one replica copy the value after all clients have upgraded.'

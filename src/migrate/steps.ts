@@ -6,17 +6,17 @@ import type { Guaranteed } from '../guarantees/catalog'
 import type { AnyCrdt, Value } from '../types/contract'
 import type { FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from './evolved'
 
-/** Converts values in both directions. Both functions must be pure. */
+/** A pair of pure functions that convert values in both directions. */
 export interface Conversion<Old, New> {
-  /** Returns the new form of a stored value. */
+  /** Converts a stored value to the new form. */
   readonly to: (value: Old) => New
-  /** Returns the form in which a new value is stored. */
+  /** Converts a new value to the stored form. */
   readonly back: (value: New) => Old
 }
 
 /** A default that is computed from older fields. */
 export interface DerivedDefault<From, Values, V> {
-  /** The names of those fields in the previous version. */
+  /** The names of the source fields in the previous version. */
   readonly from: readonly From[]
   /** Returns the default. It must be pure. */
   readonly initial: (values: Values) => V
@@ -114,7 +114,7 @@ export function removed(): Removed {
 }
 
 /**
- * Gives the field `from` a new name.
+ * Renames the field `from` to the key of this step.
  *
  * @example
  * ```ts
@@ -151,7 +151,7 @@ export function mapped<F, From extends keyof F & string, New>(
 }
 
 /**
- * Gives a field the value and mutators of another type. Conflicts are still resolved by its first type.
+ * Changes a field to the value and mutators of another type. The original type still resolves conflicts.
  *
  * @example
  * ```ts
@@ -162,6 +162,8 @@ export function mapped<F, From extends keyof F & string, New>(
  * const second = evolve(first, { name: retyped('name', text()) })
  * Object.keys(second) // => ['name']
  * ```
+ *
+ * @see docs/migrations.md#changing-a-type
  */
 export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
   from: From,
@@ -172,7 +174,7 @@ export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
 }
 
 /**
- * Changes the guarantee of a field, or its options.
+ * Changes the guarantee of a field, or the options of its guarantee.
  *
  * @example
  * ```ts
@@ -183,6 +185,8 @@ export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
  * const second = evolve(first, { name: withGuarantee('name', type => causal(type)) })
  * second.name.guarantee // => 'causal'
  * ```
+ *
+ * @see docs/migrations.md#changing-a-guarantee
  */
 export function withGuarantee<F, From extends keyof F & string, Field extends Pick<Guaranteed, 'guarantee'>>(
   from: From,
@@ -192,7 +196,7 @@ export function withGuarantee<F, From extends keyof F & string, Field extends Pi
 }
 
 /**
- * Applies steps to the records in a field, through any maps, lists and trees around them.
+ * Applies steps to the structs in a field, including structs inside maps, lists and trees.
  *
  * @example
  * ```ts

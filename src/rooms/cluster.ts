@@ -96,7 +96,7 @@ export function cluster(host: ClusterHost): Cluster {
     if (!keys.delete(room)) return
     const reason =
       why === undefined || (why as StorageError).code === 'locked'
-        ? `Another process took it over. If this one is healthy, check that others reach it at ${host.address()}, or set address.`
+        ? `Another process took it over. If this one is healthy, check that other processes can reach it at ${host.address()}, or set address.`
         : why.message
     onError(
       new Error(`rooms: this process has lost the room ${show(room)}, and its clients reconnect. ${reason}`),

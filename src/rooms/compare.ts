@@ -1,12 +1,10 @@
-/**
- * What differs between two versions of a room.
- */
+/** Compares two versions of a room. */
 
 import { type Difference, differences } from '../edit/differences'
 import type { Path } from '../replica/places'
 import { replacements } from '../types/sequences/myers'
 
-/** Words of a text were replaced. `index` counts UTF-16 units, with the differences before this one applied. */
+/** A replacement of words in a text. `index` counts UTF-16 code units, after the preceding differences are applied. */
 export interface TextDifference {
   readonly kind: 'text'
   readonly path: Path

@@ -87,7 +87,7 @@ function answerOf(socket: WebSocket, pulse: Pulse, clock: Clock): Promise<'open'
       if (silent < silentTicksMax)
         reject(
           new Error(
-            `rooms: the process at ${socket.url} is alive, but does not take connections. Check its load, and its address.`,
+            `rooms: the process at ${socket.url} is alive, but does not accept connections. Check its load and its address.`,
           ),
         )
       else resolve('gone')

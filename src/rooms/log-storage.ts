@@ -192,7 +192,9 @@ function logStorage({ engine, stream, self, onError }: Claim, log: LogReader): S
       const sent = await engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
       if (await log.until(isRead, sent.kind === 'ok' ? messageMs : retryMs)) return
       if (attempt === 0 && sent.kind !== 'ok')
-        onError(new StorageError('failed', `${engine.label} did not take a write, which is retried: ${sent.reason}`))
+        onError(
+          new StorageError('failed', `${engine.label} did not accept a write, which will be retried: ${sent.reason}`),
+        )
     }
     throw log.problem
   }

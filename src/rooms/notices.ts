@@ -62,7 +62,10 @@ export function notices(engine: RelayEngine, stream: string, clock: Clock, recei
       writer.value(notice as Json)
       const sent = await engine.publish(stream, writer.copy(), deadline)
       if (sent.kind !== 'ok')
-        throw new StorageError('failed', `The other processes may not have been told. ${engine.label}: ${sent.reason}`)
+        throw new StorageError(
+          'failed',
+          `The other processes may not have been notified. ${engine.label}: ${sent.reason}`,
+        )
     },
     stop() {
       isStopped = true

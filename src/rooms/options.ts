@@ -1,6 +1,4 @@
-/**
- * The options of a server of rooms, and their checks.
- */
+/** The options of a room server, and their validation. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
@@ -14,31 +12,31 @@ import { checkOptions, type StoreOptions } from '../store/options'
 import type { Rules } from '../store/rule-check'
 import type { Store } from '../store/store'
 
-/** A client that wants to enter a room. Nothing in it is proven yet. */
+/** A client's request to join a room. The client controls these values, so verify them in `authorize`. */
 export interface RoomRequest {
   readonly room: string
-  /** The client's option `credentials`; empty without one. */
+  /** The client's `credentials` option, or an empty string. */
   readonly credentials: string
   /** The client's replica name. */
   readonly name: string
-  /** The headers of its request, such as `cookie`. */
+  /** The HTTP headers of the request, such as `cookie`. */
   readonly headers: IncomingHttpHeaders
-  /** Its IP address and port. */
+  /** The client's IP address and port. */
   readonly address: string
 }
 
-/** What a client may do in a room: `{ user, until, write: ['notes'] }`. `{}` lets it read everything and change nothing. */
+/** A client's permissions in a room, such as `{ user, write: ['notes'] }`. `{}` grants read-only access to all fields. */
 export interface RoomPermissions<User = unknown> extends Omit<Permissions, 'members' | 'user'> {
-  /** Plain data of up to 4 KB. Rules receive it, and the client shows it as `status().user`. */
+  /** Plain data about the user, up to 4 KB. Rules receive it, and the client reads it as `status().user`. */
   readonly user?: User
-  /** When these permissions expire: a date, or milliseconds since 1970. The client then reconnects, and is authorized again. */
+  /** The expiry time, as a date or in milliseconds since 1970. The client then reconnects and is authorized again. */
   readonly until?: Date | number
 }
 
-/** What `authorize` returns: `true` allows all changes; `false`, a reason or a `Refusal` refuses the client. */
+/** The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the client. */
 export type RoomAdmission<User = unknown> = boolean | string | Refusal | RoomPermissions<User>
 
-/** What a hook receives. The server closes its store with the room. */
+/** The argument of a room hook. The server closes `store` together with the room. */
 export interface RoomEvent<S> {
   readonly room: string
   readonly store: Store<S>
@@ -46,57 +44,88 @@ export interface RoomEvent<S> {
 
 /** A batch of changes in a room. */
 export interface RoomChange<S> extends RoomEvent<S> {
-  /** The fields that have changed, other than weak ones. */
+  /** The changed fields, except weak ones. */
   readonly fields: readonly (keyof S & string)[]
 }
 
-/** Selects clients: `{ room: 'board-7' }`, `{ user: { id: 'ann' } }`, both, or `{}` for all. */
+/** A selection of clients: `{ room: 'board-7' }`, `{ user: { id: 'ann' } }`, both, or `{}` for all. */
 export interface ClientFilter {
   readonly room?: string
-  /** Matches users that are equal to it, or that have all its properties. */
+  /** Matches each user that equals this value or has all its properties. */
   readonly user?: unknown
 }
 
-/** The options that each room's store gets as they are. */
+/** The options that are passed unchanged to the store of each room. */
 const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
 
-/** How rooms are served. Only `port` or `server` is needed. */
+/**
+ * Options of `rooms`. Only `port` or `server` is required.
+ *
+ * Each room's store receives `replica`, `sync`, `connections`, `limits` and `observer`. It is the only member of its room, and its
+ * default name is `server`.
+ *
+ * @see docs/rooms.md
+ */
 export interface RoomsOptions<S = unknown, User = unknown>
   extends WebSocketServerOptions,
     Pick<StoreOptions, (typeof storeOptions)[number]> {
-  /** The path before the room's name: with `/rooms`, clients connect to `/rooms/board-7`. */
+  /** The URL path before the room name: with `/rooms`, clients connect to `/rooms/board-7`. */
   readonly path?: string
-  /** The most connections in all rooms together. Default 10,000. */
+  /** The maximum number of connections across all rooms. Default: 10,000. */
   readonly connectionsMax?: number
-  /** Returns false for an unknown room, whose clients are refused at once. Without it, the first authorized client creates a room. */
+  /**
+   * Returns false for an unknown room, so that its clients are refused and stop reconnecting. It runs before `authorize`.
+   *
+   * Default: the first authorized client creates the room.
+   */
   readonly exists?: (room: string) => boolean | Promise<boolean>
-  /** Decides about each client before its room is opened. Without it, every client may change everything. */
+  /**
+   * Returns a client's permissions, before its room is opened. Default: every client has full access.
+   *
+   * @see docs/security.md#permissions
+   */
   readonly authorize?: (request: RoomRequest) => RoomAdmission<User> | Promise<RoomAdmission<User>>
-  /** Rules about content, from `rulesOf`. They apply to clients, not to the server's own changes. */
+  /** Content rules from `rulesOf`. They apply to clients, not to the server's own changes. */
   readonly rules?: Rules<User>
-  /** Returns the storage of a room. Without `storage`, `save` and `engine`, rooms last until the process ends. */
+  /** Returns the storage of a room. Without `storage`, `save` or `engine`, rooms last until the process ends. */
   readonly storage?: (room: string) => Storage
-  /** Returns what `save` received last, or an export of a store. Undefined or null starts an empty room. */
+  /**
+   * Returns the bytes last passed to `save`, or the result of `store.export()`. Undefined or null starts an empty room.
+   *
+   * If it fails or the bytes are damaged, the room stays closed and clients retry.
+   */
   readonly load?: (room: string) => Uint8Array | null | undefined | Promise<Uint8Array | null | undefined>
-  /** Replaces the bytes of a room, in place of `storage`. It is retried until it succeeds. */
+  /** Stores the bytes of a whole room, as an alternative to `storage`. It is retried until it succeeds. */
   readonly save?: (room: string, bytes: Uint8Array) => unknown
-  /** How long changes gather before `save` is called. Strong and quorum data never wait. Default 2 s. */
+  /** The time to batch changes before `save` is called. Strong and quorum changes are saved immediately. Default: 2 s. */
   readonly saveAfter?: Duration
-  /** Stores the rooms, and shares them with the other processes that use it: `redisRelay`, `natsRelay` or `postgresRelay`. */
+  /**
+   * The engine that stores the rooms and shares them between processes: `redisRelay`, `natsRelay` or `postgresRelay`.
+   *
+   * @see docs/rooms.md#several-processes
+   */
   readonly engine?: RelayEngine
-  /** With `engine`: where other processes reach this one, such as `ws://10.0.0.5:8080`. Default this machine's address and the server's port. */
+  /**
+   * The URL at which other processes with the same `engine` reach this one, such as `ws://10.0.0.5:8080`.
+   *
+   * Default: this machine's first IPv4 address and the server's port.
+   */
   readonly address?: string
-  /** How long a room stays open without clients. Default 30 s. */
+  /** The time that a room stays open without clients. A room that cannot be saved stays open longer. Default: 30 s. */
   readonly idle?: Duration
-  /** Called when a room has been loaded. Clients wait until it resolves, so it can fill a new room. */
+  /**
+   * Called after a room is loaded. Clients wait until it resolves, so it can seed a new room.
+   *
+   * Use the store that it receives: `server.open` would wait for this hook.
+   */
   readonly onOpen?: (event: RoomEvent<S>) => unknown
-  /** Called after each batch of changes. */
+  /** Called after each batch of changes, except for changes to weak fields. */
   readonly onChange?: (change: RoomChange<S>) => unknown
-  /** Called when a room has been closed. Its store can still be read and exported. */
+  /** Called after a room is closed. Its store can still be read and exported. */
   readonly onClose?: (event: RoomEvent<S>) => unknown
   /** Called when a client is refused. */
   readonly onRefused?: (refusal: { readonly room: string; readonly reason: string }) => void
-  /** Receives the errors of hooks and storages, with the room if there is one. The console if left out. */
+  /** Receives errors from hooks and storages, with the room name if there is one. Default: logs to the console. */
   readonly onError?: (error: unknown, room?: string) => void
 }
 
@@ -145,7 +174,7 @@ export function checkRoomsOptions(options: RoomsOptions): void {
   check(!load === !save, 'load and save belong together. Pass both.')
   check(
     [storage, save, engine].filter(Boolean).length <= 1,
-    'each of storage, save and engine keeps the rooms. Pass only one.',
+    'storage, save and engine are alternatives. Pass only one.',
   )
   check(
     engine === undefined || engine?.capability === 'relay',

@@ -33,24 +33,95 @@ import { storagesOf } from './storages'
 import { freeRemoved, type RoomVersions, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
 
-/** A running server of rooms. */
+/**
+ * A running room server.
+ *
+ * @see docs/rooms.md
+ */
 export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'> {
-  /** Resolves to the store of a room. The room stays open until you close that store, which saves your changes. */
+  /**
+   * Opens a room on the server and resolves to its store. Closing that store saves your changes and releases the room.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * const board = await server.open('board-7')
+   * board.note.change(note => note.insert(0, 'Hello'))
+   * await board.close()
+   * await server.close()
+   * ```
+   */
   readonly open: (room: string) => Promise<Store<S>>
-  /** Returns the named versions of a room: `await server.versions('board-7').save('Draft')`. */
+  /**
+   * Returns the named versions of a room.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * const draft = await server.versions('board-7').save('Draft')
+   * draft.name // => 'Draft'
+   * await server.close()
+   * ```
+   *
+   * @see docs/rooms.md#versions
+   */
   readonly versions: (room: string) => RoomVersions<S>
-  /** Makes clients reconnect, so that `authorize` decides again: `await server.reauthorize({ user: { id: 'ann' } })`. */
+  /**
+   * Makes the matching clients reconnect, so that `authorize` runs again. Default: all clients.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.reauthorize({ user: { id: 'ann' } })
+   * await server.close()
+   * ```
+   */
   readonly reauthorize: (filter?: ClientFilter) => Promise<void>
-  /** Returns the names of the rooms that are in the memory of this process. */
+  /**
+   * Returns the names of the rooms that are open in this process.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.open('board-7')
+   * server.openRooms() // => ['board-7']
+   * await server.close()
+   * ```
+   */
   readonly openRooms: () => readonly string[]
-  /** Ends all connections, saves and closes all rooms, and closes the engine. */
+  /**
+   * Closes all connections, saves and closes all rooms, and closes the engine. Call it before the process ends.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.close()
+   * ```
+   */
   readonly close: () => Promise<void>
 }
 
 /**
- * Starts a server that opens a store for each room on demand, and saves and closes it when it is unused. A client's URL names its room.
+ * Starts a WebSocket server for many documents, with one store per room. A client selects its room by URL.
  *
- * @throws InvariantError `argument` when an option or the schema is invalid.
+ * Rooms are opened on demand, and saved and closed when idle.
+ *
+ * @throws InvariantError `argument` if an option or the schema is invalid.
  *
  * @example
  * ```ts
@@ -59,11 +130,10 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
  *
  * // Clients connect to ws://127.0.0.1:<port>/board-7.
  * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
- * const board = await server.open('board-7')
- * board.note.change(note => note.insert(0, 'Hello'))
- * server.openRooms() // => ['board-7']
  * await server.close()
  * ```
+ *
+ * @see docs/rooms.md
  */
 export async function rooms<const S, User = unknown>(
   schema: CheckedSchema<S>,

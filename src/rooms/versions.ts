@@ -29,24 +29,46 @@ import { contextOf } from './server-stores'
 export interface RoomVersion {
   readonly id: string
   readonly name: string
-  /** Milliseconds since 1970. */
+  /** The time of saving, in milliseconds since 1970. */
   readonly savedAt: number
-  /** The bytes that it takes. */
+  /** The compressed size in bytes. */
   readonly size: number
 }
 
-/** The versions of one room. They hold its eventual and causal fields. An unknown id rejects with an `InvariantError`. */
+/**
+ * The named snapshots of a room's eventual and causal fields. For an unknown id, methods reject with an `InvariantError`.
+ *
+ * @example
+ * ```ts
+ * import { causal, text } from 'meldkit'
+ * import { rooms } from 'meldkit/rooms'
+ *
+ * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+ * const versions = server.versions('board-7')
+ * const draft = await versions.save('Draft')
+ * await versions.at(draft.id) // => { note: '' }
+ * await versions.restore(draft.id)
+ * await server.close()
+ * ```
+ *
+ * @see docs/rooms.md#versions
+ */
 export interface RoomVersions<S> {
-  /** Saves the room as it is now: `await versions.save('Before the review')`. */
+  /** Saves the current state of the room: `await versions.save('Before the review')`. */
   readonly save: (name: string) => Promise<RoomVersion>
-  /** Resolves to all versions, the oldest first. */
+  /** Resolves to all versions, oldest first. */
   readonly list: () => Promise<readonly RoomVersion[]>
-  /** Resolves to the values of a version, by field. */
+  /** Resolves to the field values of a version: `(await versions.at(id)).note`. */
   readonly at: (id: string) => Promise<StoreValue<S>>
-  /** Resolves to what has changed from one version to another, or to the current room. */
+  /** Resolves to the differences between two versions. Texts are compared by words. Default for `to`: the current room. */
   readonly compare: (from: string, to?: string) => Promise<readonly VersionDifference[]>
-  /** Sets all fields, or the named ones, to their values in a version. Clients receive it as an ordinary change. */
+  /**
+   * Resets all fields, or the named ones, to their values in a version: `await versions.restore(id, ['note'])`.
+   *
+   * It is an ordinary change, so concurrent edits survive. Nothing changes if a field cannot be reset, such as a `gCounter`.
+   */
   readonly restore: (id: string, fields?: readonly LocalNames<S>[]) => Promise<void>
+  /** Deletes a version. */
   readonly remove: (id: string) => Promise<void>
 }
 
@@ -95,7 +117,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
     invariant(
       found !== undefined,
       'argument',
-      () => `Versions: the room ${room} has no version ${show(id)}. list() has the ids.`,
+      () => `Versions: the room ${room} has no version ${show(id)}. Call list() for the ids.`,
     )
     return found
   }
@@ -130,7 +152,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       if (receipt.state().by.length === 0)
         throw new StorageError(
           'failed',
-          `Versions: ${show(name)} of the room ${room} is not saved. onError has received why.`,
+          `Versions: ${show(name)} of the room ${room} is not saved. See onError for the cause.`,
         )
       return { id, name, savedAt, size: bytes.length }
     },

@@ -70,7 +70,7 @@ export class OpenAccess implements Access {
 
   permit(_wires: Links, _peer: string, _permissions: Permissions | boolean): void {
     invariant(this.authorize !== undefined, 'argument', () => {
-      return 'permit: this store has no authorize, so a peer that reconnects may do everything. Open the store with authorize.'
+      return 'permit: this store has no authorize, so a peer would regain full access by reconnecting. Open the store with authorize.'
     })
   }
 

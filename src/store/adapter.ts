@@ -1,143 +1,174 @@
 /**
- * What a transport and a storage must offer: the interfaces behind which each adapter is one file.
+ * The interfaces that transports and storages implement.
  *
- * Left out: what the bytes mean. A transport carries frames and tells when a way to somebody opens and closes; a storage keeps
- * records and says when they are safe. Neither knows of replicas.
+ * A transport carries frames and reports when connections open and close. A storage keeps records and reports when they are durable.
+ * Neither interprets the bytes.
  */
 
-/** One way to one peer, as a transport gives it. Ordered while it lasts; whatever is under way when it closes may be lost. */
+/** A transport's connection to one peer. Frames arrive in order. Frames in flight may be lost when it closes. */
 export interface Connection {
-  /** For people and for `authorize`: an address, a channel's name. */
+  /** A description for logs and `authorize`, such as an address or a channel name. */
   readonly label: string
-  /** What the transport knows of the other side, such as the headers of its request; for `authorize`. */
+  /** Transport-specific details about the peer for `authorize`, such as the request headers. */
   readonly info: Readonly<Record<string, unknown>>
-  /**
-   * True if the peer is a client that connected to this store, false if it is a server that this store connected to. Left out where
-   * neither is a server, as between tabs.
-   */
+  /** True if the peer is a client of this store, false if it is a server. Undefined between equals, such as tabs. */
   readonly isIncoming?: boolean
-  /** The name of the store on this connection, in place of the option `store`. Clients of a room may use either of two. */
+  /** Overrides the `store` option on this connection. Clients of a room may use the room name or the default name. */
   readonly storeName?: string
-  /** Takes a frame of at most `frameBytesMax` bytes. Ignored once closed. */
+  /** Sends a frame of at most `frameBytesMax` bytes. Does nothing after the connection has closed. */
   readonly send: (frame: Uint8Array) => void
-  /** Bytes taken and not yet handed to the network: who sends waits while there are too many. */
+  /** Returns the number of bytes not yet handed to the network. The sender uses it for backpressure. */
   readonly bufferedBytes: () => number
-  /** Stops taking frames in from the network, and goes on. Missing where the platform has no way to say so, as in browsers. */
+  /** Pauses or resumes reading from the network. Omit it if the platform cannot pause, as in browsers. */
   readonly setReading?: (isReading: boolean) => void
-  /** Closes for a reason that the other side may be shown, with the code if the transport can carry it. Safe to call twice. */
+  /** Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice. */
   readonly close: (reason: string, code?: CloseCode) => void
 }
 
 /**
- * Why a connection is over: `refused` if one of the two does not accept the other, `final` if retrying will not change that, `ended` for
- * all else, such as a restart.
+ * The cause of a closed connection.
+ *
+ * - `refused`: one peer does not accept the other.
+ * - `final`: refused, and retrying will not help.
+ * - `ended`: any other cause, such as a restart.
  */
 export type CloseCode = 'refused' | 'final' | 'ended'
 
-/** What the shell does with a connection. */
+/** The callbacks through which a transport reports the events of one connection to the store. */
 export interface ConnectionHandlers {
   readonly frame: (frame: Uint8Array) => void
-  /** Called once; nothing follows. Without a code, as from earlier releases, the store judges by the reason. */
+  /** Call it once, as the last event. Without a code, as from earlier releases, the store infers the code from the reason. */
   readonly closed: (reason: string, code?: CloseCode) => void
-  /** Returns whether the peer was let in. Until then it is a stranger, for whom a transport should hold little. */
+  /** Returns true once the peer is authorized. Until then, a transport should buffer little for it. */
   readonly isAccepted?: () => boolean
-  /** The connection may be dead: it is closed within a second, unless the peer answers. */
+  /** Reports that the connection may be dead. The store closes it within a second unless the peer responds. */
   readonly doubt?: () => void
 }
 
 /**
- * What a browser tells of the network. It can be wrong: a machine without a network still reaches itself. So `offline` is a reason to
- * doubt connections, and `online` one to connect at once. `visible`: somebody looks at the page again, perhaps after a sleep.
+ * A browser's hint about the network. It can be wrong: an offline machine still reaches itself.
+ *
+ * - `offline`: check the open connections.
+ * - `online`: connect immediately.
+ * - `visible`: the page is visible again, perhaps after the device slept.
  */
 export type NetworkEvent = 'offline' | 'online' | 'visible'
 
-/** What a transport tells the shell. */
+/** The interface that a store passes to a transport when it starts it. */
 export interface TransportHost {
-  /** The largest frame that may come; a transport closes the connection on a larger one before it is in memory, if it can. */
+  /** The maximum frame size in bytes. On a larger frame, close the connection, if possible before buffering the frame. */
   readonly frameBytesMax: number
-  /** A way to somebody is open. */
+  /** Reports a new connection, and returns the handlers for its events. */
   readonly connected: (connection: Connection) => ConnectionHandlers
-  /** Whether the store has `authorize`. Without it everybody who reaches the transport is let in. */
+  /** True if the store has `authorize`. Otherwise it accepts every peer that reaches the transport. */
   readonly isGuarded?: boolean
-  /** Receives errors of the application's own functions that a transport calls, as `onError` of the store does. */
+  /** Reports an error from an application callback that the transport called, like the store's `onError`. */
   readonly onError?: (error: unknown) => void
-  /** A random whole number from 0 to 2^32 - 1, for jitter. */
+  /** Returns a random integer from 0 to 2^32 - 1, for jitter. */
   readonly random: () => number
-  /** Calls `listener` with what the browser tells of the network; returns an unsubscribe function. Missing where nobody tells. */
+  /** Subscribes to the browser's network events, and returns an unsubscribe function. Undefined if there are no such events. */
   readonly subscribeNetwork?: (listener: (event: NetworkEvent) => void) => () => void
 }
 
-/** Makes connections for as long as it runs, again after they were lost. */
+/**
+ * A source of connections to peers, for the `peers` option. It reconnects until it is stopped.
+ *
+ * @see docs/transports.md
+ */
 export interface Transport {
-  /** What it is, for status and messages: `websocket ws://127.0.0.1:8080`. */
+  /** A description for status and messages, such as `websocket ws://127.0.0.1:8080`. */
   readonly label: string
-  /** Begins; resolves once it listens or has begun to try. The function given back ends it and all its connections. */
+  /**
+   * Starts listening or connecting. Resolves to a function that stops the transport and closes its connections.
+   *
+   * It does not wait for the first connection.
+   */
   readonly start: (host: TransportHost) => Promise<() => Promise<void>>
 }
 
-/** One change of a record; undefined deletes it. */
+/** A write to one record. An undefined value deletes the record. */
 export interface RecordChange {
   readonly key: string
   readonly value: Uint8Array | undefined
 }
 
-/** What an open storage holds, and how it is changed. */
+/** An open storage: its records, and methods to write and close it. */
 export interface StorageSession {
-  /** What was there when it was opened, by key. Read once. */
+  /** The records at the time of opening, by key. The store reads them once. */
   readonly records: ReadonlyMap<string, Uint8Array>
-  /** Keys whose record is damaged, as after a torn write. */
+  /** The keys of damaged records, for example after a torn write. */
   readonly damaged: readonly string[]
   /**
-   * A random id that stays the same when the storage is opened again, and that no copy of the records has. With it, a store that was closed
-   * cleanly goes on as the same writer when it is opened again within an hour. Left out by storages that can be copied or restored from a backup, such as
-   * folders: two stores would write as one.
+   * A random id that survives reopening, but that no copy of the records has.
+   *
+   * With it, a store that closed cleanly and reopens within an hour continues as the same writer. Omit it if the storage can be
+   * copied or restored from a backup, like a folder. Otherwise two stores would share one writer id.
    */
   readonly uncopiedId?: string
   /**
-   * All or nothing, and after every write that was asked for before; resolves when a crash cannot take it back. When one fails,
-   * all later ones of this session fail as well, since they may build on it: open the storage again.
+   * Writes a batch atomically, after all earlier writes. Resolves when the batch would survive a crash.
+   *
+   * After a failed write, all later writes of this session must fail too, because they may depend on it. Reopen the storage to
+   * continue.
    */
   readonly write: (changes: readonly RecordChange[]) => Promise<void>
-  /** For storages that delay writes: an operation on strong or quorum data waits for the write under way. */
+  /** Signals that a strong or quorum operation is waiting for the current write. Only for storages that delay writes. */
   readonly hurry?: () => void
-  /** Waits for writes under way and gives the lock back. */
+  /** Waits for pending writes and releases the lock. */
   readonly close: () => Promise<void>
   /**
-   * Asks for one last write and gives the lock back, all before it returns: the page is frozen next, and others wait for the lock. The
-   * changes include those of a write under way. Left out by storages that no page uses.
+   * Synchronously starts one last write and releases the lock, before the browser freezes the page.
+   *
+   * `changes` includes the changes of any pending write. Only for storages that run in a page.
    */
   readonly closeNow?: (changes: readonly RecordChange[]) => void
 }
 
-/** Where a store's records live. One holder at a time. */
+/**
+ * Persistent storage for a store's records. Only one store can hold it at a time.
+ *
+ * @see docs/storage.md
+ */
 export interface Storage {
   readonly label: string
   /**
-   * Takes the lock and reads everything. When another holds the lock: with `whenFree`, a storage that can wait gives a
-   * {@link WaitingForLock}, and calls `whenFree` with the session once it has the lock, unless `cancel` was called before.
+   * Acquires the lock and reads all records.
    *
-   * @throws StorageError `locked` when another holds the lock and this does not wait for it; `failed` when there is no way in.
+   * If the lock is held and `whenFree` is passed, a storage that can wait resolves to a {@link WaitingForLock}. It calls `whenFree`
+   * with the session once it has the lock, unless `cancel` was called.
+   *
+   * @throws StorageError `locked` if the lock is held and this call does not wait; `failed` if the storage cannot be opened.
    */
   readonly open: (whenFree?: (session: StorageSession) => void) => Promise<StorageSession | WaitingForLock>
 }
 
-/** Another tab or process holds the storage, and this one has asked for it. */
+/** A pending request for a storage that another tab or process holds. */
 export interface WaitingForLock {
   readonly kind: 'waiting'
   readonly cancel: () => void
 }
 
-/** Why a storage does not serve, as a literal that programs may compare. */
+/** The stable code of a `StorageError`, for programs to compare. */
 export type StorageErrorCode = 'closed' | 'damaged' | 'failed' | 'locked'
 
-/** What `open` and `write` of a storage reject with: what happened, to which storage, and what to do. */
+/**
+ * Thrown when a storage cannot be opened or written. Check `code` for the cause.
+ *
+ * @example
+ * ```ts
+ * import { StorageError } from 'meldkit/store'
+ *
+ * const isLocked = (error: unknown) => error instanceof StorageError && error.code === 'locked'
+ * isLocked(new StorageError('locked', 'Another process holds ./data.')) // => true
+ * ```
+ */
 export class StorageError extends Error {
   override readonly name: string = 'StorageError'
 
   constructor(
     readonly code: StorageErrorCode,
     message: string,
-    /** What the storage below said. */
+    /** The error from the underlying database. */
     override readonly cause?: unknown,
   ) {
     super(message)

@@ -57,7 +57,7 @@ function questions(store: StoreContext): Questions {
     // What is resumed may have been done before.
     const notBegun = (reason: string) =>
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
-    if (options.signal?.aborted === true) return notBegun('The signal had been given before it was begun.')
+    if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
     if (instead !== undefined) return instead()
     const denied = isRead || request.key === undefined ? undefined : rights.problemOfKey(request.key)
     if (denied !== undefined) return notBegun(denied)
@@ -128,7 +128,7 @@ function questions(store: StoreContext): Questions {
   /** A store that joins others hears from them who the members are. */
   function whoIsUnknown(): string | undefined {
     const areKnown = !isWaitedFor || currentNode().shell.state().members.epoch > 0
-    return areKnown ? undefined : `No peer has said who the members are.${store.refusal()}`
+    return areKnown ? undefined : `No peer has sent the list of members.${store.refusal()}`
   }
 
   /** Mostly the reason why members do not agree. */

@@ -24,7 +24,8 @@ export async function backup(plan: Plan, state: NodeState, parts: readonly Part[
   if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })
   records.push(...parts.flatMap(part => part.backup?.(state) ?? []))
   const session = await into.open()
-  if (!('records' in session)) throw new StorageError('locked', `The storage ${into.label} is held by another.`)
+  if (!('records' in session))
+    throw new StorageError('locked', `The storage ${into.label} is held by another store. Back up into a new one.`)
   try {
     if (session.records.size > 0 || session.damaged.length > 0)
       throw new StorageError('failed', `The storage ${into.label} is not empty. Back up into a new one.`)

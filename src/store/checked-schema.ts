@@ -1,7 +1,7 @@
 /**
- * What `open` takes as a schema, so that the compiler says in one line how to correct a mistake in it.
+ * The schema parameter of `open`, typed so that a mistake produces a one-line compiler error.
  *
- * A field that is wrong must have a text as its type, which is what the error names. Left out: programs without types, which `make-plan.ts` tells.
+ * The expected type of a wrong field is a string literal that explains the fix. `make-plan.ts` has the same checks at runtime.
  */
 
 import type { Guaranteed } from '../guarantees/catalog'
@@ -15,13 +15,11 @@ import type { List } from '../types/sequences/list/list-values'
 import type { Text } from '../types/sequences/text/text'
 import type { StoreVerbs } from './store'
 
-/**
- * Names that no field can have: the verbs of a store, and the one that would make a promise of it. `permit` came later, and there are
- * programs with a field of this name.
- */
+// `permit` stays allowed, because some programs had a field of this name before the method existed.
+/** The names that a field cannot have: the store's own properties, and `then`, which would make the store look like a promise. */
 type Verb = Exclude<keyof StoreVerbs<Schema>, 'permit'> | 'then'
 
-/** A schema without mistakes is taken as it is. Of generic code, which passes a schema on, the bound of its type counts. */
+/** A valid schema, unchanged. For an invalid one, the compiler error explains the fix. Generic code is checked by its constraint. */
 export type CheckedSchema<S> = (S & Accepted[Verdict<S>]) | Corrections<S>[Verdict<S>]
 
 type Verdict<S> = S extends Schema & { readonly [Name in Verb]?: never } ? 'right' : 'wrong'
@@ -39,7 +37,7 @@ interface Corrections<S> {
 }
 
 type Correction<D, Name> = Name extends Verb
-  ? `${Name} is a verb of the store: rename the field`
+  ? `${Name} is reserved by the store: rename the field`
   : D extends Guaranteed
     ? D
     : D extends AnyCrdt
@@ -56,7 +54,7 @@ type Correction<D, Name> = Name extends Verb
 
 type Unknown = 'a field is a guarantee and a data type: eventual(text())'
 
-/** How a data type is made; `…` for those that are seldom used, and for arguments. */
+/** The call that creates a data type, for compiler errors. `…` stands for rare types and for arguments. */
 type Call<T> = T extends Text
   ? 'text()'
   : T extends PnCounter

@@ -11,15 +11,15 @@ import { shownFields } from './plan'
 import { type Preview, type PreviewHost, type Rejection, type RuledChange, type Rules, ruledChange } from './rule-check'
 import type { ChangedValues } from './store'
 
-/** One rule for each field that needs one. Only `true` allows a change; a text says why it is rejected. */
+/** Content rules by field name. A rule returns `true` to allow a change, or the reason to reject it. */
 export type FieldRules<S, User> = {
   readonly [Name in keyof S]?: (change: RuledChange<Required<ChangedValues<S>>[Name], User>) => boolean | string
 }
 
 /**
- * Declares rules about the content of fields. Pass them as `rules` to the server, which enforces them, and to clients, which preview them.
+ * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to fail early.
  *
- * @throws InvariantError `argument` when a rule is no function, or names no field of the schema.
+ * @throws InvariantError `argument` if a rule is not a function, or its field is not in the schema.
  *
  * @example
  * ```ts
@@ -31,8 +31,9 @@ export type FieldRules<S, User> = {
  * const shop = await open(schema, { rules })
  * shop.cart.change(cart => cart.add('milk'))
  * shop.cart.change(cart => cart.add('tea')) // => throws rule
- * await shop.close()
  * ```
+ *
+ * @see docs/security.md#content-rules
  */
 export function rulesOf<S extends object, User = unknown>(schema: S, rules: FieldRules<S, User>): Rules<User> {
   invariant(isPlainObject(rules), 'argument', () => {
@@ -51,7 +52,7 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Fiel
     const answer = byField.has(field) ? byField.get(field)?.(change) : true
     refusePromise(
       answer,
-      `The rule of ${field} returned a promise. Look up what it needs in authorize, as part of user.`,
+      `The rule of ${field} returned a promise. Rules must be synchronous. Load the data in authorize and return it in user.`,
     )
     if (answer === true) return undefined
     return typeof answer === 'string' && answer !== ''

@@ -150,7 +150,7 @@ class OpenContext implements OwnedContext {
   }
 
   assertOpen(): void {
-    if (this.isClosed) throw new InvariantError('closed', 'This store is closed. Open it again to go on.')
+    if (this.isClosed) throw new InvariantError('closed', 'This store is closed. Call open() for a new one.')
   }
 
   refusal(): string {
@@ -212,7 +212,7 @@ function operationOf(
 ): OperationId | undefined {
   if (thrown !== undefined) throw thrown.error
   if (outcome === undefined || outcome.kind === 'unknown')
-    throw new InvariantError('argument', 'The change was not answered. The store has not started yet.')
+    throw new InvariantError('argument', 'Cannot apply the change. The store has not started yet.')
   if (outcome.kind === 'failed') throw new InvariantError('argument', outcome.reason)
   return outcome.value.kind === 'changed' ? outcome.value.operation : undefined
 }

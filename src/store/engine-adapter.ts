@@ -12,79 +12,103 @@
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'
 
-/** How long an engine may take. Whatever it has not answered by then is `failed` or `unknown`, never a call that hangs. */
+/** The time limit of an engine call. After it, the call must resolve to `failed` or `unknown` instead of hanging. */
 export interface EngineDeadline {
   readonly deadlineMs: number
 }
 
-/** It may have happened, or may still happen. Engines name no operations: who asked finds out by reading again. */
+/**
+ * The outcome of a call that may have taken effect, or still may. Engines have no operation ids, so the caller reads again to find
+ * out.
+ */
 export interface EngineUnknown {
   readonly kind: 'unknown'
-  /** A sentence for people. */
+  /** A human-readable explanation. */
   readonly reason: string
 }
 
-/** What came of asking an engine: done, certainly without any effect ever, or nobody here can say. */
+/** The outcome of an engine call: `ok`, `failed` (no effect, now or later), or `unknown`. */
 export type EngineOutcome<Value> = Ok<Value> | Failed | EngineUnknown
 
-/** The longest key that a store uses, in bytes of UTF-8. What its system does not take in a key, an adapter encodes. */
+/**
+ * The maximum length of a key that a store passes to an engine, in UTF-8 bytes.
+ *
+ * An adapter must encode any characters that its database does not allow in keys.
+ *
+ * @example
+ * ```ts
+ * import { engineKeyBytesMax } from 'meldkit/store'
+ *
+ * engineKeyBytesMax // => 200
+ * ```
+ */
 export const engineKeyBytesMax = 200
 
-/** What an engine holds under a key. */
+/** The value and revision of one key in an engine. */
 export interface EngineEntry {
-  /** Any well-formed text of 1 to {@link engineKeyBytesMax} bytes, control characters and slashes included. */
+  /** Any well-formed string of 1 to {@link engineKeyBytesMax} bytes, including control characters and slashes. */
   readonly key: string
-  /** Undefined when there is nothing. No bytes are a value, too. */
+  /** The stored bytes, or undefined if the key is absent. An empty array is a value. */
   readonly value: Uint8Array | undefined
   /**
-   * Names this state of the key; opaque. Each write gives the key another one, never one that it had before, also when the value is the
-   * same or the key was deleted in between. Absence has one, too, which may be the same each time.
+   * An opaque id of this state of the key.
+   *
+   * Each write creates a revision that the key never had before, even for the same value or after a delete. An absent key also has a
+   * revision, which may be the same each time.
    */
   readonly revision: string
 }
 
-/** One write of a compare-and-set: takes effect only if the key is still as it was. */
+/** One write of a compare-and-set. It takes effect only if the key is unchanged. */
 export interface EngineWrite {
   readonly key: string
-  /** As the key was read. */
+  /** The revision at which the key was read. */
   readonly revision: string
-  /** Undefined deletes. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined
 }
 
-/** What came of a compare-and-set that was answered: all writes, or none since a key had changed. */
+/** The result of a compare-and-set: either all writes were applied, or none because a key had changed. */
 export type EngineSwap =
   | { readonly kind: 'swapped'; readonly entries: readonly EngineEntry[] }
   | { readonly kind: 'changed' }
 
-/** One copy of each key, linearizable: for `strong` data. */
+/**
+ * A linearizable key-value engine, for `strong` fields.
+ *
+ * @see docs/engines.md
+ */
 export interface StrongEngine {
   readonly capability: 'strong'
-  /** What it is, for status and messages: `etcd 127.0.0.1:2379`. */
+  /** A description for status and messages, such as `etcd 127.0.0.1:2379`. */
   readonly label: string
-  /** Whether one compare-and-set may concern several keys. If not, more than one is `failed`. */
+  /** True if one compare-and-set can cover several keys. Otherwise such a call resolves to `failed`. */
   readonly isTransactional: boolean
-  /** The largest value that it takes; a larger one is `failed`. It may change once the engine knows its server. */
+  /** The maximum value size in bytes. A larger write resolves to `failed`. It may change after the engine connects. */
   readonly valueBytesMax: number
   /**
-   * The keys as they are, in the order in which they were named: all that was answered before the call is in it, and of a transactional
-   * engine they are of one moment. `ok` or `failed`, since a read has no effect.
+   * Reads keys in the order requested, including every write acknowledged before the call.
+   *
+   * A transactional engine reads them from one snapshot. A read has no effect, so it is never `unknown`.
    */
   readonly read: (
     keys: readonly string[],
     deadline: EngineDeadline,
   ) => Promise<Exclude<EngineOutcome<readonly EngineEntry[]>, EngineUnknown>>
   /**
-   * All writes or none. `unknown` when the connection broke or the time was over after it was sent. It never tries again by itself what
-   * may have been done: that would find its own write, and call it somebody else's.
+   * Applies all writes or none. Resolves to `unknown` if the connection breaks or the deadline passes after sending.
+   *
+   * It must never retry a request that may have succeeded. The retry would mistake its own write for a conflict.
    */
   readonly compareAndSet: (
     writes: readonly EngineWrite[],
     deadline: EngineDeadline,
   ) => Promise<EngineOutcome<EngineSwap>>
   /**
-   * For engines that can lock: reads the keys, writes what `make` returns, and lets nobody else between. Those who ask wait in line, so
-   * nobody has to try again where many change one key. `make` may be called again when nothing was written; undefined writes nothing.
+   * Locks the keys, reads them, and writes the result of `make`. Only for engines with locks.
+   *
+   * Callers queue, so contention causes no retries. `make` may run again if nothing was written. If it returns undefined, nothing is
+   * written.
    */
   readonly update?: (
     keys: readonly string[],
@@ -92,21 +116,22 @@ export interface StrongEngine {
     deadline: EngineDeadline,
   ) => Promise<EngineOutcome<readonly EngineEntry[]>>
   /**
-   * Calls `changed` with each state that a key takes after the call, none left out but those that a later one of the same key has
-   * replaced, in order, and after a lost connection again from where it stood. Gives back what ends it, once it listens; when it cannot
-   * listen yet, it resolves all the same, and listens as soon as it can.
+   * Calls `changed` with each later state of the keys, in order. Resolves to an unsubscribe function once it listens.
+   *
+   * It may skip only a state that a later one of the same key has replaced. It resumes after a lost connection. If it cannot listen
+   * yet, it still resolves and listens as soon as it can.
    */
   readonly watch: (keys: readonly string[], changed: (entry: EngineEntry) => void) => Promise<() => void>
-  /** Where there are copies that may be read although they lag behind. */
+  /** Access to read replicas that may lag, if the engine has any. */
   readonly copies?: EngineCopies
   readonly close: () => Promise<void>
 }
 
-/** Copies of an engine's data, each of which takes over all changes in their order: for reads of who knows what it has seen. */
+/** The read replicas of an engine. Each applies all changes in order, so a caller can request a minimum position. */
 export interface EngineCopies {
-  /** A position that has everything that was answered before the call. */
+  /** Resolves to a position that includes every write acknowledged before the call. */
   readonly position: (deadline: EngineDeadline) => Promise<Ok<EnginePosition> | Failed>
-  /** The keys as some copy has them that holds everything up to each of these positions, and up to where it holds everything. */
+  /** Reads keys from a replica that has reached all these positions. The result includes that replica's position. */
   readonly read: (
     keys: readonly string[],
     since: readonly EnginePosition[],
@@ -114,20 +139,29 @@ export interface EngineCopies {
   ) => Promise<Ok<{ readonly entries: readonly EngineEntry[]; readonly position: EnginePosition }> | Failed>
 }
 
-/** A place in a stream, or in the changes of a strong engine: opaque text. */
+/** An opaque position in a stream, or in the changes of a strong engine. */
 export type EnginePosition = string
 
-/** One stream of messages that all follow in the same order, and a snapshot of its beginning: for `eventual` and `causal` data. */
+/**
+ * An engine with totally ordered message streams and their snapshots, for `eventual` and `causal` fields.
+ *
+ * @see docs/engines.md
+ */
 export interface RelayEngine {
   readonly capability: 'relay'
   readonly label: string
-  /** The largest message that it takes; a larger one is `failed`. It may change once the engine knows its server. Snapshots may be larger. */
+  /**
+   * The maximum message size in bytes. A larger message resolves to `failed`, but snapshots may be larger.
+   *
+   * It may change after the engine connects.
+   */
   readonly messageBytesMax: number
   /**
-   * Appends a message; `ok` when it will not be lost. May be sent again after `unknown`: messages may come twice. Whatever is published
-   * after the answer comes later in the stream.
+   * Appends a message, and resolves to `ok` once it is durable. Messages published after that come later in the stream.
    *
-   * @param stream any text that may be a key.
+   * The store may resend after `unknown`, so a message can appear twice.
+   *
+   * @param stream Any string that is a valid key.
    */
   readonly publish: (
     stream: string,
@@ -135,20 +169,23 @@ export interface RelayEngine {
     deadline: EngineDeadline,
   ) => Promise<EngineOutcome<EnginePosition>>
   /**
-   * Gives the listener each message after a position, in order, without gaps, those of this engine's own `publish` included; from the
-   * beginning if it is undefined. Goes on by itself after a lost connection. Resolves at once, with what ends it.
+   * Delivers each message after a position, in order and without gaps, including this engine's own.
+   *
+   * An undefined position starts at the beginning. It resumes after a lost connection. Resolves immediately to an unsubscribe
+   * function.
    */
   readonly follow: (stream: string, after: EnginePosition | undefined, listener: RelayListener) => Promise<() => void>
   /**
-   * Keeps a snapshot that holds all messages up to a position, and may then drop those up to the snapshot before it, so that who follows
-   * closely has no gap. Ignored, and `ok`, when one of the same or a later position is there.
+   * Saves a snapshot of all messages up to a position. If an equal or later snapshot exists, it does nothing and resolves to `ok`.
+   *
+   * The engine may then drop messages up to the previous snapshot, so a follower that keeps up sees no gap.
    */
   readonly saveSnapshot: (
     stream: string,
     snapshot: RelaySnapshot,
     deadline: EngineDeadline,
   ) => Promise<EngineOutcome<void>>
-  /** The newest snapshot, undefined when there is none. */
+  /** Resolves to the newest snapshot, or undefined if there is none. */
   readonly loadSnapshot: (
     stream: string,
     deadline: EngineDeadline,
@@ -156,36 +193,38 @@ export interface RelayEngine {
   readonly close: () => Promise<void>
 }
 
-/** What follows a stream. */
+/** The callbacks of a stream follower. */
 export interface RelayListener {
-  /** The next message is given when this has returned, or its promise is fulfilled, so that nothing piles up here. */
+  /** Called for each message. The next call waits until this one returns or its promise resolves (backpressure). */
   readonly message: (message: Uint8Array, position: EnginePosition) => void | Promise<void>
-  /**
-   * What comes next was dropped by the engine, so a newer snapshot is there; or the engine has lost part of the stream. Nothing follows:
-   * load the snapshot, if there is one, and follow anew.
-   */
+  /** Called last if the next messages were dropped after a snapshot, or lost. Load the snapshot, if any, and call `follow` again. */
   readonly gap: () => void
-  /** Whether the engine can be reached now, and if not, why; for status. */
+  /** Called with the state of the connection to the engine, and the reason if it is down. */
   readonly connected: (isConnected: boolean, reason?: string) => void
 }
 
-/** A state of all that a stream said up to a position. */
+/** The state of a stream up to a position. */
 export interface RelaySnapshot {
   readonly bytes: Uint8Array
   readonly upTo: EnginePosition
 }
 
-/** Best effort, in memory: for `weak` data. A lost server is a miss, never an error in the application's way. */
+/**
+ * A best-effort, in-memory engine for `weak` fields. An unreachable server causes a cache miss, never an error.
+ *
+ * @see docs/engines.md
+ */
 export interface CacheEngine {
   readonly capability: 'cache'
   readonly label: string
-  /** The largest value that it takes; a larger one is not kept. */
+  /** The maximum value size in bytes. A larger value is not stored. */
   readonly valueBytesMax: number
-  /** Undefined when nothing is there, it has expired, or nobody answered in time. */
+  /** Resolves to the value, or undefined if the key is absent, has expired, or the server does not respond in time. */
   readonly get: (key: string, deadline: EngineDeadline) => Promise<Uint8Array | undefined>
   /**
-   * Replaces what is there by a function of it, which may be called several times; may be lost. What is there goes by itself `expireMs`
-   * after the last update, up to a second later.
+   * Replaces a value with a function of it. The function may run several times, and the write may be lost.
+   *
+   * The key expires `expireMs` after its last update, up to a second late.
    */
   readonly update: (
     key: string,
@@ -193,18 +232,22 @@ export interface CacheEngine {
     expireMs: number,
     deadline: EngineDeadline,
   ) => Promise<void>
-  /** Where the engine tells by itself: calls `changed` when somebody has updated a key. Else it is asked now and then. */
+  /** Calls `changed` when a key is updated. Without this method, the store polls. */
   readonly listen?: (keys: readonly string[], changed: (key: string, value: Uint8Array) => void) => Promise<() => void>
   readonly close: () => Promise<void>
 }
 
-/** The engines of a store: each class of data goes to the one that can keep its guarantee, the others stay with the peers. */
+/**
+ * The engines of a store, by role. Fields without an engine sync through peers.
+ *
+ * @see docs/engines.md
+ */
 export interface Engines {
-  /** Keeps `strong` data. */
+  /** Stores `strong` fields. */
   readonly strong?: StrongEngine
-  /** Brings `eventual`, `causal`, `session` and `bounded` data to others, beside the peers or in their place. */
+  /** Syncs `eventual`, `causal`, `session` and `bounded` fields, in addition to peers or instead of them. */
   readonly relay?: RelayEngine
-  /** Brings `weak` data to others, beside the peers or in their place. */
+  /** Syncs `weak` fields, in addition to peers or instead of them. */
   readonly cache?: CacheEngine
 }
 
@@ -216,7 +259,7 @@ export interface Engines {
 export function engineName(store: string, part: 'strong' | 'stream' | 'weak', name = ''): string {
   const key = name === '' ? `${store}/${part}` : `${store}/${part}/${name}`
   invariant(utf8Length(key) <= engineKeyBytesMax, 'argument', () => {
-    return `Engine: the name of the store and that of the datum have at most ${engineKeyBytesMax - 10} bytes together, got ${show(key)}. Give one of them a shorter name.`
+    return `Engine: the store name and the field name can have at most ${engineKeyBytesMax - 10} bytes together, got ${show(key)}. Shorten one of them.`
   })
   return key
 }

@@ -1,10 +1,10 @@
 /**
- * All eventual and causal data as bytes, and back: to carry a store in a file.
+ * Exports all eventual and causal data as bytes, and imports them.
  *
- * Format: `MX`, version, the length of the first part (4 bytes), then the canonical bytes of the eventual and of the causal
- * data, each in a frame of its own with a checksum. Version 2, of a store that cannot read some fields, has the length of the second
- * part, too, and behind it which fields these are. A part may be in the named form (`types/named-fields.ts`).
- * Left out: strong data, since only a majority can say what they are.
+ * Format: `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and the causal data
+ * follow, each in a frame with a checksum. A store that cannot read some fields writes version 2. That version also has the length
+ * of the second part, and the list of those fields after it. A part may be in the named form (`types/named-fields.ts`).
+ * Strong data is excluded, because only a majority knows its current value.
  */
 
 import { invariant } from '../core/base/error'
@@ -35,7 +35,11 @@ const headerSize = 7
 
 /** Options of `store.export`. */
 export interface ExportOptions {
-  /** Names fields and types where needed, so that any version of the schema can import it. Default true; the first release of Meldkit needs false. */
+  /**
+   * Includes field and type names where needed, so that any schema version can import the export.
+   *
+   * Default: true. Pass false to import into the first release of Meldkit.
+   */
   readonly fieldNames?: boolean
 }
 
@@ -114,7 +118,7 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
     .every(part => covers(lacksOf(state, part), fieldsOf(state, part, without)))
   const isEmpty = countReplicas(eventual.sync.replica.seen) + countReplicas(causal.sync.replica.seen) === 0
   invariant(isEmpty || lacksAll, 'permission', () => {
-    return `Import: this export is of a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or connect the store that it is of.`
+    return `Import: this export comes from a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or sync with the store that exported it.`
   })
 }
 

@@ -6,12 +6,13 @@ import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { FewMap } from './few'
 
-/** How far a first sync has come. */
+/** The progress of a store's first sync. */
 export interface FirstSync {
-  /** The peer, or the engine, that is caught up with; undefined while none was heard. */
+  /** The peer or engine that the store is catching up with. Undefined until one responds. */
   readonly from: string | undefined
-  /** How many writes of those that it had are not here yet, as far as is known. */
+  /** The number of its writes that are known to be missing locally. */
   readonly missing: number
+  /** True once the store has all data that the peer or engine had on connecting. */
   readonly isDone: boolean
 }
 

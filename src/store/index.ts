@@ -1,5 +1,5 @@
 /**
- * What opens a node in a program: stores and their handles, the adapters' interfaces, and the links between nodes.
+ * Opens stores. Also exports the types of handles, and the interfaces for transports, storages and engines.
  *
  * @packageDocumentation
  */
@@ -79,7 +79,15 @@ export type { PageEvent, PageEvents } from './page-events'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
 export type { Rejection, RuledChange, Rules } from './rule-check'
-export type { DatumStatus, EnginesStatus, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from './status'
+export type {
+  DatumStatus,
+  EnginesStatus,
+  FieldStatus,
+  PeerStatus,
+  RelayStatus,
+  StorageStatus,
+  StoreStatus,
+} from './status'
 // What an application holds
 export type {
   ChangedValues,

@@ -112,7 +112,7 @@ function fieldsOf(schema: Schema, of: DataClass): Fields {
 
 function checkName(schema: Schema, name: string): void {
   invariant(!taken.includes(name), 'argument', () => {
-    return `Schema: ${show(name)} is a verb of the store. Rename the field.`
+    return `Schema: ${show(name)} is reserved by the store. Rename the field.`
   })
   invariant(name !== '' && name !== '__proto__', 'argument', () => {
     return `Schema: a field needs a name that is not empty and not "__proto__", got ${show(name)}.`
@@ -122,7 +122,7 @@ function checkName(schema: Schema, name: string): void {
     return `Schema: ${show(name)} ${mistakeOf(field)}`
   })
   invariant(!Object.hasOwn(runtimes, (field?.type as unknown as Guaranteed)?.guarantee ?? ''), 'argument', () => {
-    return `Schema: ${show(name)} has two guarantees, one in the other. Keep one: ${field?.guarantee}(text()).`
+    return `Schema: ${show(name)} has two nested guarantees. Keep one: ${field?.guarantee}(text()).`
   })
   invariant(isType(field?.type), 'argument', () => {
     return `Schema: ${show(name)} needs a data type, such as ${field?.guarantee}(register(0)), got ${showUncalled(field?.type)}.`

@@ -281,7 +281,7 @@ class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
 }
 
 const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
-  `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores do not get it. Split this text, list or entry into several.`
+  `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores cannot receive it. Split this text, list or entry into several.`
 
 function linksOptions(
   parts: InstanceHost,
@@ -326,7 +326,11 @@ async function credentialsFor(
 ): Promise<string> {
   try {
     const text: unknown = await credentials({ refusal: refusals.now()[label] })
-    invariant(typeof text === 'string', 'argument', () => `Store: credentials must return text, got ${typeof text}.`)
+    invariant(
+      typeof text === 'string',
+      'argument',
+      () => `Store: credentials must return a string, got ${typeof text}.`,
+    )
     return text
   } catch (error) {
     onError(error)

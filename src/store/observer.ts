@@ -1,53 +1,57 @@
 /**
- * Who watches a store at work: what is told of reads, changes, operations, engines and peers, for metrics and traces.
+ * Hooks for metrics and traces of reads, changes, operations, engines and peers.
  *
- * A store without an observer has none of this in its way: handles and engines are wrapped when it is opened, or not at all. Left out:
- * what becomes of it; `meldkit/telemetry` brings it to OpenTelemetry.
+ * Handles and engines are wrapped only if a store is opened with an observer. `meldkit/telemetry` connects these hooks to
+ * OpenTelemetry.
  */
 import type { Guarantee } from '../guarantees/catalog'
 import type { StoreStatus } from './status'
 
-/** What was read or changed. */
+/** The field that was read or changed. */
 export interface ObservedData {
-  /** The name of the datum; of several, all names with commas between them; of a transaction, its class. */
+  /** The field name. For several fields, their names separated by commas. For a transaction, `eventual` or `causal`. */
   readonly data: string
   readonly guarantee: Guarantee
 }
 
-/** Something that is answered later. */
+/** An asynchronous operation of a store. */
 export interface ObservedOperation {
-  /** The name of the function that was called: `read`, `update`, `reached`, `synced`, … */
+  /** The name of the method, such as `read`, `update`, `reached` or `synced`. */
   readonly name: string
-  /** Undefined for what concerns the whole store, such as its members. */
+  /** The field. Undefined for operations on the whole store, such as a change of members. */
   readonly on: ObservedData | undefined
 }
 
-/** A call of an engine. */
+/** A call to an engine. */
 export interface ObservedCall {
   readonly capability: 'strong' | 'relay' | 'cache'
-  /** The function of the engine: `read`, `compareAndSet`, `publish`, … */
+  /** The name of the engine's method, such as `read`, `compareAndSet` or `publish`. */
   readonly name: string
-  /** What the engine calls itself: `etcd 127.0.0.1:2379`. */
+  /** The engine's label, such as `etcd 127.0.0.1:2379`. */
   readonly label: string
 }
 
-/** What observers must do around what is answered later: call `run` once, and give back what it gives. */
+/** A hook that wraps an asynchronous call. It must call `run` once and return its result. */
 export type Around<What> = <T>(what: What, run: () => Promise<T>) => Promise<T>
 
-/** Is told what a store does. All parts may be left out; they must be quick, since the store waits for them. */
+/**
+ * Optional hooks for metrics and traces. Keep them fast, because the store waits for them.
+ *
+ * @see docs/telemetry.md#write-an-observer
+ */
 export interface StoreObserver {
-  /** Data that are here were looked at through `value`. */
+  /** Called when a local `value` is read. */
   readonly read?: (of: ObservedData) => void
-  /** Data that are here were changed. */
+  /** Called for each local change. */
   readonly changed?: (of: ObservedData) => void
-  /** Something is asked that is answered later, mostly with an Outcome. */
+  /** Wraps each asynchronous operation. Most of them resolve to an `Outcome`. */
   readonly operation?: Around<ObservedOperation>
-  /** An engine is called. */
+  /** Wraps each engine call. */
   readonly call?: Around<ObservedCall>
-  /** A round of messages to the members begins, for strong or quorum data. */
+  /** Called when a round of messages to the members starts, for a strong or quorum field. */
   readonly round?: (of: 'strong' | 'quorum') => void
-  /** A message went to a peer, or came from one. */
+  /** Called for each message sent to or received from a peer. */
   readonly transferred?: (direction: 'sent' | 'received', bytes: number) => void
-  /** The store is open. What is given back is called when it is closed. */
+  /** Called when the store has opened. The returned function is called when it closes. */
   readonly opened?: (status: () => StoreStatus) => () => void
 }

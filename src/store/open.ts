@@ -1,7 +1,7 @@
 /**
- * The verb that opens a store: takes the storage, starts a node, connects it, hands out handles.
+ * Opens a store: acquires the storage, starts a node, connects it, and creates the handles.
  *
- * Left out: how its node lives (`supervisor.ts`), and what an open store can do (`verbs.ts`).
+ * `supervisor.ts` runs the node, and `verbs.ts` implements the methods of the open store.
  */
 
 import type { OperationId } from '../core/base/operation-id'
@@ -36,43 +36,30 @@ import { prefetchTranslator, versionsOf } from './versions'
 import { type Waiters, waiters } from './waiters'
 import { watchers } from './watchers'
 
+// A local change costs a few microseconds and waits for nothing. Disk writes and network messages follow in batches.
 /**
- * Opens a store of the data that a schema names, each with the guarantee that it says.
+ * Opens a store with one handle for each field of the schema. The store saves the data and syncs it with its peers.
  *
- * Under concurrency: eventual and causal data by the rule of their types; strong data one change after another.
- * A local change costs a few microseconds and waits for nothing; disk and network follow, in groups.
- *
- * @param schema data by name, made by `eventual`, `causal` and `strong`; a name must not be that of a verb of the store.
- * @throws InvariantError `argument` when a name in the schema is taken, or a datum has no guarantee, or one that its type cannot keep.
- * @throws InvariantError `argument` when a member is named twice, or there are more than 64.
- * @throws InvariantError `argument` when reads of a quorum datum would miss writes among the members that are named.
- * @throws InvariantError `argument` when an option is not what it should be, such as a peer that is no transport.
- * @throws InvariantError `argument` when strong data could never be agreed on: no `replica`, no peers, and others as members.
- * @throws InvariantError `replica-id` when the name of the replica or of a member is none, or `replica` is missing for the storage of a
- *   member that an earlier release wrote.
- * @throws InvariantError `schema` when a migration is impossible.
- * @throws InvariantError `schema` when the storage or an engine holds data of other types than the schema says; nothing is written then.
- * @throws StorageError `locked` when another holds the storage and it cannot be waited for, `failed` when it cannot be opened.
- * @throws Error when the code of a guarantee or an option cannot be loaded.
- * @throws whatever a transport throws that cannot begin.
+ * @param schema The fields by name, such as `{ notes: causal(text()) }`. Names of store methods, such as `close`, are reserved.
+ * @throws InvariantError `argument` if the schema or an option is invalid. This includes a duplicate member, more than 64 members,
+ * quorums that do not overlap, and strong fields whose members are unreachable without `peers`.
+ * @throws InvariantError `replica-id` if a name is invalid, or a member's storage from an earlier release needs `replica`.
+ * @throws InvariantError `schema` if a migration is impossible, or stored data has other types. Nothing is written then.
+ * @throws StorageError `locked` if the storage is in use and cannot wait; `failed` if it cannot be opened.
+ * @throws Error if on-demand code cannot be loaded, or a transport fails to start.
  *
  * @example
  * ```ts
- * import { addWinsSet, eventual, register, strong } from 'meldkit'
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { open } from 'meldkit/store'
  *
- * const schema = { cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
- * const shop = await open(schema)
+ * const shop = await open({ cart: eventual(addWinsSet<string>()) })
  * shop.cart.change(cart => cart.add('milk'))
  * shop.cart.value.has('milk') // => true
- * const sellOne = (left: number) => {
- *   if (left === 0) throw new Error('sold out')
- *   return left - 1
- * }
- * const sold = await shop.stock.update(sellOne)
- * sold.kind === 'ok' && sold.value // => 9
  * await shop.close()
  * ```
+ *
+ * @see docs/store.md
  */
 export async function open<const S>(
   schema: CheckedSchema<S>,

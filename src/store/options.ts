@@ -19,62 +19,117 @@ import type { Rejection, Rules } from './rule-check'
 
 export type { StoreLimits }
 
-/** How a store is opened. Everything may be left out. `Values` is what its fields show, by name. */
+/**
+ * Options of `open`. All are optional. `Values` maps field names to their values, for `canApply`.
+ *
+ * @see docs/store.md#options
+ */
 export interface StoreOptions<Values = IncomingChange['value']> {
   /**
-   * The name of this store, which no other store of the same data has, now or later: 1 to 100 characters, without `@` and `#`. If left
-   * out, a random one, which the storage keeps. Give one to stores that are named as members.
+   * The unique name of this replica: 1 to 100 characters, without `@` or `#`. Set it for stores listed in `members`.
+   *
+   * No other replica of the same data may ever use it. Default: a random name, saved in the storage.
+   *
+   * @see docs/store.md#names
    */
   readonly replica?: string
-  /** Which data this is: stores of different names do not talk to each other. `meldkit` if left out. */
+  /** The name of the shared data. Stores with different names refuse to connect. Default: `'meldkit'`. */
   readonly store?: string
-  /** The ways to others. */
+  /**
+   * The transports that connect to other stores, such as `[webSocket(url)]`. Default: none.
+   *
+   * @see docs/transports.md
+   */
   readonly peers?: readonly Transport[]
-  /** Where changes are kept. Without one they are kept in memory, and end with the process. */
+  /**
+   * The storage that saves changes, such as `indexedDbStorage(name)`. Default: none, so local data ends with the process.
+   *
+   * @see docs/storage.md
+   */
   readonly storage?: Storage
-  /** Systems that exist, each for the data whose guarantee it keeps. */
+  /**
+   * External databases that store or sync fields, such as PostgreSQL or Redis. Default: none.
+   *
+   * @see docs/engines.md
+   */
   readonly engine?: Engines
-  /** Times and sizes of the stream in an engine. */
+  /** Timing and size settings for the stream of `engine.relay`. */
   readonly stream?: RelayOptions
-  /** Who agrees on strong data, and whose disks receipts count, when the data are new. Later, members are changed by `members`. */
+  /**
+   * The names of the replicas that vote on strong and quorum data and count for receipts.
+   *
+   * It applies only to new data. Change the members later with `store.members`.
+   *
+   * @see docs/store.md#members
+   */
   readonly members?: readonly string[]
-  /** Sent to servers for their `authorize`. A function is called for each connection, so that a token can be renewed. */
+  /**
+   * A string, such as a token, for the server's `authorize`. Pass a function to renew it for each connection.
+   *
+   * @see docs/security.md#tokens
+   */
   readonly credentials?: string | CredentialsSource
   /**
-   * Decides about each peer that connects: `true` allows everything, an object such as `{ write: ['notes'] }` only that, `false` or a text
-   * that says why not refuses the peer. Without it everybody may do everything.
+   * Returns the permissions of each connecting peer, such as `{ write: ['notes'] }`.
+   *
+   * Return `true` for full access, and `false` or a reason to refuse the peer. Default: every peer has full access.
+   *
+   * @see docs/security.md#permissions
    */
   readonly authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>
   /**
-   * Returns `true` to allow a change of another store, of whatever guarantee, or of the members. Called after the peer's permissions have
-   * allowed it.
+   * Filters changes from other stores, including changes of members. Only `true` allows a change.
+   *
+   * It runs after the peer's permissions have allowed the change, and must be synchronous.
+   *
+   * @see docs/security.md#filter-changes
    */
   readonly canApply?: (change: IncomingChange<Values>) => boolean
-  /** Rules about content, from `rulesOf`. A store with `authorize` enforces them on its clients; any other previews them on its own changes. */
+  /**
+   * Content rules from `rulesOf`. A store with `authorize` enforces them on its clients. Other stores check their own changes.
+   *
+   * @see docs/security.md#content-rules
+   */
   readonly rules?: Rules
-  /** Is called with what listeners throw, and with errors that no caller can get. The console if left out. */
+  /** Receives errors from listeners and background work. Default: logs to the console. */
   readonly onError?: (error: unknown) => void
-  /** Is told whose connection was refused or ended, and why. If left out, each reason is logged to the console once. */
+  /**
+   * Called when a connection is refused or ended, with the reason. Default: logs each reason to the console once.
+   *
+   * @see docs/store.md#when-a-connection-is-refused
+   */
   readonly onRefused?: (peer: string, reason: string) => void
-  /** Is called when a server has rejected a change that was made here, which is undone. If left out, each reason is logged to the console once. */
+  /**
+   * Called when a server rejects a local change, which is then undone. Default: logs each reason to the console once.
+   *
+   * @see docs/security.md#rejected-changes
+   */
   readonly onRejected?: (rejection: Rejection) => void
-  /** Is told what this store does, for metrics and traces: `telemetry()` of `meldkit/telemetry`, or your own. */
+  /**
+   * Hooks for metrics and traces, such as `telemetry()` from `meldkit/telemetry`.
+   *
+   * @see docs/telemetry.md
+   */
   readonly observer?: StoreObserver
-  /** Times and sizes of synchronization. */
+  /** Timing and size settings for syncing. */
   readonly sync?: NodeSyncOptions
-  /** Bounds of connections. */
+  /** Limits and timeouts for connections. */
   readonly connections?: Partial<LinksLimits>
-  /** What the store takes in: in one message, and in all. */
+  /** Limits on incoming data, per message and in total. */
   readonly limits?: StoreLimits
-  /** For tests: the clocks and timers; those of the machine if left out. */
+  /** Clocks and timers, for tests. Default: the system's. */
   readonly clock?: Clock
-  /** For tests: whole numbers from 0 to 2^32 - 1; those of the machine, which nobody can foretell, if left out. */
+  /** A source of random integers from 0 to 2^32 - 1, for tests. Default: the system's unpredictable generator. */
   readonly random?: () => number
-  /** For tests: what happens to the page that the store is open in; the browser's events if left out. */
+  /** A source of page lifecycle events, for tests. Default: the browser's events. */
   readonly page?: PageEvents
 }
 
-/** Returns the credentials for a connection. `refusal` is set if the server refused the last attempt: fetch a new token then. */
+/**
+ * Returns the credentials for a connection. If `refusal` is set, the server refused the last attempt, so fetch a new token.
+ *
+ * If it fails, `onError` receives the error and the client retries.
+ */
 export type CredentialsSource = (last: { readonly refusal: string | undefined }) => string | Promise<string>
 
 /** All options, to find misspelt ones. */
@@ -131,34 +186,38 @@ export function checkOptions(options: StoreOptions): void {
   for (const name of ['authorize', 'canApply', 'onRejected'] as const) {
     const given: unknown = options[name] ?? undefined
     invariant(given === undefined || typeof given === 'function', 'argument', () => {
-      return `Store: ${name} is a function, got ${show(given)}.`
+      return `Store: ${name} must be a function, got ${show(given)}.`
     })
   }
   invariant(rules === undefined || typeof rules?.preview === 'function', 'argument', () => {
-    return `Store: rules is what rulesOf(schema, { … }) returns, got ${show(rules)}.`
+    return `Store: rules must come from rulesOf(schema, { … }), got ${show(rules)}.`
   })
   invariant(Array.isArray(peers) && peers.every(peer => typeof peer?.start === 'function'), 'argument', () => {
-    return `Store: peers is a list of transports, such as [webSocket(url)], got ${show(peers)}.`
+    return `Store: peers must be an array of transports, such as [webSocket(url)], got ${show(peers)}.`
   })
   invariant(storage === undefined || typeof storage.open === 'function', 'argument', () => {
-    return `Store: storage is what indexedDbStorage(name) or another function of meldkit/storage/… gives, got ${showUncalled(storage)}.`
+    return `Store: storage must come from meldkit/storage/…, such as indexedDbStorage(name), got ${showUncalled(storage)}.`
   })
   for (const capability of ['strong', 'relay', 'cache'] as const) {
     const given = engine[capability]
     invariant(given === undefined || given.capability === capability, 'argument', () => {
-      return `Engine: ${capability} data need an engine made for them, got one for ${show(given?.capability)}. Take ${engineNames[capability]}.`
+      return `Engine: engine.${capability} needs a ${capability} engine, got one for ${show(given?.capability)}. Use ${engineNames[capability]}.`
     })
   }
 }
 
 /** Refuses what no store can be called, and names that stand twice: as a member it would be waited for in vain. */
 export function checkNames(names: readonly string[]): void {
-  invariant(Array.isArray(names), 'argument', () => `Store: members is a list of names, got ${show(names)}.`)
+  invariant(Array.isArray(names), 'argument', () => `Store: members must be an array of names, got ${show(names)}.`)
   names.forEach((name, at) => {
     invariant(isName(name), 'replica-id', () => {
-      return `Store: replica and members are names of 1 to ${nameLengthMax} characters, without "@" and "#", got ${show(name)}.`
+      return `Store: replica and members must be names of 1 to ${nameLengthMax} characters, without "@" and "#", got ${show(name)}.`
     })
-    invariant(names.indexOf(name) === at, 'argument', () => `Store: ${show(name)} stands twice among the members.`)
+    invariant(
+      names.indexOf(name) === at,
+      'argument',
+      () => `Store: ${show(name)} is listed twice in members. Remove one.`,
+    )
   })
 }
 

@@ -55,7 +55,7 @@ export function memberName({ records }: StorageSession, given: readonly string[]
   const whose = members.length === 0 ? 'a member' : `one of the members ${members.map(show).join(', ')}`
   throw new InvariantError(
     'replica-id',
-    `Store: this storage belongs to ${whose}, and does not say to which. Open it once with its name as replica; later it is found.`,
+    `Store: this storage belongs to ${whose}, but has no saved name. Open it once with that member's name as replica.`,
   )
 }
 
@@ -87,6 +87,6 @@ export function checkMembership({ agreed }: Plan, options: StoreOptions, name: s
   if (replica !== undefined || !isNeeded || members.length === 0 || peers.length > 0 || members.includes(name)) return
   throw new InvariantError(
     'argument',
-    `Store: ${show(agreed[0]?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this store has no peers and is none of them. Add replica: ${show(members[0])} if it is this one, or peers that reach them.`,
+    `Store: ${show(agreed[0]?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this store has no peers and is not a member. Add replica: ${show(members[0])} if that is this store, or add peers.`,
   )
 }

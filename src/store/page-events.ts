@@ -1,19 +1,23 @@
 /**
- * What happens to the page in which a store is open, and to its network: the browser's events, or those of a test.
+ * Page lifecycle and network events, from the browser or from a test.
  *
- * Left out: what a store does then (`supervisor.ts`), and what transports do (`NetworkEvent`).
+ * `page-lifecycle.ts` reacts to them for the store. Transports receive them as `NetworkEvent`.
  */
 import type { NetworkEvent } from './adapter'
 
 /**
- * `hide`: the page is closed or left, perhaps for good; what is done at once still counts. `freeze`: nothing of it runs after this until
- * it is back. `show`: it is back as it was, from the back/forward cache. `focus`: its window has got the focus.
+ * A lifecycle or network event of the page.
+ *
+ * - `hide`: the user is leaving the page, perhaps permanently. Synchronous work still completes.
+ * - `freeze`: no code runs until the page is restored.
+ * - `show`: the page was restored from the back/forward cache.
+ * - `focus`: the window received the focus.
  */
 export type PageEvent = 'hide' | 'freeze' | 'show' | 'focus' | NetworkEvent
 
-/** Where the events of a page come from. */
+/** A source of page events. */
 export interface PageEvents {
-  /** Returns an unsubscribe function. */
+  /** Subscribes to page events, and returns an unsubscribe function. */
   readonly subscribe: (listener: (event: PageEvent) => void) => () => void
 }
 

@@ -1,6 +1,4 @@
-/**
- * A schema as the store uses it: one type for each class of replicated data, and the place of each field.
- */
+/** A schema as the store uses it: one type for each class of replicated data, and the position of each field. */
 
 import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import type { Migration } from '../guarantees/schema'
@@ -29,7 +27,7 @@ export interface LocalField<Declaration = Guaranteed> extends Field<Declaration>
   readonly of: DataClass
 }
 
-/** A schema taken apart. */
+/** A schema, split by guarantee. */
 export interface Plan extends Pick<Migration, 'version' | 'earlier' | 'isOrdered'> {
   readonly eventual: OpenStruct<Fields>
   readonly causal: OpenStruct<Fields>
@@ -41,7 +39,7 @@ export interface Plan extends Pick<Migration, 'version' | 'earlier' | 'isOrdered
   readonly local: readonly LocalField[]
   /** The fields that members keep, which the permission `strong` covers. */
   readonly agreed: readonly Field[]
-  /** All others, which the permission `write` covers. */
+  /** The remaining fields, which the permission `write` covers. */
   readonly written: readonly Field[]
 }
 

@@ -5,13 +5,13 @@
  */
 import { once } from '../core/base/memo'
 
-/** Two clocks and timers. */
+/** A wall clock, a monotonic clock and timers. */
 export interface Clock {
-  /** Whole milliseconds since 1970, which may jump. */
+  /** Returns whole milliseconds since 1970. The value may jump. */
   readonly wallMs: () => number
-  /** Whole milliseconds since some moment, never back. */
+  /** Returns whole milliseconds since an arbitrary start. The value never decreases. */
   readonly monotonicMs: () => number
-  /** Calls `run` once after some milliseconds, unless the function given back is called before. `holds`: the process waits for it. */
+  /** Calls `run` after `ms` milliseconds, and returns a cancel function. If `holds` is true, the timer keeps the process alive. */
   readonly after: (ms: number, run: () => void, holds: boolean) => () => void
 }
 

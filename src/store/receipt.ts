@@ -1,39 +1,67 @@
-/**
- * What a change gives back: its name, how safe it is by now, and a way to wait until it is safer.
- */
+/** The receipt of a change, and the options of operations that wait. */
 import type { Duration } from '../core/base/duration'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { ReceiptLevel, ReceiptState } from '../guarantees/receipt-level'
 import type { AbortSignalLike } from '../quorum/run-operation'
 
-/** How long a level is awaited. */
+/** Options that limit the wait of `receipt.reached` and `store.synced`. */
 export interface ReachedOptions {
-  /** Milliseconds, or text such as `'5s'`; as long as the store is open if left out. */
+  /** The maximum wait, in milliseconds or as a string such as `'5s'`. Default: until the store closes. */
   readonly deadline?: Duration
-  /** Ends the wait. */
+  /** An `AbortSignal` that ends the wait. */
   readonly signal?: AbortSignalLike
 }
 
-/** A change that was made here, and who has it. */
+/**
+ * Tracks where a local change has been saved. `change` and `transaction` return one.
+ *
+ * @see docs/store.md#receipts
+ */
 export interface Receipt {
-  /** The change's name, with which the receipt is found again: `store.receipt(operation)`. Undefined when nothing was changed. */
+  /** The id of the change, for `store.receipt(operation)`. Undefined if nothing changed. */
   readonly operation: OperationId | undefined
-  /** Who is known to have it on disk now. */
+  /**
+   * Returns the replicas that are known to have saved the change.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const receipt = store.likes.change(likes => likes.increment())
+   * await receipt.reached('saved')
+   * receipt.state().isSaved // => true
+   * ```
+   */
   readonly state: () => ReceiptState
   /**
-   * Waits until the change is as safe as a level says. `unknown` when that is not known by the deadline: the change stays, and
-   * may get there later. `accepted` waits for the server's decision, and fails with the reason if the change is rejected.
+   * Waits until the change is saved at a level such as `'majority'`, or `'accepted'` by the server.
+   *
+   * Resolves to `failed` if a server rejects the change. Resolves to `unknown` at the deadline, but the change stays and may still
+   * reach the level.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const receipt = store.likes.change(likes => likes.increment())
+   * const outcome = await receipt.reached('saved', { deadline: '5s' })
+   * outcome.kind // => 'ok'
+   * ```
    */
   readonly reached: (level: ReceiptLevel | 'accepted', options?: ReachedOptions) => Promise<Outcome<ReceiptState>>
 }
 
-/** How long an operation that needs others may take, and under which name it goes. */
+/** Options of an operation that needs other replicas, such as a strong read or update. */
 export interface AskOptions {
-  /** How long the outcome is awaited: milliseconds, or text such as `'5s'`. No longer than the operation tries if left out. */
+  /** The maximum wait, in milliseconds or as a string such as `'5s'`. Default: until the operation stops retrying. */
   readonly deadline?: Duration
-  /** Ends the wait: the outcome is `unknown`, or for a read `failed`. */
+  /** An `AbortSignal` that ends the wait. The outcome is then `unknown`, or `failed` if the operation cannot have had an effect. */
   readonly signal?: AbortSignalLike
-  /** The operation of an `unknown` outcome, to go on with it instead of beginning another: it takes effect once at most. */
+  /** The operation id from an `unknown` outcome. Pass it to retry that operation, which takes effect at most once. */
   readonly operation?: OperationId
 }

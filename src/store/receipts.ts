@@ -26,7 +26,7 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
   const operation = parseOperationId(text)
   const { replica } = operationIdParts(operation)
   invariant(isReplicaId(replica) && replicaIdParts(replica).incarnation > 0, 'operation-id', () => {
-    return `Receipt: expected the operation of a change, as "till-1#2/5", got ${show(text)}. Strong data have no receipts: resume their operation.`
+    return `Receipt: expected the operation of a change, such as "till-1#2/5", got ${show(text)}. For strong data, retry with { operation } instead.`
   })
   return receiptFor(context, operation)
 }
@@ -40,7 +40,7 @@ async function reached(
   context.assertOpen()
   checkDeadline(deadline)
   invariant(level !== 'engine' || context.relay !== undefined, 'argument', () => {
-    return 'Receipt: this store has no engine that brings changes to others. Open it with engine: { relay: … }.'
+    return 'Receipt: this store has no relay engine. Open it with engine: { relay: … }.'
   })
   // Bad input is refused now, not after the first answer.
   if (level !== 'accepted') isReached(receiptState(context, operation), level)
@@ -49,7 +49,7 @@ async function reached(
     const reason = rejectionOf(context.state(), operation)
     if (reason !== undefined)
       return failed(
-        level === 'accepted' ? reason : `The change was taken back, since another store rejects it: ${reason}`,
+        level === 'accepted' ? reason : `The change was undone because another store rejected it: ${reason}`,
       )
     const state = receiptState(context, operation)
     // A store without peers, or with `authorize`, has the last word itself.
@@ -59,7 +59,8 @@ async function reached(
   }
   const over = (reason: string) => {
     const { by, membersCount } = receiptState(context, operation)
-    const made = membersCount === 0 ? 'The change is made. No members are known.' : 'The change is made.'
+    const made =
+      membersCount === 0 ? 'The change was applied locally. No members are known.' : 'The change was applied locally.'
     return unknown(operation, `${made} ${reason}`, { got: by.length, by })
   }
   return context.waiters.wait({ check, over, deadline, signal })

@@ -17,7 +17,7 @@ import type { FewSet } from './few'
 import type { FirstSync } from './first-sync'
 import type { LocalField } from './plan'
 import type { Clock } from './platform'
-import type { DatumStatus, EnginesStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
+import type { EnginesStatus, FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
 
 /** What a status is made from. */
 export interface ReportSource {
@@ -122,7 +122,7 @@ function statusOf(
   const needsUpgrade = (of: DataClass) =>
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
   const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
-  const data = source.local.map(({ label, of, at, type }): [string, DatumStatus] => {
+  const data = source.local.map(({ label, of, at, type }): [string, FieldStatus] => {
     const now = (state[of].sync.replica.state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
     const { saved, synced } = marks[of]

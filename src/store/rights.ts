@@ -1,7 +1,7 @@
 /**
- * What this store may change at the servers that it is connected to, so that a change that they would reject fails at once.
+ * Tracks this store's permissions at its servers, so that a forbidden change fails immediately.
  *
- * What a server said last holds while it is away. Left out: what others may do here, see `access.ts`.
+ * A server's last grant stays in force while it is unreachable. `access.ts` has the permissions of peers at this store.
  */
 
 import { InvariantError, show } from '../core/base/error'
@@ -11,21 +11,21 @@ import { FewMap } from './few'
 import type { Plan } from './plan'
 import { shownFields } from './plan'
 
-/** What a store may change. */
+/** The permissions of a store at its servers. */
 export interface Rights {
   /** The fields that no server lets this store change. The same reference until it changes. */
   readonly readOnly: () => readonly string[]
-  /** What a server has granted last; undefined until one has. */
+  /** The latest grant from a server. Undefined until one arrives. */
   readonly grant: Grant | undefined
-  /** A peer has said what this store may do there. */
+  /** Records the permissions that a peer has granted this store. */
   readonly follow: (peer: LinkedPeer) => void
-  /** Why a field cannot be changed; undefined if it can. */
+  /** Returns the reason why a field is read-only, or undefined if it is writable. */
   readonly problemOf: (field: string) => string | undefined
-  /** The same for strong and quorum data, by the key under which they are agreed on. */
+  /** Like `problemOf`, but for the key of a strong or quorum register. */
   readonly problemOfKey: (key: string) => string | undefined
   /** @throws InvariantError `permission` when one of the fields cannot be changed. */
   readonly check: (fields: readonly string[]) => void
-  /** The same recipe, which throws when it uses a field that cannot be changed. */
+  /** Wraps a recipe so that it throws when it uses a read-only field. */
   readonly guarded: <R>(recipe: (edit: never) => R) => (edit: never) => R
 }
 
@@ -81,7 +81,7 @@ class StoreRights implements Rights {
   problemOf(field: string): string | undefined {
     if (!this.denied.includes(field)) return undefined
     const names = [...new Set(Array.from(this.servers?.values() ?? [], ({ name }) => show(name)))].join(', ')
-    return `${field}: it cannot be changed here, since the server ${names} lets this store only read it. Ask there for the permission.`
+    return `${field}: this field is read-only, because the server ${names} has not granted permission to change it. Check status().readOnly first.`
   }
 
   problemOfKey(key: string): string | undefined {

@@ -1,31 +1,32 @@
-/**
- * How a store calls the rules that it was given. Left out: declaring them (`content-rules.ts`), which only some applications ship.
- */
+/** The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used. */
 
 import type { DataClass } from '../node/node-message'
 import type { Plan } from './plan'
 import type { Rights } from './rights'
 
-/** What a rule receives. For a weak field, the values are those of the writer, and `before` is undefined at first. */
+/** The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined. */
 export interface RuledChange<Value, User> {
-  /** What `authorize` returned as `user` for the author. */
+  /** The `user` that `authorize` returned for the author. */
   readonly user: User
+  /** The value of the field before the change. */
   readonly before: Value
+  /** The value that the field would have after the change. */
   readonly after: Value
 }
 
-/** A change of this store that a server rejected. */
+/** A local change that a server rejected. `onRejected` receives it. */
 export interface Rejection {
   /** The name of the server, or of this store if an edit in an editor broke a rule. */
   readonly by: string
-  /** The fields that the change was to change. */
+  /** The fields that the change affected. */
   readonly data: readonly string[]
+  /** The reason for the rejection, such as the string that a rule returned. */
   readonly reason: string
 }
 
 /** The rules of a schema, for the option `rules` of servers and clients. */
 export interface Rules<User = never> {
-  /** Returns why a change of a field would be rejected; undefined if it is allowed. */
+  /** Returns the reason to reject a change to a field, or undefined to allow it. */
   readonly check: (field: string, change: RuledChange<unknown, User>) => string | undefined
   /** @internal */
   readonly preview: (context: PreviewHost, rejected: (rejection: Rejection) => void) => Preview
@@ -41,7 +42,7 @@ export interface Preview {
   readonly report: (error: unknown) => boolean
 }
 
-/** What a preview needs of its store. */
+/** The parts of a store that a preview uses. */
 export interface PreviewHost {
   readonly plan: Plan
   readonly rights: Rights

@@ -57,7 +57,7 @@ class RuledAccess extends OpenAccess {
     const known = this.peers.get(peer)
     if (given === undefined && known !== undefined) this.peers.set(peer, { ...known, given })
     invariant(wires.permit(peer, given), 'argument', () => {
-      return `permit: no peer ${show(peer)} is connected. status().peers has the names of those that are.`
+      return `permit: no peer ${show(peer)} is connected. See status().peers for the names.`
     })
   }
 
@@ -198,10 +198,7 @@ export function changeFilterOf(
     try {
       const { before: _, ...shown } = plan ? migrated(change, plan) : change
       const answer: unknown = canApply(shown)
-      refusePromise(
-        answer,
-        'canApply returned a promise, so nothing is applied. Return true or false at once; look up who may do what before.',
-      )
+      refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
       return answer === true
     } catch (error) {
       onError(error)
@@ -234,11 +231,11 @@ const userBytesMax = 4096
 export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
   // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
   invariant(isPlainObject(given), 'argument', () => {
-    return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a text that says why not.`
+    return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`
   })
   for (const key of Object.keys(given as object))
     invariant(known.includes(key), 'argument', () => {
-      return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. There are ${known.join(', ')}.`
+      return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`
     })
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
@@ -248,10 +245,10 @@ export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
   checkFields('strong', strong, agreed)
   for (const [key, flag] of Object.entries({ members, forward }))
     invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
-      return `Permissions: ${key} is true or false, got ${show(flag)}.`
+      return `Permissions: ${key} must be true or false, got ${show(flag)}.`
     })
   invariant((read as unknown) !== false, 'argument', () => {
-    return 'Permissions: a peer that can read nothing has no use for a connection. Return false to refuse it.'
+    return 'Permissions: read cannot be false. Return false to refuse the peer.'
   })
   const grant = grantOf({ ...(given as Permissions), user: checkedUser(user) })
   const stored = (labels: Grant['read']): Grant['read'] =>
@@ -279,11 +276,11 @@ function checkedUser(user: unknown): unknown {
 function checkFields(key: string, fields: unknown, names: readonly string[]): void {
   if (fields === undefined || typeof fields === 'boolean') return
   invariant(Array.isArray(fields), 'argument', () => {
-    return `Permissions: ${key} is true or a list of fields, got ${show(fields)}.`
+    return `Permissions: ${key} must be true or an array of fields, got ${show(fields)}.`
   })
   for (const name of fields)
     invariant(names.includes(name), 'argument', () => {
-      return `Permissions: ${key} names ${show(name)}, which is none of its fields. These are ${names.join(', ') || 'none in this schema'}.`
+      return `Permissions: ${key} names ${show(name)}, which it does not cover. It covers ${names.join(', ') || 'no field of this schema'}.`
     })
 }
 
@@ -294,7 +291,7 @@ function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[
   if (fields === true) return names.filter(name => read.includes(name))
   for (const name of fields)
     invariant(read.includes(name), 'argument', () => {
-      return `Permissions: ${key} names ${show(name)}, and read does not. Add it to read: who changes a field sees it.`
+      return `Permissions: ${key} names ${show(name)}, and read does not. Add it to read: a writable field must be readable.`
     })
   return fields
 }
@@ -305,7 +302,7 @@ function whole(fields: Grant['strong'], { agreed }: Plan): Grant['strong'] {
   for (const { label: name, key } of agreed.filter(place => fields.includes(place.label)))
     for (const other of agreed)
       invariant(other.key !== key || fields.includes(other.label), 'argument', () => {
-        return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. Name all of it.`
+        return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`
       })
   return fields
 }

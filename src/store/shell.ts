@@ -187,7 +187,7 @@ class NodeShell implements Shell {
     if (this.isStepping)
       throw new InvariantError(
         'edit-outside-change',
-        'A recipe is given the mutators of its own change only. Call the store before or after it, not inside.',
+        'A recipe cannot call the store. Move the call before or after the change.',
       )
     this.isStepping = true
     try {

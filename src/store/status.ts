@@ -1,99 +1,110 @@
-/**
- * What a store can say about itself: whether it is saved, whether it is synced, who is there, who needs an upgrade.
- */
+/** The status of a store: storage, sync progress, peers and needed upgrades. */
 import type { SchemaStatus } from '../node/schema/status'
 import type { FirstSync } from './first-sync'
 
-/** The state of a store, for people. The same reference until something of it changes. */
+/**
+ * A snapshot of a store's storage, connections and sync progress. It keeps its identity until something changes.
+ *
+ * @see docs/store.md#status
+ */
 export interface StoreStatus {
-  /** The name under which this store is known to others now. */
+  /** The current replica name of this store. */
   readonly replica: string
-  /** How changes are kept: on disk, in memory alone, waiting for another holder, or not at the moment. */
+  /** The state of the storage: `open`, `memory`, `waiting` or `failing`. */
   readonly storage: StorageStatus
-  /** Whether what the first peer had when it was heard first is here. */
+  /** The progress of catching up with the first peer. */
   readonly firstSync: FirstSync
+  /** The replicas that vote on strong and quorum data. */
   readonly members: readonly string[]
-  /** Whether this store is one of them, or is becoming one. */
+  /** True if this store is a member, or is becoming one. */
   readonly isMember: boolean
-  /** Whether this store was told that it is a member no more. */
+  /** True if this store has learned that it was removed from the members. */
   readonly isRemoved: boolean
-  /** The members that have lost data and do not vote until they have caught up, each with the reason. */
+  /** The members that lost data and cannot vote until they catch up, each with the reason. */
   readonly recovering: { readonly [member: string]: string }
+  /** The state of each known peer, by replica name. */
   readonly peers: { readonly [name: string]: PeerStatus }
-  /** The connections that are refused now, by their label, such as `websocket wss://example.com`, with the reason. */
+  /** The reason for each currently refused connection, keyed by a label such as `websocket wss://example.com`. */
   readonly refused: { readonly [connection: string]: string }
-  /** True if its server has refused this store with `retry: false`. It stays offline until `reconnect()` of the transport. */
+  /** True if the server refused this store with `retry: false`. It stays offline until you call the transport's `reconnect()`. */
   readonly isRefusedForGood: boolean
-  /** The user that `authorize` of the server returned for this store; undefined before that, or without one. */
+  /** The `user` that the server's `authorize` returned for this store, if any. */
   readonly user: unknown
-  /** The fields that this store cannot change now, since its servers let it only read them. The same reference until it changes. */
+  /** The fields that this store has no permission to change. The array keeps its identity until it changes. */
   readonly readOnly: readonly string[]
-  readonly data: { readonly [name: string]: DatumStatus }
-  /** The peers with other versions of the schema, and the data that is kept for them. */
+  /** The save and sync state of each eventual and causal field, by name. */
+  readonly data: { readonly [name: string]: FieldStatus }
+  /** The peers with other schema versions, and the data that is kept for them. */
   readonly schema: SchemaStatus
-  /** The engines that were given, and whether they answer. */
+  /** The state of the configured engines. */
   readonly engines: EnginesStatus
-  /** Records that were found damaged when the store was opened; what they held comes back from others, if they have it. */
+  /** The records that were damaged when the store opened. Peers restore their content if they have it. */
   readonly damaged: readonly string[]
-  /** Records that only a newer program can read; they stay on disk, unread, until one opens it. */
+  /** The records that only a newer release of Meldkit can read. They stay on disk, and their fields report `needsUpgrade`. */
   readonly kept: readonly string[]
 }
 
-/** What is known of the engines of a store; those that it does not have are absent. */
+/** The state of a store's engines. Engines that are not configured are absent. */
 export interface EnginesStatus {
-  /** What it said when it did not answer last; undefined when it did, or was not asked yet. */
+  /** The strong engine. `problem` is the reason if its last call failed, and undefined otherwise. */
   readonly strong?: { readonly label: string; readonly problem: string | undefined }
+  /** The relay engine. */
   readonly relay?: RelayStatus
-  /** Nobody knows whether it keeps anything. */
+  /** The cache engine. It is best-effort, so its health is unknown. */
   readonly cache?: { readonly label: string }
 }
 
-/** What is known of the engine that brings data to others. */
+/** The state of the relay engine. */
 export interface RelayStatus {
   readonly label: string
   readonly isConnected: boolean
-  /** Whether all is here that was in the stream when the store was opened. */
+  /** True if the store has received everything that the stream held when the store opened. */
   readonly isCaughtUp: boolean
-  /** Why something is not sent or not read at the moment. */
+  /** The reason why sending or reading is currently blocked, if it is. */
   readonly problem: string | undefined
 }
 
-/** Where changes are kept. */
+/** The state of a store's storage. */
 export type StorageStatus =
   | { readonly kind: 'open'; readonly label: string }
-  /** No storage was given: what is here ends with the process. */
+  /** The store has no storage, so its local data ends with the process. */
   | { readonly kind: 'memory' }
-  /** Another tab or process holds it; this store works in memory until it is free. */
+  /** Another tab or process holds the storage. This store works in memory until it is free. */
   | { readonly kind: 'waiting'; readonly label: string }
-  /** The last write failed and is tried again; nothing made since is saved. */
+  /** The last write failed and is being retried. Changes since then are not saved. */
   | { readonly kind: 'failing'; readonly label: string; readonly reason: string }
 
-/** What is known of another store. */
+/** The connection and sync state of a peer. */
 export interface PeerStatus {
+  /** True if a connection to the peer is open. */
   readonly isConnected: boolean
-  /** Why the last connection to it ended, in the words of who ended it; undefined while there is one, or never was. */
+  /** The reason why the last connection closed. Undefined while the peer is connected, or if it never was. */
   readonly ended: string | undefined
-  /** How many writes are here that it is not known to have. Clients say it about once a second. */
+  /** The number of local writes that the peer has not confirmed. Clients confirm about once a second. */
   readonly behind: number
-  /** Whether its connection takes less than it is sent. Then it gets several changes as one. */
+  /** True if the connection is under backpressure. The peer then receives several changes merged into one. */
   readonly isSlow: boolean
-  /** How many writes it is known to have that are not here. */
+  /** The number of the peer's writes that are known to be missing locally. */
   readonly ahead: number
   /**
-   * When something was last received from it, in milliseconds since 1970, to within ten seconds. A connected peer that has nothing to say is
-   * asked for a sign of life after 15 to 50 seconds (`keepAliveMs`). Undefined for never.
+   * The time of the peer's last message in milliseconds since 1970, accurate to ten seconds. Undefined if there was none.
+   *
+   * An idle peer is pinged after 15 to 50 seconds (`keepAliveMs`).
    */
   readonly heardMs: number | undefined
-  /** True if its changes wait, because they use a custom type that this program lacks. */
+  /** True if the peer's changes are on hold because they use a custom type that this program lacks. */
   readonly needsUpgrade: boolean
 }
 
-/** What is known of an eventual or causal datum. */
-export interface DatumStatus {
-  /** Whether everything that it shows would survive a crash. */
+/** The save and sync state of an eventual or causal field. When in doubt, `isSaved` and `isSynced` are false. */
+export interface FieldStatus {
+  /** True if the current value would survive a crash. */
   readonly isSaved: boolean
-  /** Whether a peer has all of it, and nothing of it is known to be missing here. */
+  /** True if a peer has all local changes to the field, and no changes are known to be missing locally. */
   readonly isSynced: boolean
-  /** True if changes of its class wait for a newer program: for a custom type of a peer, or a format on disk. */
+  /** True if changes with this field's guarantee need a newer program, because of a peer's custom type or a format on disk. */
   readonly needsUpgrade: boolean
 }
+
+/** @deprecated Use {@link FieldStatus}. */
+export type DatumStatus = FieldStatus

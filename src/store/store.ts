@@ -1,6 +1,4 @@
-/**
- * What `open` gives: the handles of a schema by name, and the verbs that concern all data.
- */
+/** The type of an open store: a handle for each field, and the methods that cover all fields. */
 
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
@@ -25,18 +23,22 @@ import type { AskOptions, ReachedOptions, Receipt } from './receipt'
 import type { StoreStatus } from './status'
 import type { Subscribe } from './watchers'
 
-/** An open store. Names of data and of verbs do not overlap: `open` refuses a schema in which they do. */
+/**
+ * An open store, with one handle per field and the methods of `StoreVerbs`. `open` rejects a field named like one of these methods.
+ *
+ * @see docs/store.md
+ */
 export type Store<S> = Handles<S> & StoreVerbs<S>
 
-/** The names of the data that are always here. */
+/** The names of the fields in `store.value`, which can be read without a network. */
 export type LocalNames<S> = NamesOf<S, 'eventual' | 'causal'>
 
-/** What all data that are always here show, by name. */
+/** The values of all eventual and causal fields, by name. */
 export type StoreValue<S> = {
   readonly [Name in LocalNames<S>]: Value<FieldsOf<S, 'eventual' | 'causal'>[Name]>
 }
 
-/** What the fields that a change is about show, by name: see `canApply`. */
+/** The values that fields would have after an incoming change, by name. `canApply` receives them. */
 export type ChangedValues<S> = {
   readonly [Name in keyof S]?: S[Name] extends Weak<infer T>
     ? Said<T>
@@ -45,7 +47,7 @@ export type ChangedValues<S> = {
       : never
 }
 
-/** The mutators of all data of a class, by name. */
+/** The mutators of all eventual or all causal fields, by name. A transaction receives them. */
 export type ClassEdit<S, G extends 'eventual' | 'causal'> = {
   readonly [Name in keyof FieldsOf<S, G>]: Edit<FieldsOf<S, G>[Name]>
 }
@@ -59,63 +61,266 @@ export type RegisterValues<S> = {
     : never]: S[Name] extends Strong<infer T> ? Value<T> : never
 }
 
-/** What a store can do besides what the handles of its data can. */
+/**
+ * The methods and properties that every store has in addition to its field handles.
+ *
+ * @see docs/store.md
+ */
 export interface StoreVerbs<S> {
-  /** What all eventual and causal data show now; the same reference until one of them changes. */
+  /**
+   * The current values of all eventual and causal fields. The object keeps its identity until one of them changes.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * store.value // => { likes: 0 }
+   * ```
+   */
   readonly value: StoreValue<S>
-  /** Calls `listener` after each batch of changes to any eventual or causal datum. */
+  /**
+   * Calls `listener` after each batch of changes to any eventual or causal field. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const unsubscribe = store.subscribe(({ likes }) => console.log(likes))
+   * unsubscribe()
+   * ```
+   *
+   * @see docs/store.md#subscribing
+   */
   readonly subscribe: Subscribe<StoreValue<S>>
   /**
-   * Changes several data of one class at once: here and everywhere, all of it is seen or nothing. A recipe that throws changes
-   * nothing.
+   * Changes several eventual fields, or several causal fields, atomically. If the recipe throws, nothing changes.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ todo: eventual(pnCounter()), done: eventual(pnCounter()) })
+   * store.transaction('eventual', ({ todo, done }) => {
+   *   todo.decrement()
+   *   done.increment()
+   * })
+   * store.value // => { todo: -1, done: 1 }
+   * ```
+   *
+   * @see docs/store.md#transactions
    */
   readonly transaction: <G extends 'eventual' | 'causal'>(of: G, recipe: (edit: ClassEdit<S, G>) => unknown) => Receipt
   /**
-   * Updates strong registers of one group at once, or of several in an engine with transactions: `f` gets the values of all of them and gives those that change. It must be
-   * pure: it may run several times; one run counts.
+   * Updates several strong registers atomically. They must share a `group`, unless their engine has transactions.
+   *
+   * `f` receives their values and returns those to change. It must be pure, because it may run several times.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const shop = await open({ stock: strong(register(10), { group: 'till' }), sold: strong(register(0), { group: 'till' }) })
+   * const sale = await shop.update(['stock', 'sold'], ({ stock, sold }) => ({ stock: stock - 1, sold: sold + 1 }))
+   * sale.kind === 'ok' && sale.value // => { stock: 9, sold: 1 }
+   * ```
    */
   readonly update: <N extends keyof RegisterValues<S>>(
     names: readonly N[],
     f: (values: Pick<RegisterValues<S>, N>) => { readonly [Name in NoInfer<N>]?: RegisterValues<S>[Name] },
     options?: AskOptions,
   ) => Promise<Outcome<Pick<RegisterValues<S>, N>>>
-  /** The receipt of a change that was made here, in this life of the store or an earlier one. */
+  /**
+   * Returns the receipt of a local change by its operation id, even after a restart.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const { operation } = store.likes.change(likes => likes.increment())
+   * if (operation) await store.receipt(operation).reached('saved')
+   * ```
+   *
+   * @see docs/store.md#receipts
+   */
   readonly receipt: (operation: OperationId) => Receipt
-  /** What is saved, synced, connected. The same reference until something of it changes. */
+  /**
+   * Returns the state of the storage, connections and sync. The result keeps its identity until something changes.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * store.status().storage.kind // => 'memory'
+   * ```
+   *
+   * @see docs/store.md#status
+   */
   readonly status: () => StoreStatus
+  /**
+   * Calls `listener` when the result of `status()` changes. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const unsubscribe = store.subscribeStatus(({ storage }) => console.log(storage.kind))
+   * unsubscribe()
+   * ```
+   */
   readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
   /**
-   * Waits until everything is here that the first peer had when it connected. Resolves at once without peers, and to `failed` with the
-   * reason while all connections are refused.
+   * Waits until the store has all data that its first peer had on connecting, and that peer has all earlier local changes.
+   *
+   * Resolves immediately without peers. Resolves to `failed` with the reason at the deadline, or if all connections are refused.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const outcome = await store.synced({ deadline: '5s' })
+   * outcome.kind // => 'ok'
+   * ```
+   *
+   * @see docs/store.md#status
    */
   readonly synced: (options?: ReachedOptions) => Promise<Outcome<StoreStatus>>
+  /**
+   * Lists, adds and removes the members, which vote on strong and quorum data.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ stock: strong(register(10)) }, { replica: 'till-1', members: ['till-1'] })
+   * const outcome = await store.members.list()
+   * outcome.kind === 'ok' && outcome.value.members // => ['till-1']
+   * ```
+   *
+   * @see docs/store.md#members
+   */
   readonly members: StoreMembers
-  /** The canonical bytes of all eventual and causal data. Strong data are not in them: only a majority can say what those are. */
+  /**
+   * Returns all eventual and causal data as canonical bytes, for `import`. Strong data is not included.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * store.export() instanceof Uint8Array // => true
+   * ```
+   *
+   * @see docs/store.md#export-and-backup
+   */
   readonly export: (() => Uint8Array) & ((options: ExportOptions) => Uint8Array)
-  /** Joins what another store, or an earlier life of this one, has exported. Nothing is joined if it throws. */
+  /**
+   * Merges the result of `export` into this store. Importing twice is harmless. If it throws, nothing is merged.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const schema = { likes: eventual(pnCounter()) }
+   * const [store, copy] = [await open(schema), await open(schema)]
+   * store.likes.change(likes => likes.increment())
+   * copy.import(store.export())
+   * copy.likes.value // => 1
+   * ```
+   */
   readonly import: (bytes: Uint8Array) => void
   /**
-   * Makes anew what only an export holds, as changes of this store: for what a store exported that was removed as a member, whose
-   * changes must not be joined. First let this store take in what the others have.
+   * Recovers the export of a removed member, by rewriting the data that only it had as new local changes.
+   *
+   * Use it instead of `import`, which could restore data that has since been compacted. Wait for `synced()` first.
+   *
+   * @example
+   * ```ts
+   * import { addWinsSet, eventual } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const schema = { cart: eventual(addWinsSet<string>()) }
+   * const [removed, store] = [await open(schema), await open(schema)]
+   * removed.cart.change(cart => cart.add('milk'))
+   * store.offer(removed.export())
+   * store.cart.value // => ['milk']
+   * ```
    */
   readonly offer: (bytes: Uint8Array) => void
-  /** Writes all eventual and causal data into an empty storage, from which a store can be opened. */
+  /**
+   * Writes all eventual and causal data into an empty storage, which you can later pass to `open`.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { memoryStorage } from 'meldkit/storage/memory'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * await store.backup(memoryStorage())
+   * ```
+   *
+   * @see docs/store.md#export-and-backup
+   */
   readonly backup: (into: Storage) => Promise<void>
   /**
-   * Changes at once what a connected peer may do, and tells it. `false` ends its connections. When it reconnects, `authorize` decides
-   * again. A schema with a field of this name has no such verb.
+   * Changes the permissions of a connected peer immediately. `false` disconnects it. When it reconnects, `authorize` runs again.
    *
-   * @throws InvariantError `argument` when no such peer is connected, the permissions do not fit the schema, or there is no `authorize`.
+   * A schema field named `permit` hides this method.
+   *
+   * @throws InvariantError `argument` if the peer is not connected, the permissions do not fit the schema, or the store has no
+   * `authorize`.
+   *
+   * @example
+   * ```ts
+   * import type { Store } from 'meldkit/store'
+   *
+   * const makeEditor = (server: Store<unknown>, peer: string) => server.permit(peer, { write: ['notes'] })
+   * ```
+   *
+   * @see docs/security.md#permissions
    */
   readonly permit: (peer: string, permissions: Permissions | boolean) => void
   /**
-   * Saves what is not saved, closes all connections and releases the storage. A second call waits for the first. It always resolves;
-   * `onError` receives what could not be saved.
+   * Saves pending changes, closes all connections and releases the storage. A second call waits for the first.
+   *
+   * It always resolves. If changes could not be saved, `onError` receives an error.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * await store.close()
+   * store.likes.change(likes => likes.increment()) // => throws closed
+   * ```
+   *
+   * @see docs/store.md#closing
    */
   readonly close: () => Promise<void>
 }
 
-/** The handle of a field. A further guarantee names its handle by an optional property `handle` in the type of its declaration. */
+/**
+ * The handle type of a field, by its guarantee. A custom guarantee sets it with an optional `handle` property in its declaration
+ * type.
+ */
 export type HandleOf<D> =
   D extends Weak<infer T>
     ? WeakHandle<T>
@@ -139,5 +344,5 @@ export type HandleOf<D> =
                   : never
           : never
 
-/** The handles of a schema's data, by name. */
+/** The handles of a schema's fields, by name. */
 export type Handles<S> = { readonly [Name in keyof S]: HandleOf<S[Name]> }

@@ -189,7 +189,7 @@ class NodeSupervisor implements Supervisor {
     this.instance = next
     if (known === undefined) return
     for (const request of [...known, ...said]) next.shell.request(request)
-    parts.ended('The store began anew with its storage. Ask again under the same operation.')
+    parts.ended('The store restarted. Retry with the same operation id.')
   }
 
   /** What does not start gives the storage back. */
@@ -214,7 +214,7 @@ class NodeSupervisor implements Supervisor {
   private async replace(session: StorageSession | undefined): Promise<void> {
     const before = this.current()
     await this.startOrClose(session)
-    await before.network.stop('begins anew')
+    await before.network.stop('restarting')
     await this.connect(this.current(), retryMsMin)
   }
 
@@ -327,7 +327,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     'failed',
     `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
       isElsewhere
-        ? 'Other stores have them, and they come back from there.'
+        ? 'Other stores have them, so the next sync restores them.'
         : 'They are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
     }`,
   )

@@ -1,7 +1,7 @@
 /**
- * Tokens that prove the name of a store: JSON Web Tokens (RFC 7519) signed with HS256, which any backend can issue.
+ * Tokens that prove the name of a replica: JSON Web Tokens (RFC 7519) signed with HS256, which any backend can issue.
  *
- * Left out: other algorithms, and who a user is. The backend that signs people in issues the token; `authorize` checks it.
+ * Other algorithms and user sign-in are out of scope. The backend that signs users in issues the token, and `authorize` checks it.
  */
 import { type Duration, duration } from '../core/base/duration'
 import { invariant } from '../core/base/error'
@@ -11,21 +11,21 @@ import type { Admission } from './connections/links'
 import { checkNames } from './options'
 import { isNameOf } from './own-name'
 
-/** What a token says: the registered claims, with times in seconds, and your own. */
+/** The claims of a token: the registered JWT claims, with times in seconds, and your own. */
 export interface TokenClaims {
-  /** The name that the store must have. */
+  /** The replica name that the client must have. */
   readonly sub: string
   readonly exp: number
   readonly [claim: string]: unknown
 }
 
-/** What a token is issued for. */
+/** Options of `issueToken`. */
 export interface TokenOptions {
   /** The `replica` of the store that uses it, such as `ann:phone`. */
   readonly name: string
-  /** How long a store can connect with it, such as `'1h'`. */
+  /** The time during which a client can connect with the token, such as `'1h'`. */
   readonly expiresIn: Duration
-  /** Claims of your own, from which permissions can be made: `{ role: 'editor' }`. */
+  /** Custom claims from which to derive permissions, such as `{ role: 'editor' }`. */
   readonly claims?: Readonly<Record<string, unknown>>
 }
 
@@ -36,10 +36,10 @@ const tokenLengthMax = 4096
 const aheadS = 5
 
 /**
- * Issues a token for one store.
+ * Issues a signed JSON Web Token that lets one replica connect. Call it on your backend after sign-in.
  *
- * @param secret at least 32 random bytes, or text of that length, which only the servers know.
- * @throws InvariantError `argument` when the secret is shorter, or the claims are too long; `replica-id` when the name is none.
+ * @param secret At least 32 random bytes, or a string of that length. Only servers may know it.
+ * @throws InvariantError `argument` if the secret is too short or the claims are too long; `replica-id` if the name is invalid.
  *
  * @example
  * ```ts
@@ -48,8 +48,9 @@ const aheadS = 5
  * const secret = crypto.getRandomValues(new Uint8Array(32))
  * const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h' })
  * await checkToken(secret, { name: 'ann:phone', credentials: token }) // => true
- * await checkToken(secret, { name: 'bob', credentials: token }) // => 'the token is for a store of another name'
  * ```
+ *
+ * @see docs/security.md#tokens
  */
 export async function issueToken(
   secret: string | Uint8Array,
@@ -70,30 +71,30 @@ export async function issueToken(
   const signature = new Uint8Array(await subtle().sign('HMAC', await keyOf(secret), bytesOf(content)))
   const token = `${content}.${toBase64Url(signature)}`
   invariant(token.length <= tokenLengthMax, 'argument', () => {
-    return `Token: it would have ${token.length} characters, and at most ${tokenLengthMax} are accepted. Leave claims out.`
+    return `Token: it would have ${token.length} characters, and at most ${tokenLengthMax} are accepted. Remove some claims.`
   })
   return token
 }
 
 /**
- * Checks the token that a store has sent as its `credentials`, for `authorize`. Resolves to `true`, or to why it is refused.
+ * Verifies the token in a client's `credentials`, for use in `authorize`. Resolves to `true`, or to the reason for refusing it.
  *
- * The store must have the name in the token. So must its further tabs, which are called `ann:phone~x3f9` and the like.
+ * The replica name must match the token. Additional tabs, with names like `ann:phone~x3f9`, match too.
  *
- * @param admit decides by the claims of a valid token what `authorize` returns, such as permissions. Everything is allowed if left out.
- * @throws InvariantError `argument` when the secret has less than 32 bytes.
+ * @param admit Maps the claims of a valid token to the result, such as permissions. Default: full access.
+ * @throws InvariantError `argument` if the secret is shorter than 32 bytes.
  *
  * @example
  * ```ts
- * import type { StoreOptions } from 'meldkit/store'
- * import { checkToken } from 'meldkit/store'
+ * import { checkToken, type StoreOptions } from 'meldkit/store'
  *
  * const secret = 'a secret of 32 random characters'
- * const all: StoreOptions = { authorize: (_, hello) => checkToken(secret, hello) }
- * const some: StoreOptions = {
+ * const options: StoreOptions = {
  *   authorize: (_, hello) => checkToken(secret, hello, ({ role }) => ({ write: role === 'editor' })),
  * }
  * ```
+ *
+ * @see docs/security.md#tokens
  */
 export async function checkToken<Answer extends Admission = Admission>(
   secret: string | Uint8Array,
@@ -105,7 +106,7 @@ export async function checkToken<Answer extends Admission = Admission>(
   if (typeof claims === 'string') return claims
   const { sub, exp, nbf = 0, iat = 0 } = claims
   const nowS = nowMs / 1000
-  if (!isTime(exp)) return 'the token does not say when it expires (exp)'
+  if (!isTime(exp)) return 'the token has no expiry time (exp)'
   if (exp <= nowS) return 'the token has expired'
   if (!isTime(nbf) || !isTime(iat) || Math.max(nbf, iat) > nowS + aheadS) return 'the token is not valid yet'
   if (typeof sub !== 'string' || sub === '' || sub.includes('~'))
@@ -121,13 +122,13 @@ async function signedClaims(key: unknown, token: unknown): Promise<Readonly<Reco
   const [head = '', body = '', signature, ...rest] = token.split('.')
   const header = recordOf(head)
   const signed = signature === undefined ? undefined : fromBase64Url(signature)
-  if (header === undefined || signed === undefined || rest.length > 0) return 'the token is no JSON Web Token'
+  if (header === undefined || signed === undefined || rest.length > 0) return 'the token is not a JSON Web Token'
   // A header may name extensions that must be understood.
   if (header.alg !== 'HS256' || 'crit' in header) return 'the token is not signed with HS256'
   // Compares in constant time.
   const isSigned = await subtle().verify('HMAC', key, signed, bytesOf(`${head}.${body}`))
   if (!isSigned) return 'the token is not signed with the secret of this server'
-  return recordOf(body) ?? 'the token is no JSON Web Token'
+  return recordOf(body) ?? 'the token is not a JSON Web Token'
 }
 
 const isTime = (seconds: unknown): seconds is number => Number.isFinite(seconds)

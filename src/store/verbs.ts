@@ -87,7 +87,7 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     ({ context }) =>
     (of, recipe) => {
       invariant(of === 'eventual' || of === 'causal', 'argument', () => {
-        return `Transaction: expected the class "eventual" or "causal", got ${show(of)}. Strong data of one group: update.`
+        return `Transaction: expected the class "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
       })
       return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
     },
@@ -199,12 +199,12 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
     },
     over(reason) {
       const { from, missing } = parts.firstSync()
-      if (from === undefined) return failed(`No peer was heard.${context.refusal()} ${reason}`)
+      if (from === undefined) return failed(`No peer has responded.${context.refusal()} ${reason}`)
       const problem = parts.refused()
       if (problem !== undefined) return failed(`The connection is refused: ${sentence(problem)} ${reason}`)
       const isNewer = parts.status().peers[from]?.needsUpgrade === true
-      const why = isNewer ? ' They are of a newer schema: update this program.' : ''
-      return failed(`${missing} writes of ${from} are not here.${why} ${reason}`)
+      const why = isNewer ? ' They use a newer schema. Update this application.' : ''
+      return failed(`${missing} writes of ${from} have not arrived.${why} ${reason}`)
     },
     deadline,
     signal,

@@ -109,9 +109,9 @@ class OpenWaits implements Waiters {
       },
       end: reason => done(over(reason)),
     }
-    const aborted = () => waiting.end('The signal ended the wait.')
+    const aborted = () => waiting.end('The signal was aborted.')
     const late = (ms: number) => {
-      if (!waiting.settle()) waiting.end(`Not within ${ms} ms.`)
+      if (!waiting.settle()) waiting.end(`Timed out after ${ms} ms.`)
     }
     let unsubscribe: (() => void) | undefined
     const ms = deadline === undefined ? undefined : duration(deadline)

@@ -6,16 +6,17 @@
  */
 import { FewSet } from './few'
 
-/** When a listener is called. */
+/** Options of `subscribe`. */
 export interface SubscribeOptions {
   /**
-   * `'sync'` also calls the listener before the local `change` returns, once a batch. User interfaces need it for text fields: a framework
-   * that renders later moves the caret to the end.
+   * With `'sync'`, the listener is also called before a local `change` returns, once per batch.
+   *
+   * Use it for text inputs: if a framework renders later, the caret jumps to the end. The React hooks set it.
    */
   readonly flush?: 'sync'
 }
 
-/** Calls `listener` with the new value after each batch of changes that changed it. Returns an unsubscribe function. */
+/** Calls `listener` with the new value after each batch that changes it. Returns an unsubscribe function. */
 export type Subscribe<T> = (listener: (value: T) => void, options?: SubscribeOptions) => () => void
 
 /** A value that can be read at any time and is `===` until it changes. */

@@ -1,5 +1,5 @@
 /**
- * What stores tell of their work, as metrics and traces of OpenTelemetry.
+ * Reports the work of stores to OpenTelemetry, as metrics and traces.
  *
  * @packageDocumentation
  */

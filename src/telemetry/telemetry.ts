@@ -1,7 +1,7 @@
 /**
- * An observer of stores that writes to OpenTelemetry: counters, histograms, and a span for each operation and engine call.
+ * A store observer that writes counters, histograms and spans to OpenTelemetry.
  *
- * Left out: who collects them. Without an SDK in the application, OpenTelemetry drops everything, and little is spent on it.
+ * The application's SDK collects them. Without an SDK, OpenTelemetry drops everything at little cost.
  */
 import {
   type Attributes,
@@ -20,16 +20,17 @@ import type { ObservedData, StoreObserver } from '../store/observer'
 import type { StoreStatus } from '../store/status'
 import { counterOf, gaugeOf, histogramOf } from './instruments'
 
-/** Where it is written to; the providers that the application has registered if left out. */
+/** The OpenTelemetry providers to write to. Default: the globally registered ones. */
 export interface TelemetryOptions {
   readonly meterProvider?: MeterProvider
   readonly tracerProvider?: TracerProvider
 }
 
 /**
- * Makes an observer for `open(schema, { observer })`. One serves any number of stores.
+ * Creates an observer that reports metrics and traces to OpenTelemetry. Several stores can share it.
  *
- * Cost: a counter for each read and change, a histogram and a span for each operation and engine call; values of data are never told.
+ * It counts each read and change, and records a duration and a span for each operation and engine call. It never reports field
+ * values.
  *
  * @example
  * ```ts
@@ -37,11 +38,11 @@ export interface TelemetryOptions {
  * import { open } from 'meldkit/store'
  * import { telemetry } from 'meldkit/telemetry'
  *
- * const shop = await open({ visits: eventual(pnCounter()) }, { replica: 'till-1', observer: telemetry() })
- * shop.visits.change(visits => visits.increment())
- * shop.visits.value // => 1
+ * const shop = await open({ visits: eventual(pnCounter()) }, { observer: telemetry() })
  * await shop.close()
  * ```
+ *
+ * @see docs/telemetry.md
  */
 export function telemetry({
   meterProvider = metrics.getMeterProvider(),

@@ -113,7 +113,7 @@ test(
     const store = await start(schema, 'a')
     await pass(600)
     const [note, board, { value }] = [editing(store.note), editing(store.board), store]
-    expect(() => editing(store.page).reconcile('x')).toThrow('only read')
+    expect(() => editing(store.page).reconcile('x')).toThrow('this field is read-only')
     expect(() => note.changesSince(board.version)).toThrow('note: expected a version of this field')
     expect(() => note.edit([{ insert: 'x', marks: { bold: true } }])).toThrow('cannot hold the marks')
     expect(() => note.cursorAt(1)).toThrow('from 0 to 0')

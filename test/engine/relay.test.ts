@@ -64,7 +64,7 @@ test('a receipt says when the engine has a change, and the status that it is syn
   const alone = await open(schema, { replica: 'alone' })
   const made = alone.likes.change(likes => likes.increment())
   expect(made.state()).not.toHaveProperty('isInEngine')
-  await expect(made.reached('engine')).rejects.toThrow('no engine that brings changes to others')
+  await expect(made.reached('engine')).rejects.toThrow('has no relay engine')
   await alone.close()
 })
 
@@ -221,7 +221,7 @@ test('how old bounded data are is proven by what comes back over the stream', as
   engine.cut()
   await expect.poll(() => a.price.value.kind).toBe('tooStale')
   expect(await a.price.fresh({ deadline: 10 })).toMatchObject({
-    reason: 'Nothing came back over memory. Not within 10 ms.',
+    reason: 'Nothing came back over memory. Timed out after 10 ms.',
   })
   engine.heal()
   expect(await a.price.fresh()).toMatchObject({ kind: 'ok', value: 2 })

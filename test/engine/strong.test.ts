@@ -66,7 +66,7 @@ test('an engine for other data is refused when the store is opened', async () =>
   const engine = memoryEngine()
   // @ts-expect-error: a relay keeps no strong data.
   const opening = open(schema, { replica: 'a', engine: { strong: engine.relay() } })
-  await expect(opening).rejects.toThrow('strong data need an engine made for them, got one for "relay". Take etcd')
+  await expect(opening).rejects.toThrow('engine.strong needs a strong engine, got one for "relay". Use etcd')
 })
 
 describe('when the engine does not answer', () => {
@@ -95,7 +95,7 @@ describe('when the engine does not answer', () => {
     const store = await openOne(engine, 'a')
     engine.cut()
     const outcome = await store.stock.update(n => n - 1, { deadline: 50 })
-    expect(outcome).toMatchObject({ kind: 'failed', reason: 'Not within 50 ms. The engine cannot be reached.' })
+    expect(outcome).toMatchObject({ kind: 'failed', reason: 'Timed out after 50 ms. The engine cannot be reached.' })
     expect(await store.stock.read({ deadline: 20 })).toMatchObject({ kind: 'failed' })
     engine.heal()
     expect(await store.stock.read()).toMatchObject({ value: 10 })

@@ -112,7 +112,7 @@ test('stores sync it, save it, and apply permissions to it', async () => {
   ann.best.raise(9)
   await until(() => server.best.value === 9)
   expect(guest.best.value).toBe(0)
-  expect(() => guest.best.raise(10)).toThrow('cannot be changed here')
+  expect(() => guest.best.raise(10)).toThrow('this field is read-only')
   await server.close()
   expect((await opened({ storage })).best.value).toBe(9)
 })

@@ -41,7 +41,7 @@ const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unkno
   'a message before the hello': [/hello as the first/, it => it.say(new Uint8Array(3))],
   silence: [/no handshake within/, () => {}],
   'a hello and silence': [/no handshake within/, it => it.raw(it.frames('hello', encodeHello(hello()))[0]!)],
-  'silence for long': [/nothing was heard/, it => it.enter()],
+  'silence for long': [/nothing was received/, it => it.enter()],
   'bytes that are no message': [/refused/, it => it.enter().then(() => it.say(bytesOf(diceFrom(seed), 100)))],
   'a frame twice': [
     /frame 3/,
@@ -81,7 +81,7 @@ const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unkno
   ],
   'changes in the name of the friend': [
     // They are rejected, and the connection stays until its other side has been silent for too long.
-    /nothing was heard/,
+    /nothing was received/,
     async it => it.say(changes(await inSession(it), 0, 1, written(replicaId('friend', 1_000_000), 'forged'))),
   ],
   'two histories under one name': [

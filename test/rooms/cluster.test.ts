@@ -147,7 +147,9 @@ test('a busy server keeps its rooms, and a silent one loses them', async () => {
   one.faults.ignored = '/rooms/a'
   const bob = await connect(`${other.url}/a`)
   await until(() => other.errors.length > 0)
-  expect(other.errors[0]).toMatchObject({ message: expect.stringContaining('is alive, but does not take connections') })
+  expect(other.errors[0]).toMatchObject({
+    message: expect.stringContaining('is alive, but does not accept connections'),
+  })
   expect([other.server.openRooms(), one.errors]).toEqual([[], []])
   one.faults.isDeaf = true
   expect(await bob.synced(deadline)).toMatchObject({ kind: 'ok' })
@@ -182,10 +184,10 @@ test('while the engine is away, open rooms go on without promising anything, and
   await until(() => bob.cart.value.has('milk') && one.errors.length > 0)
   expect(receipt.state().by).toEqual([])
   await expect(one.server.open('b')).rejects.toThrow('cannot open')
-  await expect(one.server.reauthorize({ room: 'b' })).rejects.toThrow('may not have been told')
+  await expect(one.server.reauthorize({ room: 'b' })).rejects.toThrow('may not have been notified')
   engine.heal()
   expect(await receipt.reached('majority', deadline)).toMatchObject({ kind: 'ok' })
-  expect(one.errors.splice(0).join()).toContain('which is retried')
+  expect(one.errors.splice(0).join()).toContain('which will be retried')
 })
 
 test('when the engine has lost everything, clients bring their data back', async () => {

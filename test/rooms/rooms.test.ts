@@ -300,7 +300,7 @@ test.each([
   [{ address: 'http://a/b' }, 'address must look like'],
   [{ path: 'rooms' }, 'path must look like'],
   [{ idle: 'soon' }, 'soon'],
-  [{ rules: { cart() {} } }, 'what rulesOf'],
+  [{ rules: { cart() {} } }, 'must come from rulesOf'],
   [{ server: {} }, 'rooms needs either port or server'],
 ])('the option %o is rejected', async (options, message) => {
   await expect(rooms(schema, { port: 0, host: '127.0.0.1', ...options } as never)).rejects.toThrow(message)

@@ -84,7 +84,7 @@ const cases: [string, unknown, unknown?][] = [
     after({ a: added(causal(lwwRegister('')), fromName) }),
     after({ a: added(eventual(lwwRegister('')), fromName) }),
   ],
-  ['cannot have or give', after({ a: added(strong(lwwRegister('')), fromName) })],
+  ['cannot have a derived default or be its source', after({ a: added(strong(lwwRegister('')), fromName) })],
   ['cannot become strong', after(declared('name', strong)), after({ a: added(strong(register(''))) })],
   ['cannot become eventual', after(declared('stock', eventual))],
   ['session tokens', after(declared('name', session))],

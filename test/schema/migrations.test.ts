@@ -202,14 +202,14 @@ test(
     const old = await start(first, 'old', { on: [1] })
     await pass(500)
     expect([...now.status().readOnly].sort()).toEqual(['cents', 'likes', 'slug', 'tags'])
-    expect(() => now.cents.change(cents => cents.set(1))).toThrow(/^cents: it cannot be changed/)
+    expect(() => now.cents.change(cents => cents.set(1))).toThrow(/^cents: this field is read-only/)
     expect(old.status().readOnly).toEqual(['name', 'tags'])
     old.euros.change(euros => euros.set(3))
     server.title.change(title => title.set('Tea'))
     server.tags.change(tags => tags.add('secret'))
     await pass(500)
     expect([server.cents.value, old.name.value, old.tags.value.length]).toEqual([300, 'Tea', 0])
-    expect(() => server.permit('old', { write: ['euros'] })).toThrow(/none of its fields/)
+    expect(() => server.permit('old', { write: ['euros'] })).toThrow(/which it does not cover/)
   }),
 )
 

@@ -19,7 +19,7 @@ test('only true allows a change', () => {
 test('a promise allows nothing, and onError says so: a promise of false is truthy', () => {
   const onError = vi.fn()
   expect(changeFilterOf((async () => false) as never, onError)(change)).toContain('canApply')
-  expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining('at once') }))
+  expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining('synchronously') }))
 })
 
 test('an error rejects the change and goes to onError', () => {

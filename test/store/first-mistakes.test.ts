@@ -44,7 +44,7 @@ test.each([
 
 test('two guarantees for one field are refused', async () => {
   const twice = { a: eventual(never(causal(text()))) }
-  await expect(open(twice)).rejects.toThrow('Schema: "a" has two guarantees, one in the other. Keep one: eventual(')
+  await expect(open(twice)).rejects.toThrow('Schema: "a" has two nested guarantees. Keep one: eventual(')
 })
 
 test('a function that was not called is shown by its name', async () => {

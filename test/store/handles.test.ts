@@ -223,7 +223,7 @@ describe('a schema', () => {
     [{ a: eventual }, {}, 'Schema: "a" has no data type. Add one: eventual(register(0)).'],
     [{ a: 'x' }, {}, 'Schema: "a" is the value "x". Make it a register: eventual(lwwRegister("x")).'],
     [{ a: undefined }, {}, 'Schema: "a" must be a guarantee and a data type, such as eventual(text()), got undefined.'],
-    [{ close: eventual(text()) }, {}, 'Schema: "close" is a verb of the store. Rename the field.'],
+    [{ close: eventual(text()) }, {}, 'Schema: "close" is reserved by the store. Rename the field.'],
     [text(), {}, 'Schema: expected fields by name, such as { notes: eventual(text()) }, got {'],
     [eventual(text()), {}, 'Schema: expected fields by name'],
     [undefined, {}, 'Schema: expected fields by name, such as { notes: eventual(text()) }, got undefined.'],
@@ -233,13 +233,13 @@ describe('a schema', () => {
     [
       {},
       { replica: null },
-      'Store: replica and members are names of 1 to 100 characters, without "@" and "#", got null.',
+      'Store: replica and members must be names of 1 to 100 characters, without "@" and "#", got null.',
     ],
     [{}, { replica: 'ann@home.org' }, 'without "@" and "#", got "ann@home.org".'],
-    [{}, { members: 'till-1' }, 'Store: members is a list of names, got "till-1".'],
-    [{}, { peers: ['ws://localhost'] }, 'Store: peers is a list of transports, such as [webSocket(url)], got ['],
-    [{}, { peers: { start: () => {} } }, 'Store: peers is a list of transports'],
-    [{}, { storage: './data' }, 'meldkit/storage/… gives, got "./data".'],
+    [{}, { members: 'till-1' }, 'Store: members must be an array of names, got "till-1".'],
+    [{}, { peers: ['ws://localhost'] }, 'Store: peers must be an array of transports, such as [webSocket(url)], got ['],
+    [{}, { peers: { start: () => {} } }, 'Store: peers must be an array of transports'],
+    [{}, { storage: './data' }, 'meldkit/storage/…, such as indexedDbStorage(name), got "./data".'],
   ])('%j with %j is refused with what was expected', async (schema, options, message) => {
     const given = options && { replica: 'till-1', ...options }
     await expect(open(schema as never, given as never)).rejects.toThrow(message)
@@ -281,7 +281,9 @@ test('a receipt says when nobody can confirm it, since there are no members', as
   const shop = await open({ likes: eventual(pnCounter()) }, { replica: 'till-1' })
   opened.push(shop)
   const reached = await shop.likes.change(likes => likes.increment()).reached('majority', { deadline: 5 })
-  expect(reached).toMatchObject({ reason: 'The change is made. No members are known. Not within 5 ms.' })
+  expect(reached).toMatchObject({
+    reason: 'The change was applied locally. No members are known. Timed out after 5 ms.',
+  })
 })
 
 describe('a closed store', () => {

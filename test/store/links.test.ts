@@ -245,7 +245,7 @@ describe('a peer that does wrong loses its connection, and no other does', () =>
     const { send, of, end } = guest(node, hello('b'))
     send(...of('message', bytes(1)))
     expect(node.failures).toEqual([new TypeError('a bug')])
-    expect(end.closed).toBe('an error of this side')
+    expect(end.closed).toBe('an internal error')
     expect(guest(node, hello('c')).end.closed).toBeUndefined()
   })
 })
@@ -279,7 +279,7 @@ describe('floods', () => {
     for (let i = 0; i < 20; i++) node.timers.turn()
     expect(end.isReading).toBe(true)
     for (let i = 0; i < 20; i++) send(...of('message', new Uint8Array(900)))
-    expect(end.closed).toBe('more than 10000 bytes wait to be taken in')
+    expect(end.closed).toBe('more than 10000 bytes wait to be processed')
   })
 
   test('empty frames count, too', () => {
@@ -307,8 +307,8 @@ describe('silence', () => {
     node.timers.pass(30_000)
     expect(end.sent.length).toBe(1)
     node.timers.pass(30_000)
-    expect(end.closed).toBe('nothing was heard for 45000 ms')
-    expect(node.told.at(-1)).toBe('-b: nothing was heard for 45000 ms')
+    expect(end.closed).toBe('nothing was received for 45000 ms')
+    expect(node.told.at(-1)).toBe('-b: nothing was received for 45000 ms')
   })
 
   test('two live nodes stay connected for ever without saying anything', () => {
@@ -366,7 +366,7 @@ describe('silence', () => {
     node.timers.pass(16_500)
     expect(end.sent.length).toBe(1)
     node.timers.pass(16_500)
-    expect(end.closed).toBe('nothing was heard for 45000 ms')
+    expect(end.closed).toBe('nothing was received for 45000 ms')
   })
 
   test('who does not listen does not take that for silence', () => {

@@ -124,7 +124,7 @@ describe('waits', () => {
     const last = all.wait({ check: () => undefined, over: failed })
     expect(clock.counts().holding).toBeGreaterThan(0)
     clock.forward(500)
-    expect(await late).toEqual(failed('Not within 500 ms.'))
+    expect(await late).toEqual(failed('Timed out after 500 ms.'))
     all.settle()
     answer = 7
     all.settle()

@@ -112,7 +112,7 @@ describe('a storage that has no name in it', () => {
     await a.stock.update(n => n - 1)
     await a.close()
     await withoutName(storage)
-    const reason = 'one of the members "a", "b", and does not say to which'
+    const reason = 'one of the members "a", "b", but has no saved name'
     await expect(start({ storage, members })).rejects.toThrow(reason)
     expect((await start({ storage, members, replica: 'a' })).status().isMember).toBe(true)
   })
@@ -137,7 +137,9 @@ describe('strong data', () => {
   })
 
   test('are refused when the store has no name, is no member and reaches none', async () => {
-    await expect(start({ members: ['till-1', 'till-2'] })).rejects.toThrow('Add replica: "till-1" if it is this one')
+    await expect(start({ members: ['till-1', 'till-2'] })).rejects.toThrow(
+      'Add replica: "till-1" if that is this store',
+    )
     const hub = inProcessHub()
     await start({ replica: 'till-1', members: ['till-1'], peers: [hub.transport('till-1')] })
     const guest = await start({ members: ['till-1'], peers: [hub.transport('guest')] })

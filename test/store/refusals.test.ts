@@ -148,6 +148,8 @@ describe('what counts as refused', () => {
     'closed',
     'the server closes',
     'nothing was heard for 30000 ms',
+    'nothing was received for 30000 ms',
+    'restarting',
     'the other side is gone',
     'the network changed, and the peer did not answer',
   ])('not %s', reason => {
@@ -172,7 +174,7 @@ describe('what counts as refused', () => {
     it.ended(incoming, { ...theirs, isTheirs: false, reason: 'not\nauthorized\u001b[31m' })
     expect([it.problem(), log]).toEqual([
       undefined,
-      ['Meldkit: the connection "ws" is refused: not\\nauthorized\\u001b[31m. It is tried again.'],
+      ['Meldkit: the connection "ws" is refused: not\\nauthorized\\u001b[31m. The store will retry.'],
     ])
   })
 

@@ -69,7 +69,7 @@ describe('a session', () => {
     const carried = throughCookie(token)
     expect(await b.profile.read({ token: carried, deadline: 20 })).toEqual({
       kind: 'failed',
-      reason: 'Not all is here that the session has seen: changes of 1 writer are missing. Not within 20 ms.',
+      reason: 'Not all is here that the session has seen: changes of 1 writer are missing. Timed out after 20 ms.',
     })
     const waiting = b.profile.read({ token: carried, deadline: '30s' })
     hub.heal('a', 'b')

@@ -106,7 +106,7 @@ describe('two stores', () => {
     await expect(receipt.reached(0)).rejects.toMatchObject({ code: 'argument' })
     await expect(receipt.reached('all', { deadline: 'soon' as '1s' })).rejects.toMatchObject({ code: 'duration' })
     await expect(a.stock.update(n => n, { deadline: -1 })).rejects.toMatchObject({ code: 'duration' })
-    expect(() => a.receipt('a:5/1' as never)).toThrow(/Strong data have no receipts/)
+    expect(() => a.receipt('a:5/1' as never)).toThrow(/For strong data, retry with/)
   })
 })
 
@@ -198,7 +198,7 @@ describe('strong data', () => {
 
   test('members that cannot agree are refused, and none is asked', async () => {
     const { open } = worldOf('a')
-    await expect(open('b', { members: ['a', 'a'] })).rejects.toThrow('"a" stands twice')
+    await expect(open('b', { members: ['a', 'a'] })).rejects.toThrow('"a" is listed twice')
     const many = Array.from({ length: 65 }, (_, i) => `tab-${i}`)
     await expect(open('b', { members: many })).rejects.toThrow('at most 64 members')
     const a = await open('a')
@@ -228,7 +228,7 @@ describe('strong data', () => {
     const a = await open('a')
     for (const names of [['b#1'], [''], ['b', 'b']])
       await expect(a.members.add(names, { deadline: 500 })).rejects.toThrow(InvariantError)
-    await expect(open('c', { members: ['c', 'c'] })).rejects.toThrow('"c" stands twice among the members')
+    await expect(open('c', { members: ['c', 'c'] })).rejects.toThrow('"c" is listed twice in members')
     expect(await a.stock.update(n => n - 1, { deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
     expect(await a.members.list()).toMatchObject({ kind: 'ok', value: { epoch: 1, members: ['a'] } })
   })
@@ -372,7 +372,7 @@ describe('peers that must not be trusted', () => {
     expect(a.status().peers).toEqual({})
     const heard = await a.synced({ deadline: 5 })
     expect(heard.kind === 'failed' && heard.reason).toMatch(
-      /^No peer was heard\. The last connection was refused: this is the store (one, not two|two, not one)\. Not within 5 ms/,
+      /^No peer has responded\. The last connection was refused: this is the store (one, not two|two, not one)\. Timed out after 5 ms/,
     )
     expect(await (await made.open('c', { store: 'one', members: [] })).synced({ deadline: '30s' })).toMatchObject({
       kind: 'ok',

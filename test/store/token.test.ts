@@ -68,12 +68,12 @@ test('what is issued is accepted until it expires, with its claims', async () =>
 test.each<[string, string, string]>([
   ['no token', '', 'there is no token in the credentials'],
   ['a long one', 'x'.repeat(4097), 'the token has more than 4096 characters'],
-  ['text', 'secret', 'the token is no JSON Web Token'],
-  ['two parts', tokenOf(good).replace(/\.[^.]*$/, ''), 'the token is no JSON Web Token'],
-  ['five parts', `${tokenOf(good)}.a.b`, 'the token is no JSON Web Token'],
-  ['padding', `${tokenOf(good)}=`, 'the token is no JSON Web Token'],
-  ['a header that is a list', tokenOf(good, ['HS256']), 'the token is no JSON Web Token'],
-  ['claims that are text', tokenOf('"ann"'), 'the token is no JSON Web Token'],
+  ['text', 'secret', 'the token is not a JSON Web Token'],
+  ['two parts', tokenOf(good).replace(/\.[^.]*$/, ''), 'the token is not a JSON Web Token'],
+  ['five parts', `${tokenOf(good)}.a.b`, 'the token is not a JSON Web Token'],
+  ['padding', `${tokenOf(good)}=`, 'the token is not a JSON Web Token'],
+  ['a header that is a list', tokenOf(good, ['HS256']), 'the token is not a JSON Web Token'],
+  ['claims that are text', tokenOf('"ann"'), 'the token is not a JSON Web Token'],
   ['no signature', `${base64({ alg: 'none' })}.${base64(good)}.`, 'the token is not signed with HS256'],
   [
     'an empty signature',
@@ -84,9 +84,9 @@ test.each<[string, string, string]>([
   ['a public key', tokenOf(good, { alg: 'RS256' }), 'the token is not signed with HS256'],
   ['extensions', tokenOf(good, { alg: 'HS256', crit: ['b64'], b64: false }), 'the token is not signed with HS256'],
   ['another secret', tokenOf(good, undefined, `${secret}.`), 'the token is not signed with the secret of this server'],
-  ['no end', tokenOf({ sub: 'ann' }), 'the token does not say when it expires (exp)'],
-  ['an endless end', tokenOf('{"sub":"ann","exp":1e999}'), 'the token does not say when it expires (exp)'],
-  ['an end as text', tokenOf({ ...good, exp: '9999999999' }), 'the token does not say when it expires (exp)'],
+  ['no end', tokenOf({ sub: 'ann' }), 'the token has no expiry time (exp)'],
+  ['an endless end', tokenOf('{"sub":"ann","exp":1e999}'), 'the token has no expiry time (exp)'],
+  ['an end as text', tokenOf({ ...good, exp: '9999999999' }), 'the token has no expiry time (exp)'],
   ['an end that is now', tokenOf({ ...good, exp: now }), 'the token has expired'],
   ['a later beginning', tokenOf({ ...good, nbf: now + 30 }), 'the token is not valid yet'],
   ['a future issue', tokenOf({ ...good, iat: now + 30 }), 'the token is not valid yet'],
@@ -117,7 +117,7 @@ test('a secret that can be guessed, and names that cannot be proven, are refused
   }
   for (const name of ['', 'a@b', 'ann~x']) await expect(issueToken(secret, { name, expiresIn: 1 })).rejects.toThrow('"')
   const claims = { long: 'x'.repeat(4000) }
-  await expect(issueToken(secret, { name: 'ann', expiresIn: 1, claims })).rejects.toThrow('Leave claims out')
+  await expect(issueToken(secret, { name: 'ann', expiresIn: 1, claims })).rejects.toThrow('Remove some claims')
 })
 
 test('a store connects with a token that it renews, from a second tab, too, and not under another name', async () => {
@@ -142,7 +142,7 @@ test('a store connects with a token that it renews, from a second tab, too, and 
   const first = await client('first', 'ann:phone', { storage })
   const isConnected = (name: string) => Object.keys(server.status().peers).some(peer => peer.startsWith(name))
   await until('the first tab is let in', () => isConnected('ann:phone'))
-  expect(errors).toEqual(['InvariantError: Store: credentials must return text, got object.', 'Error: offline'])
+  expect(errors).toEqual(['InvariantError: Store: credentials must return a string, got object.', 'Error: offline'])
   const second = await client('second', 'ann:phone', { storage })
   await until('the second tab is let in', () => isConnected('ann:phone~'))
   const refused: string[] = []

@@ -413,8 +413,8 @@ describe('nodes over WebSockets', () => {
     for (const frame of writer.frames('welcome')) dead.send(frame)
     // It takes what it is sent, and answers nothing.
     await until('it is let in and given up', () => server.told.length === 2)
-    expect(server.told).toEqual(['+dead 1', '-dead: nothing was heard for 60 ms'])
-    expect(await dead.ended).toMatch('nothing was heard')
+    expect(server.told).toEqual(['+dead 1', '-dead: nothing was received for 60 ms'])
+    expect(await dead.ended).toMatch('nothing was received')
   })
 })
 

@@ -114,7 +114,7 @@ describe('a mistake in a schema', () => {
     ['{ a: null }', `'null' is not assignable to type '"a field is a guarantee and a data type: eventual(text())"'.`],
     [
       '{ close: eventual(text()) }',
-      `Type 'Eventual<Text>' is not assignable to type '"close is a verb of the store: rename the field"'.`,
+      `Type 'Eventual<Text>' is not assignable to type '"close is reserved by the store: rename the field"'.`,
     ],
     ['text()', `type 'Text' is not assignable to parameter of type '"name the field: { notes: eventual(text()) }"'.`],
   ])('%s is one line that says how to correct it', (schema, message) => {

@@ -18,11 +18,11 @@ const frameVersion = 2
 const kindsMax = 16
 export const frameHeaderBytes = 5
 
-/** How long frames and messages may be. */
+/** Size limits of frames and messages. */
 export interface FrameLimits {
-  /** With the header. */
+  /** The maximum size of a frame in bytes, including its header. Default: 256 KiB. */
   readonly frameBytesMax: number
-  /** Of a message put together from its parts. */
+  /** The maximum size of a reassembled message in bytes. Default: 65 MiB. */
   readonly messageBytesMax: number
 }
 

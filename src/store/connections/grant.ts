@@ -6,23 +6,23 @@ import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Json } from '../../core/codec/value'
 
-/** Permissions with nothing left out. */
+/** A peer's `Permissions` with all defaults filled in. */
 export interface Grant {
   readonly read: true | readonly string[]
-  /** Of eventual, causal, session, bounded and weak fields. */
+  /** The eventual, causal, session, bounded and weak fields that the peer can change. */
   readonly write: true | readonly string[]
-  /** Of strong and quorum fields. */
+  /** The strong and quorum fields that the peer can change. */
   readonly strong: true | readonly string[]
   readonly members: boolean
   readonly forward: boolean
   readonly user?: Json
 }
 
-/** Refuses a client, and says whether retrying makes sense: `{ refuse: 'Signed out', retry: false }`. */
+/** A result of `authorize` that refuses a client and can stop its retries: `{ refuse: 'Signed out', retry: false }`. */
 export interface Refusal {
   /** The reason. A WebSocket carries its first 123 characters, as ASCII. */
   readonly refuse: string
-  /** If false, the client stops reconnecting. True if left out. */
+  /** If false, a WebSocket client stops reconnecting. Default: true. */
   readonly retry?: boolean
 }
 
@@ -87,20 +87,32 @@ const isFields = (given: unknown): boolean =>
 export const includes = (fields: true | readonly string[], name: string): boolean =>
   fields === true || fields.includes(name)
 
-/** What `authorize` allows a peer. `{}` lets it read everything and change nothing. */
+/**
+ * The permissions that `authorize` grants a peer. `{}` grants read-only access to all fields.
+ *
+ * @see docs/security.md#permissions
+ */
 export interface Permissions {
-  /** The fields that it can read. All if left out. */
+  /** The fields that the peer can read. Default: all. */
   readonly read?: true | readonly string[]
-  /** The eventual, causal, session, bounded and weak fields that it can change: all, none, or these. None if left out. */
+  /** The eventual, causal, session, bounded and weak fields that the peer can change. Default: none. */
   readonly write?: boolean | readonly string[]
-  /** The strong and quorum fields that it can change. None if left out. */
+  /** The strong and quorum fields that the peer can change. List all registers of a group, or none. Default: none. */
   readonly strong?: boolean | readonly string[]
-  /** Whether it can add and remove members, and connect under the name of a member. False if left out. */
+  /** True if the peer can add and remove members, and connect under a member's name. Default: false. */
   readonly members?: boolean
-  /** Whether it is believed who made a change. If not, changes that it forwards count as its own, too. False if left out. */
+  /**
+   * True if the peer is trusted to name the authors of the changes it sends. `rules` then do not apply to it.
+   *
+   * Default: false, so forwarded changes also count as the peer's own.
+   */
   readonly forward?: boolean
-  /** Its user, as plain data of up to 4 KB. Rules receive it, and the peer shows it as `status().user`. */
+  /**
+   * Plain data about the user, up to 4 KB. Rules receive it, and the peer reads it as `status().user`.
+   *
+   * While the peer is connected, no other user can connect under its name.
+   */
   readonly user?: unknown
-  /** Only a `Refusal` has it. */
+  /** Never set. It distinguishes permissions from a `Refusal`. */
   readonly refuse?: never
 }

@@ -1,8 +1,8 @@
 /**
- * Notices that a peer is gone: asks one that is silent, and gives it up when it does not answer.
+ * Detects dead peers: pings a silent peer, and closes the connection if it does not respond.
  *
- * Counts by ticks, not by a clock: a machine that slept, and a page that was busy, ask once before they give a peer up. The side that
- * connected asks first, and the other hears it by that. It asks, too, when nobody else does.
+ * It counts ticks instead of time, so a machine that slept or a busy page pings once before it closes. The connecting peer pings
+ * first, which also shows that it is alive. The accepting peer pings only if no ping arrives.
  */
 import type { Later } from './outbound-queue'
 
@@ -17,9 +17,9 @@ export interface Beating {
   readonly giveUp: (reason: string) => void
 }
 
-/** Timers, of which the second is shared by all connections. */
+/** Timers for heartbeats. All connections share the repeating timer. */
 export interface HeartbeatTimers extends Later {
-  /** Runs it again and again until the function given back is called. */
+  /** Calls `run` every `ms` milliseconds. Returns a function that stops the timer. */
   readonly every: (ms: number, run: () => void) => () => void
 }
 
@@ -53,7 +53,7 @@ class TickCounter implements Heartbeat {
     private readonly timers: HeartbeatTimers,
   ) {
     this.end = timers.every(side.isAsked ? asked * keepAliveMs : keepAliveMs, () => {
-      if (this.trust === undefined) this.tick(side.isAsked ? 2 : 1, `nothing was heard for ${3 * keepAliveMs} ms`)
+      if (this.trust === undefined) this.tick(side.isAsked ? 2 : 1, `nothing was received for ${3 * keepAliveMs} ms`)
     })
   }
 

@@ -7,17 +7,17 @@ import { byteReader } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
 
-/** The first frame each way. */
+/** The handshake that each peer sends first. `authorize` receives it. */
 export interface Hello {
-  /** Of the messages that follow. Nodes that speak different ones do not talk. */
+  /** The protocol version. Peers with different versions do not connect. */
   readonly protocol: number
-  /** Which data this is: nodes of different stores do not talk. */
+  /** The peer's `store` option. Peers with different store names do not connect. */
   readonly store: string
-  /** The node's name, which no other node has. */
+  /** The replica name that the peer claims. It must be unique. */
   readonly name: string
-  /** Larger in each life of the node: a node that was restarted replaces what is left of its life before. */
+  /** A number that grows with each restart. A restarted peer replaces the connections of its earlier instance. */
   readonly life: number
-  /** Whatever the application wants to be told by `authorize`, such as a token; empty if nothing. */
+  /** The peer's `credentials` option, such as a token, or an empty string. */
   readonly credentials: string
 }
 

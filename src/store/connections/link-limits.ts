@@ -1,30 +1,29 @@
-/**
- * Bounds of connections: what one peer can make a store hold, wait for and do.
- */
+/** Connection limits, which bound the memory, time and work that one peer can cost a store. */
 import type { FrameLimits } from './frame'
 
-/** Bounds of a link; each has a safe default. */
+/** The limits of one connection. Each has a safe default. */
 export interface LinkLimits extends FrameLimits {
-  /** From the opening of a connection until both sides have let each other in. Default 10 000. */
+  /** The time in milliseconds for both peers to accept a new connection. Default: 10,000. */
   readonly handshakeMs: number
-  /** After so long without a frame the peer is asked for one, and after three times as long it is given up. Default 15 000. */
+  /** The idle time in milliseconds before a ping. After three times as long, the connection is closed. Default: 15,000. */
   readonly keepAliveMs: number
   /**
-   * Bytes of frames that may wait to be taken in; above half of it the transport is asked to stop reading. Where it cannot, a message
-   * of `messageBytesMax` may wait besides. Default 8 MiB.
+   * The maximum bytes of received frames that wait to be processed. Default: 8 MiB.
+   *
+   * Above half of it, the transport pauses reading. If it cannot pause, one more message of `messageBytesMax` may wait.
    */
   readonly inboundBytesMax: number
-  /** Bytes that may wait to be sent besides the longest message among them; a peer that takes less is given up. Default 16 MiB. */
+  /** The maximum bytes in the send queue, not counting its longest message. A slower peer is disconnected. Default: 16 MiB. */
   readonly outboundBytesMax: number
 }
 
-/** Bounds of all links together, and of each. */
+/** The limits of a store's connections, in total and for each one. */
 export interface LinksLimits extends LinkLimits {
-  /** Connections at once to peers that were let in. Default 1024. */
+  /** The maximum number of open connections to authorized peers. Default: 1024. */
   readonly connectionsMax: number
-  /** Connections at once to peers that are not let in yet. Where more wait, those that have sent nothing are closed. Default 1024. */
+  /** The maximum number of connections that are not authorized yet. Above it, silent ones are closed. Default: 1024. */
   readonly handshakesMax: number
-  /** Bytes taken in before the event loop gets its turn. Default 1 MiB. */
+  /** The maximum bytes to process before yielding to the event loop. Default: 1 MiB. */
   readonly turnBytesMax: number
 }
 

@@ -27,26 +27,26 @@ import type { LinkLimits } from './link-limits'
 import { type BackPressure, backPressure, type OutboundQueue, outboundQueue, slowBytes } from './outbound-queue'
 import type { Stranger } from './pending-peers'
 
-/** What all links of a node need of their surroundings. */
+/** The dependencies that all links of a node share. */
 export interface LinkContext {
   readonly self: Hello
   readonly limits: LinkLimits
   /** Returns the hello for a connection. If that fails, the connection ends. */
   readonly helloFor: (connection: Connection) => Hello | Promise<Hello>
-  /** Decides about a peer that said hello: what it may do, or why it is refused. */
+  /** Authorizes a peer after its hello. Returns its permissions or a refusal. */
   readonly admit: (connection: Connection, hello: Hello) => Admitted | Promise<Admitted>
   readonly timers: LinkClock
-  /** Frames wait: `turn` is to be called. */
+  /** Called when frames are queued. The owner must then call `turn`. */
   readonly waiting: (link: Link) => void
   readonly opened: (link: Link) => void
-  /** The connection takes less than it is sent, or has caught up. */
+  /** Called when backpressure starts or ends on a connection. */
   readonly pressed: (link: Link, isSlow: boolean) => void
   readonly message: (link: Link, message: Uint8Array) => void
-  /** Makes what encodes and decodes the messages of one connection. `isShort`: whether the peer knows their short forms. */
+  /** Creates the message codec of one connection. `isShort` is true if the peer supports the short message forms. */
   readonly codec: (isShort: boolean) => ConnectionCodec
-  /** The peer has changed what this side may do. */
+  /** Called when the peer has changed this node's permissions. */
   readonly permitted: (link: Link) => void
-  /** Is called with errors of this side, of which the peer learns nothing. */
+  /** Called with local errors, which are not sent to the peer. */
   readonly failed: ((error: unknown) => void) | undefined
   /** Called once. */
   readonly closed: (link: Link, end: LinkEnd) => void
@@ -54,51 +54,51 @@ export interface LinkContext {
 
 /** The timers of all links, and the monotonic clock. */
 export interface LinkClock extends HeartbeatTimers {
-  /** Whole milliseconds since some moment, never back. */
+  /** Returns monotonic time in whole milliseconds. */
   readonly nowMs: () => number
 }
 
-/** What a peer may do, or why it is refused; undefined where nobody was asked. */
+/** A peer's permissions, or a refusal. Undefined without `authorize`. */
 export type Admitted = Grant | Refusal | undefined
 
-/** How a connection ended. */
+/** The details of a closed connection. */
 export interface LinkEnd {
   readonly reason: string
   /** Undefined if the transport does not know, as when the peer runs an earlier release. */
   readonly code?: CloseCode | undefined
-  /** Whether `opened` was called before. */
+  /** True if `opened` was called before. */
   readonly wasOpen: boolean
-  /** Whether the peer did what no right one does. */
+  /** True if the peer violated the protocol. */
   readonly isFault: boolean
-  /** Whether the peer or the network ended it, and not this side. */
+  /** True if the peer or the network closed the connection, false if this node did. */
   readonly isTheirs: boolean
 }
 
-/** One connection and what has been learnt of its peer. */
+/** One connection and the known state of its peer. */
 export interface Link {
   readonly connection: Connection
-  /** Undefined until the peer has said it. */
+  /** Returns the peer's hello, or undefined until it arrives. */
   readonly hello: () => Hello | undefined
   readonly isOpen: () => boolean
-  /** False when it was not sent, since the link is not open. What its codec has encoded must be sent, in that order. */
+  /** Sends a message, or returns false if the link is not open. Send every message that the codec encodes, in order. */
   readonly send: (message: Uint8Array) => boolean
   readonly codec: () => ConnectionCodec
-  /** Bytes that have not left yet. */
+  /** Returns the number of bytes that wait to be sent. */
   readonly waitingBytes: () => number
-  /** Whether the connection takes less than it is sent. */
+  /** Returns true while the connection is under backpressure. */
   readonly isSlow: () => boolean
-  /** When the peer has sent something last, or was connected, by the monotonic clock. */
+  /** Returns the monotonic time of the peer's last frame, or of connecting. */
   readonly heardMs: () => number
-  /** Asks the peer for a sign of life. */
+  /** Pings the peer. */
   readonly ask: () => void
-  /** Takes in frames that wait, while they have at most so many bytes, but at least one; gives the bytes taken. */
+  /** Processes queued frames up to `bytesMax`, but at least one. Returns the number of bytes processed. */
   readonly turn: (bytesMax: number) => number
   readonly isWaiting: () => boolean
-  /** What the peer may do here; undefined where nobody was asked. */
+  /** Returns the peer's permissions at this node, or undefined without `authorize`. */
   readonly given: () => Grant | undefined
-  /** What this side may do at the peer; undefined where the peer did not say. */
+  /** Returns this node's permissions at the peer, or undefined if the peer sent none. */
   readonly received: () => Grant | undefined
-  /** Changes what the peer may do, and tells it. */
+  /** Changes the peer's permissions and notifies it. */
   readonly permit: (given: Grant) => void
   readonly close: (reason: string, code?: CloseCode) => void
   readonly handlers: ConnectionHandlers
@@ -213,7 +213,7 @@ class PeerLink implements Link, Beating, Reader {
       } catch (error) {
         if (error instanceof DecodeError) this.refuse(`input was refused: ${error.message}`)
         else {
-          this.stop('an error of this side', 'ended', true)
+          this.stop('an internal error', 'ended', true)
           if (this.context.failed === undefined) throw error
           this.context.failed(error)
         }
@@ -284,7 +284,7 @@ class PeerLink implements Link, Beating, Reader {
     if (this.stage === 'closed' || outbound.waitingBytes() <= Math.min(slowBytes, outboundBytesMax)) return
     if (this.stage === 'open') this.slowed()
     if (outbound.isOver(outboundBytesMax))
-      this.stop(`more than ${outboundBytesMax} bytes wait for a peer that does not take them`)
+      this.stop(`more than ${outboundBytesMax} bytes wait for a peer that does not read them`)
   }
 
   private slowed(): void {
@@ -338,7 +338,7 @@ class PeerLink implements Link, Beating, Reader {
       this.refuse(`input was refused: expected a hello of at most ${helloBytesMax} bytes`)
     else if (problem !== undefined) this.stop(problem)
     else if (this.frames.push(frame, most)) this.context.waiting(this)
-    else this.stop(`more than ${most} bytes wait to be taken in`, 'ended', true)
+    else this.stop(`more than ${most} bytes wait to be processed`, 'ended', true)
   }
 
   private takeNext(frame: Uint8Array): void {

@@ -1,9 +1,9 @@
 /**
- * All connections of a node: who is connected, by which of several connections one speaks to a peer, and whose input is next.
+ * Manages all connections of a node: the connected peers, the active connection to each, and the order of their input.
  *
- * A node speaks to a peer over the newest connection to it; older ones are heard until they close. When the connection that one
- * speaks over changes, the peer is told as gone and as there again, since what was under way may be lost. Of two lives of one name
- * the larger stays: what an older one still has open is closed. Left out: what messages mean.
+ * A node sends over the newest connection to a peer, and reads older ones until they close. When the active connection changes, the
+ * peer is reported as disconnected and connected again, because messages in flight may be lost. Of two instances with one name, the
+ * newer one stays connected. Messages are not interpreted here.
  */
 import { type ConnectionCodec, connectionCodec, lastShort } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
@@ -18,44 +18,46 @@ import { type LinksLimits, linkLimits } from './link-limits'
 import type { Later } from './outbound-queue'
 import { type Strangers, strangers } from './pending-peers'
 
-/** What is told about peers. The names are those that peers claim and `authorize` let in. */
+/** Callbacks for peer events. Peer names are the names that peers claimed and `authorize` accepted. */
 export interface LinkEvents {
   readonly connected: (peer: LinkedPeer) => void
-  /** May throw a `DecodeError`: then the connection that it came over is closed. */
+  /** Called for each message. If it throws a `DecodeError`, the connection is closed. */
   readonly message: (peer: string, message: Uint8Array, codec: ConnectionCodec) => void
-  /** `heardMs`: when it was heard last, by the monotonic clock. */
+  /** Called when a peer disconnects. `heardMs` is the monotonic time of its last frame. */
   readonly disconnected: (peer: string, reason: string, heardMs: number) => void
-  /** A peer takes less than it is sent, or has caught up. */
+  /** Called when backpressure starts or ends for a peer. */
   readonly pressed?: (peer: string, isSlow: boolean) => void
-  /** What a connected peer may do, or this side may do there, has changed. */
+  /** Called when a peer's permissions at this node change, or this node's permissions at the peer. */
   readonly permitted?: (peer: LinkedPeer) => void
-  /** Is called with errors of this side, such as those of `authorize`. If left out, others are thrown. */
+  /** Called with local errors, such as those from `authorize`. Without it, errors from other sources are thrown. */
   readonly failed?: (error: unknown) => void
-  /** A connection has ended before it was one, or for a reason that someone should know. */
+  /** Called when a connection ends during its handshake, or for a reason worth reporting. */
   readonly refused?: (label: string, reason: string) => void
-  /** Every connection that has opened, and how each has ended, by its label. */
+  /** Called for each connection that opens. `ended` is called when it closes. */
   readonly opened?: (connection: Connection) => void
   readonly ended?: (connection: Connection, end: LinkEnd) => void
 }
 
-/** A peer and the connection that it is spoken to over. */
+/** A peer and its active connection. */
 export interface LinkedPeer {
   readonly name: string
   readonly life: number
   readonly label: string
-  /** What it is to this node; undefined between equals, such as tabs. */
+  /** The peer's role towards this node. Undefined between equals, such as tabs. */
   readonly role?: 'server' | 'client' | undefined
-  /** What it may do here; undefined without `authorize`. */
+  /** The peer's permissions at this node. Undefined without `authorize`. */
   readonly given?: Grant | undefined
-  /** What this node may do there; undefined if the peer did not say. */
+  /** This node's permissions at the peer. Undefined if the peer sent none. */
   readonly received?: Grant | undefined
 }
 
+/** Options of `links`. */
 export interface LinksOptions {
   readonly self: Hello
   /**
-   * Whether a peer may come in, and what it may do: false, or a text that says why not, refuses it. Asked before anything but its hello is read.
-   * Has until `handshakeMs` are over. Without it everybody who knows the store's name is let in.
+   * Returns a peer's permissions, or false or a reason to refuse it. Default: accepts every peer that knows the store name.
+   *
+   * It runs before anything except the hello is read, and must finish within `handshakeMs`.
    */
   readonly authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>
   readonly events: LinkEvents
@@ -67,41 +69,61 @@ export interface LinksOptions {
   readonly codec?: LinkContext['codec']
 }
 
-/** What `authorize` answers: `true` allows everything, `false`, a reason or a `Refusal` refuses the peer. */
+/** The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the peer. */
 export type Admission = boolean | string | Permissions | Refusal
 
-/** The clock of the shell. */
+/** The timers and clock that `links` uses. */
 export interface LinkTimers extends Later, Partial<Pick<LinkClock, 'every' | 'nowMs'>> {
-  /** Runs it when the event loop has had its turn. */
+  /** Calls `run` after yielding to the event loop. */
   readonly soon: (run: () => void) => void
 }
 
 /** The connections of one node. */
 export interface Links {
   readonly frameBytesMax: number
-  /** For `TransportHost`. */
+  /** Registers a new connection. Use it as `connected` of a `TransportHost`. */
   readonly connected: (connection: Connection) => ConnectionHandlers
-  /** Returns false when the peer is not connected. */
+  /** Sends a message. Returns false if the peer is not connected. */
   readonly send: (peer: string, message: Uint8Array) => boolean
   /** Returns how many bytes wait to be sent to the peer; 0 when it is not connected. */
   readonly bufferedBytes: (peer: string) => number
-  /** The connection that one speaks to a peer over; undefined when it is not connected. @internal */
+  /** Returns the active connection to a peer, or undefined if it is not connected. @internal */
   readonly to: (
     peer: string,
   ) => Pick<Link, 'codec' | 'send' | 'waitingBytes' | 'isSlow' | 'heardMs' | 'ask'> | undefined
   readonly peers: () => readonly LinkedPeer[]
-  /** Closes all connections to a peer that sent what cannot be taken in. */
+  /** Closes all connections to a peer, for example after invalid input. */
   readonly disconnect: (peer: string, reason: string) => void
-  /** Changes what a connected peer may do; undefined ends its connections. Returns false when the peer is not connected. */
+  /** Changes a peer's permissions; undefined disconnects it. Returns false if the peer is not connected. */
   readonly permit: (peer: string, given: Grant | undefined) => boolean
-  /** Closes everything and lets nobody in any more. */
+  /** Closes all connections and accepts no new ones. */
   readonly close: (reason: string) => void
 }
 
 /** How many connections to one peer stay open; the oldest are closed. */
 const connectionsPerPeerMax = 4
 
-/** Makes the links of a node. Its functions can be taken out of it. */
+/**
+ * Creates the connection layer of a store on its own: handshakes, framing and heartbeats. Use it to test a transport.
+ *
+ * The methods of the result can be destructured.
+ *
+ * @example
+ * ```ts
+ * import { links } from 'meldkit/store'
+ *
+ * const after = (ms: number, run: () => void) => {
+ *   const timer = setTimeout(run, ms)
+ *   return () => clearTimeout(timer)
+ * }
+ * const node = links({
+ *   self: { protocol: 1, store: 'shop', name: 'till-1', life: 1, credentials: '' },
+ *   events: { connected() {}, message() {}, disconnected() {} },
+ *   timers: { after, soon: run => void after(0, run) },
+ * })
+ * node.peers() // => []
+ * ```
+ */
 export function links(options: LinksOptions): Links {
   const made = nodeLinks(options)
   return {

@@ -31,9 +31,9 @@ const pollMs = 5
 export const outboundQueue = (connection: Connection, timers: Later): OutboundQueue =>
   new FrameQueue(connection, timers)
 
-/** Runs functions later. */
+/** A one-shot timer. */
 export interface Later {
-  /** Unless the function given back was called before. */
+  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the timer. */
   readonly after: (ms: number, run: () => void) => () => void
 }
 

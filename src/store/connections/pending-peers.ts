@@ -52,7 +52,7 @@ class Waiting implements Strangers {
     if (this.all.size >= this.countMax) {
       const [oldest] = this.silent.values()
       if (oldest === undefined) return undefined
-      oldest('nothing was sent while others wait to connect')
+      oldest('nothing was sent while other clients wait to connect')
     }
     const it = new Counted(this, isClient)
     this.all.add(it)

@@ -47,7 +47,7 @@ const countMax = 100
 
 /** What earlier releases say when a connection ends and nobody was refused, and transports that pass no code. */
 const endings =
-  /^(closed|cut|forgotten|begins anew|a newer connection|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was heard for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
+  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was (heard|received) for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
 
 /** Two stores have the name of one (`links.ts`). */
 const isOfNames = /must not have one name|another node is called/
@@ -143,9 +143,9 @@ class RefusedConnections implements Refusals {
     this.logged ??= new FewSet()
     if (this.host.onRefused !== undefined || this.logged.has(reason) || this.logged.size >= countMax) return
     this.logged.add(reason)
-    const advice = isOfNames.test(reason) ? ' Give each store a replica name of its own.' : ''
+    const advice = isOfNames.test(reason) ? ' Give each store a unique replica name.' : ''
     this.host.log(
-      `Meldkit: the connection "${shown(label)}" is refused: ${sentence(shown(reason))} It is ${isFinal ? 'not ' : ''}tried again.${advice}`,
+      `Meldkit: the connection "${shown(label)}" is refused: ${sentence(shown(reason))} The store will ${isFinal ? 'not ' : ''}retry.${advice}`,
     )
   }
 }
@@ -182,7 +182,7 @@ export function rejections(
     } else if (!logged.has(reason) && logged.size < reasonsMax) {
       logged.add(reason)
       log(
-        `Meldkit: "${escapeControls(peer)}" rejected a change of ${data.map(escapeControls).join(', ')}: ${sentence(reason)} Open the store with onRejected to tell people.`,
+        `Meldkit: "${escapeControls(peer)}" rejected a change of ${data.map(escapeControls).join(', ')}: ${sentence(reason)} Pass onRejected to open() to notify the user.`,
       )
     }
   }
