@@ -25,9 +25,9 @@ import { rooms } from 'meldkit/rooms'
 
 const schema = { note: causal(text()), cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
 const demo = await rooms(schema, { port: 0, host: '127.0.0.1' }) // 0 picks a free port
+const port = demo.address()?.port
 
 // #endregion
-const port = demo.address()?.port
 
 // #region first-client
 import { open } from 'meldkit/store'

@@ -64,13 +64,12 @@ const sold = await shop.stock.update(sellOne, { deadline: '5s' })
 sold.kind === 'ok' && sold.value // => 9
 // #endregion
 
-// A live value at another till.
-const label = await new Promise<string>(resolve => {
-  const stop = other.stock.subscribe(stock => {
-    if (stock.kind !== 'current') return
-    resolve(`${stock.value} left`)
-    stop()
+const label = await new Promise<string>(show => {
+  // #region live
+  other.stock.subscribe(stock => {
+    if (stock.kind === 'current') show(`${stock.value} left`)
   })
+  // #endregion
 })
 assert.equal(label, '9 left')
 

@@ -50,7 +50,7 @@ export function tableMaker(root, meldkit) {
     'guarantees-costs': () => costs(meldkit),
     engines: () => conformanceRows(readConformance(root)),
     telemetry: () => [
-      ['name', 'unit', 'what it says', 'attributes'],
+      ['name', 'unit', 'description', 'attributes'],
       ...Object.entries(meldkit.instruments).map(([name, { unit, description, attributes }]) => [
         `\`${name}\``,
         `\`${unit}\``,

@@ -131,7 +131,7 @@ test(
     for (const options of [null, { groupMs: NaN }, { groupsMax: 0 }, { persist: 1 }, { groupMS: 1 }])
       expect(() => undoOf(shop, ['likes'], options as never)).toThrow('undoOf: expected')
     expect(() => history.group(async () => {})).toThrow('synchronous')
-    expect(() => shop.likes.change(history.undo)).toThrow('not inside')
+    expect(() => shop.likes.change(history.undo)).toThrow('cannot call the store')
     expect(undoOf(shop, ['likes'])).not.toBe(history)
     expect([history.undo().kind, shop.notes.value]).toEqual(['undone', ''])
     await wait(shop.close())
