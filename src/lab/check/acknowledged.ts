@@ -61,7 +61,7 @@ function lostUpdate(acknowledged: readonly Operation[], seenAtEnd: readonly Fina
     return {
       anomaly: 'acknowledged update lost',
       operations: [operation],
-      explanation: `In the end ${lacking.replica} has not seen ${dotOf(operation)}, the dot of "${operationText(operation)}", which was acknowledged.`,
+      explanation: `At the end, ${lacking.replica} has not seen ${dotOf(operation)}, the dot of "${operationText(operation)}", which was acknowledged.`,
     }
   }
   return undefined
@@ -95,7 +95,7 @@ function unreadFault(update: Operation, read: Operation) {
   return {
     anomaly: 'acknowledged update not read',
     operations: [update, read],
-    explanation: `"${operationText(read)}" rests on no ${dotOf(update)}, though "${operationText(update)}" had been acknowledged before it was called.`,
+    explanation: `"${operationText(read)}" had not seen ${dotOf(update)}, although "${operationText(update)}" had been acknowledged before it was called.`,
   }
 }
 

@@ -81,11 +81,11 @@ function dotProblem(told: History): Problem | undefined {
     const other = taken.get(name)
     const text = operationText(write)
     if (other !== undefined) {
-      const said = `${dotText(dot)} was taken twice, by ${operationText(other)} and by ${text}.`
+      const said = `${dotText(dot)} was used twice, by ${operationText(other)} and by ${text}.`
       return ['dot taken twice', [other, write], said]
     }
     taken.set(name, write)
-    if (hasSeen(seen, dot)) return ['write before itself', [write], `${text} took ${dotText(dot)}, which it had seen.`]
+    if (hasSeen(seen, dot)) return ['write before itself', [write], `${text} wrote ${dotText(dot)}, which it had already seen.`]
   }
   return
 }
@@ -110,7 +110,7 @@ function lostBy(later: Operation, earlier: Operation): Problem {
   const { dot, seen = {} } = earlier
   const [at, before] = [operationText(later), operationText(earlier)]
   if (dot && !hasSeen(later.seen ?? {}, dot)) {
-    return ['lost own write', [earlier, later], `${at} had not seen ${dotText(dot)}, which ${before} took.`]
+    return ['lost own write', [earlier, later], `${at} had not seen ${dotText(dot)}, which ${before} wrote.`]
   }
   const missing = firstMissing(later.seen ?? {}, seen) as SeenDot
   return ['went back', [earlier, later], `${at} had not seen ${dotText(missing)}, which ${before} had seen.`]
@@ -128,7 +128,7 @@ function gapProblem(told: History): Problem | undefined {
       for (const { write, dot } of writes) {
         const missing = dot[1] <= counter ? firstMissing(seen, write.seen ?? {}) : undefined
         if (missing === undefined) continue
-        const said = `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, which ${operationText(write)} had seen when it took ${dotText(dot)}.`
+        const said = `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, which ${operationText(write)} had seen when it wrote ${dotText(dot)}.`
         return ['gap', [write, operation], said]
       }
     }
@@ -170,7 +170,7 @@ function valueProblem(history: History, told: History, value: ValueOf): Problem 
     const writes = told.filter(write => write.key === key && write.dot !== undefined && hasSeen(seen, write.dot))
     const expected = value(writes, read)
     if (jsonText(expected ?? null) === jsonText(output ?? null)) continue
-    const said = `${operationText(read)} had seen ${writes.length === 0 ? 'no writes of it' : writes.map(operationText).join(', ')}, which gives ${show(expected ?? null)}.`
+    const said = `${operationText(read)} had seen ${writes.length === 0 ? 'no writes to its key' : writes.map(operationText).join(', ')}, so it should have returned ${show(expected ?? null)}.`
     return ['wrong value', [...writes, read], said]
   }
   return

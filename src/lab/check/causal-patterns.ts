@@ -16,17 +16,17 @@ export function thinAirRead({ nodes, failed }: Registers): Occurrence | undefine
   const read = nodes.find(node => node.from === 'nowhere' && !node.writes)
   if (read === undefined) return
   const refused = failed.get(valueName(read.operation.key, read.operation.output))
-  const but = refused === undefined ? '' : ` but ${operationText(refused)}, which had no effect`
+  const but = refused === undefined ? '' : `, except by ${operationText(refused)}, which had no effect`
   return {
     nodes: [read],
-    explanation: `${operationText(read.operation)} returned a value that nobody wrote${but}.`,
+    explanation: `${operationText(read.operation)} returned a value that was never written${but}.`,
   }
 }
 
 /** Operations that each come before themselves. O(n). */
 export function cyclicCo(registers: Registers, order: CausalOrder): Occurrence | undefined {
   if (order.unsorted.length === 0) return
-  return cycleAmong(registers, order.unsorted, [], 'These operations come causally before themselves')
+  return cycleAmong(registers, order.unsorted, [], 'These operations form a causal cycle')
 }
 
 /** A read of nothing after a write. O(reads · p · log n). */
@@ -64,7 +64,7 @@ export function writeCoRead(registers: Registers, order: CausalOrder): Occurrenc
       const over = lastBefore(order, writes, read)
       if (over === undefined || over === from || !precedes(order, from, over)) continue
       const paths = [pathOf(registers, from, over, []), pathOf(registers, over, read, [])]
-      const explanation = `${operationText(read.operation)} returned a value that was overwritten before, by ${operationText(over.operation)}: ${paths.map(pathText).join('; ')}.`
+      const explanation = `${operationText(read.operation)} returned a value that had been overwritten by ${operationText(over.operation)}: ${paths.map(pathText).join('; ')}.`
       return { nodes: reasonsOf(registers, paths, []).nodes, explanation }
     }
   }
@@ -77,7 +77,7 @@ export function cyclicCf(registers: Registers, order: CausalOrder): Occurrence |
   const sorted = new Set(sortedBy(registers, edges))
   if (sorted.size === registers.nodes.length) return
   const unsorted = registers.nodes.filter(node => !sorted.has(node))
-  return cycleAmong(registers, unsorted, edges, 'So no order of all writes fits')
+  return cycleAmong(registers, unsorted, edges, 'So no order of the writes is valid')
 }
 
 /** For each read the other writes that it knew of: they lose against the one that it returned. */
@@ -145,7 +145,7 @@ function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[]
     take(path)
     nodes.add(edge.to)
     sentences.push(
-      `${operationText(edge.from.operation)} comes before ${operationText(edge.to.operation)}, since ${operationText(read.operation)} returned the latter and knew of the former: ${pathText(path)}.`,
+      `${operationText(edge.from.operation)} comes before ${operationText(edge.to.operation)}, since ${operationText(read.operation)} returned the latter and had seen the former: ${pathText(path)}.`,
     )
   }
   paths.forEach(take)

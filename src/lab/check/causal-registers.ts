@@ -72,7 +72,7 @@ export function registersOf(history: History, initial: unknown): Registers {
 function checkName(operation: Operation): void {
   const { name } = operation
   invariant(name === 'read' || name === 'write', 'argument', () => {
-    return `Causal check: operations must be "read" or "write", got "${operationText(operation)}". Check other objects by their dots.`
+    return `Causal check: operations must be "read" or "write", got "${operationText(operation)}". Use checkCausalDots for other objects.`
   })
 }
 
@@ -90,7 +90,7 @@ function valuesOf(operations: History, initial: unknown) {
     const other = written.get(value)
     invariant(other === undefined && value !== valueName(operation.key, initial), 'argument', () => {
       const what = other === undefined ? `the initial ${show(initial ?? null)}` : `"${operationText(other)}"`
-      return `Causal check: each value must be written once to a key and not be the initial one, got "${operationText(operation)}" besides ${what}. Write values that differ.`
+      return `Causal check: the values written to a key must be unique and differ from the initial value, got "${operationText(operation)}" and ${what}. Write unique values.`
     })
     written.set(value, operation)
   }

@@ -199,7 +199,7 @@ function memoryPatterns(registers: Registers, order: CausalOrder): MemoryPattern
 function patternsFor(registers: Registers, order: CausalOrder, chain: readonly RegisterNode[]): MemoryPatterns {
   const forced = forcedOrder(registers, order, chain)
   const { edges, cyclic, late } = forced
-  const said = `${chain[0]?.operation.process} can have seen the writes in no order`
+  const said = `No order of the writes explains the reads of ${chain[0]?.operation.process}`
   return {
     ...(late && { WriteHBInitRead: initReadAfter(registers, late[0], late[1], edges) }),
     ...(cyclic && { CyclicHB: cycleThrough(registers, cyclic, edges, said) }),

@@ -113,13 +113,13 @@ export function impossibleRead(
     return {
       anomaly: 'read of a failed write',
       operations: byCall([read, refused]),
-      explanation: `"${text}" has the value of "${operationText(refused)}", which certainly had no effect.`,
+      explanation: `"${text}" returned the value of "${operationText(refused)}", which certainly had no effect.`,
     }
   }
   return {
     anomaly: 'value out of thin air',
     operations: [read],
-    explanation: `"${text}" has a value that nobody wrote and that is not the initial one.`,
+    explanation: `"${text}" returned a value that was never written and is not the initial value.`,
   }
 }
 

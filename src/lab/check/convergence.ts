@@ -104,7 +104,7 @@ function bytesText(bytes: string | Uint8Array): string {
 function fault(anomaly: string, first: Observation, second: Observation) {
   const operations: History = [operationOf(first), operationOf(second)]
   const [a, b] = operations.map(operation => `"${operationText(operation)}"`)
-  const what = anomaly === 'seen shrank' ? 'knows less than' : 'has seen the same dots, but holds other bytes than'
+  const what = anomaly === 'seen shrank' ? 'has seen fewer dots than' : 'has seen the same dots but has different bytes from'
   return { anomaly, operations, explanation: `${b} ${what} ${a}.` }
 }
 

@@ -37,8 +37,8 @@ export function lineOf(content: string, number: number): Line {
 
 /** What a text would have to be, to be JSON: the faults that other notations allow are named. */
 function lackOf(content: string): string {
-  if (/,\s*[\]}]/.test(content)) return 'a JSON object, which has no comma before its end'
-  if (/[:,[]\s*-?(NaN|Infinity)\b/.test(content)) return 'a JSON object, which has null in place of NaN and Infinity'
+  if (/,\s*[\]}]/.test(content)) return 'a JSON object without a trailing comma'
+  if (/[:,[]\s*-?(NaN|Infinity)\b/.test(content)) return 'a JSON object with null instead of NaN and Infinity'
   return 'a JSON object'
 }
 
@@ -58,7 +58,7 @@ function endless(end: number | undefined): number | undefined {
 }
 
 export function textOf(line: Line, field: string, value: unknown): string {
-  return typeof value === 'string' ? value : line.refuse(`a text as ${field}`, value)
+  return typeof value === 'string' ? value : line.refuse(`a string as ${field}`, value)
 }
 
 /** A word that may be in capital letters or between blanks; other values as they are. */
@@ -72,7 +72,7 @@ export function timeOf(line: Line, field: string, value: unknown): number {
     typeof value === 'number' && Number.isFinite(value) && (Number.isSafeInteger(value) || !Number.isInteger(value))
   return isTime
     ? value
-    : line.refuse(`a number within ±(2^53 - 1) as ${field}; count from the start, or coarser`, value)
+    : line.refuse(`a number within ±(2^53 - 1) as ${field} (count from the start of the test, or use a coarser unit)`, value)
 }
 
 /** The fields with which a system tells of itself, as far as there are any. */

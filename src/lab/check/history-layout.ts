@@ -112,7 +112,7 @@ function leftOutText(history: History, ofKeys: History, drawn: History, illegal:
   const others = history.length - ofKeys.length
   const far = ofKeys.length - drawn.length
   const of = `of ${countText(history.length, 'operation')} are drawn`
-  const where = illegal.length === 0 ? 'the first' : 'the illegal part and what was called nearest to it'
+  const where = illegal.length === 0 ? 'the first' : 'the violation and the operations closest to it in time'
   return [
     ...(drawn.length < history.length ? [`${drawn.length} ${of}: ${where}.`] : []),
     ...(others > 0 ? [`Not drawn: ${countText(others, 'operation')} on other keys.`] : []),

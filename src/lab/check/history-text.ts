@@ -160,7 +160,7 @@ function eventReader({ fields: { time: first } }: Line): EventReader {
   function invoke(line: Line, who: string, call: number): void {
     const { key = '', name, f = name, value, input = value ?? undefined } = line.fields
     const last = retired.get(who)
-    if (open.has(who)) line.refuse('an end of what the process called before', line.fields)
+    if (open.has(who)) line.refuse('the outcome of the previous call of this process', line.fields)
     if (last !== undefined) line.refuse(`another process, as this one had an info on line ${last}`, who)
     open.set(who, operations.length)
     const asked = { process: who, key: textOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
@@ -190,7 +190,7 @@ function eventReader({ fields: { time: first } }: Line): EventReader {
       const at = open.get(who)
       if (outcome === '') invoke(line, who, time)
       else if (at !== undefined) end(line, who, at, outcome, time)
-      else if (outcome !== 'unknown') line.refuse('an invoke of the process before', line.fields)
+      else if (outcome !== 'unknown') line.refuse('an earlier invoke by this process', line.fields)
     },
     history: () => operations.slice(),
   }
@@ -207,7 +207,7 @@ const eventOutcomes: ReadonlyMap<unknown, Operation['outcome'] | ''> = new Map([
 function processOf(line: Line): string {
   const { process: who } = line.fields
   if (Number.isSafeInteger(who)) return String(who)
-  return typeof who === 'string' ? who : line.refuse('a text or a whole number as process', who)
+  return typeof who === 'string' ? who : line.refuse('a string or an integer as process', who)
 }
 
 /** What an `ok` adds. A value that repeats the input says no more than that it happened, but for a transaction that read nothing. */

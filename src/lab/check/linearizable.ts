@@ -125,9 +125,9 @@ function givenUp(undecided: readonly LinearSearch[], steps: number): Undecided {
   const keys = undecided.slice(0, 5).map(({ operations }) => JSON.stringify(operations[0]?.key))
   const more = undecided.length > 5 ? ` and ${undecided.length - 5} more` : ''
   const isFull = undecided.every(({ states }) => states.isFull())
-  const limit = isFull ? 'with as many states as can be kept' : `in ${steps} steps`
-  const advice = `${isFull ? 'Record' : 'Allow more steps, or record'} histories with fewer operations in progress at once and fewer of unknown outcome`
-  const reason = `No order was found or excluded ${limit} for ${keys.join(', ')}${more}. ${advice}.`
+  const limit = isFull ? 'at the limit of stored states' : `after ${steps} steps`
+  const advice = `${isFull ? 'Record' : 'Allow more steps, or record'} histories with fewer concurrent operations and fewer unknown outcomes`
+  const reason = `The search stopped undecided ${limit} for ${keys.join(', ')}${more}. ${advice}.`
   return { kind: 'unknown', guarantee, steps, reason }
 }
 
@@ -255,6 +255,6 @@ function reasonOf({ operations, times, furthest, states }: LinearSearch): Pick<I
   const others = held.length > 1 ? `only be one of ${held.join(', ')}` : `only be ${held.join()}`
   return {
     anomaly: `impossible ${stuck.name}`,
-    explanation: `There is no moment for "${operationText(stuck)}": with all in place that had returned before it did, in whatever order, the state could ${others}.`,
+    explanation: `No valid order includes "${operationText(stuck)}": after the operations that returned before it, in any order, the state could ${others}.`,
   }
 }

@@ -43,7 +43,7 @@ export function answerOf({ outcome, output }: Operation): unknown {
 export function notOf(model: string, names: string, operation: Operation): never {
   throw new InvariantError(
     'argument',
-    `The model "${model}" has ${names}, got "${operationText(operation)}". Rename the operations, or write a model.`,
+    `The model "${model}" supports ${names}, got "${operationText(operation)}". Rename the operations, or write your own model.`,
     operation,
   )
 }

@@ -66,7 +66,7 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
     invariant(
       at !== undefined,
       'argument',
-      () => `History recorder: the call must be one that is pending here, got one of ${show(call.process)}.`,
+      () => `History recorder: this call of ${show(call.process)} is not pending. Record each outcome once, on the recorder that created the call.`,
       call,
     )
     pending.delete(call)
@@ -85,7 +85,7 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
         ![...pending.keys()].some(call => call.process === name),
         'argument',
         () =>
-          `History recorder: ${show(name)} must be told an outcome before it calls again. Give concurrent clients names of their own.`,
+          `History recorder: ${show(name)} still has a pending call. Record its outcome first, or give each concurrent client its own name.`,
         who,
       )
       const call = { process: name }

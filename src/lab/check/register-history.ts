@@ -66,7 +66,7 @@ export function valueKey(value: unknown): unknown {
 function refuseName(operation: Operation): never {
   throw new InvariantError(
     'argument',
-    `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for others.`,
+    `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for other operations.`,
     operation,
   )
 }

@@ -99,6 +99,6 @@ function staleRead(read: Operation, write: Operation | undefined, later: Operati
   return {
     anomaly: 'stale read',
     operations: byCall(write === undefined ? [later, read] : [write, later, read]),
-    explanation: `"${operationText(read)}" is a read ${from}, but "${operationText(later)}" lies wholly between.`,
+    explanation: `"${operationText(read)}" is a read ${from}, but "${operationText(later)}" ran entirely between the two.`,
   }
 }

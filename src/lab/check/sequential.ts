@@ -67,7 +67,7 @@ export function checkSequential<State>(
     return { kind: 'ok', guarantee, steps, order: found }
   }
   if (progress === 'none') return violation(model, search, stepsMax)
-  const reason = `No order was found or excluded in ${steps} steps. Allow more steps, or record histories with fewer processes, keys and operations.`
+  const reason = `The search stopped undecided after ${steps} steps. Allow more steps, or record histories with fewer processes, keys and operations.`
   return { kind: 'unknown', guarantee, steps, reason }
 }
 
@@ -112,5 +112,5 @@ function why({ operations, queues, keyOf, tables, furthest }: SequentialSearch):
     const held = (tables[key] as StateTable).text(record[queues.length + key] as number)
     return [`"${operationText(operation)}" while the state is ${held}`]
   })
-  return `No order of these operations that keeps the order of each process gives these answers. At most ${placed} of ${operations.length} find a place; then would come ${stuck.join(', or ')}.`
+  return `No order that preserves the order of each process explains these results. At most ${placed} of ${operations.length} operations can be ordered; the next would be ${stuck.join(', or ')}.`
 }

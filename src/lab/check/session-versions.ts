@@ -168,7 +168,7 @@ function textOf({ at, floor }: Broken): string {
   const way = [...new Set([...chainOf(floor), at])].map(operationText).join(', then ')
   const has = at.version === undefined ? 'nothing' : versionText(at.version)
   const verb = at.name === 'read' ? 'returned' : 'wrote'
-  return `${operationText(at)} ${verb} ${has} where ${versionText(floor.version)} or newer had to be there: ${way}.`
+  return `${operationText(at)} ${verb} ${has} where ${versionText(floor.version)} or newer had to be visible: ${way}.`
 }
 
 function versionText([counter, writer]: Version): string {

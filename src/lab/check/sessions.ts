@@ -180,7 +180,7 @@ function lostAt(
     if (missing === undefined) continue
     const operations = [...new Set([earlier, after, observer])].sort((a, b) => a.call - b.call)
     const lost = `${dotText(missing)} is missing`
-    const why = `${operationText(earlier)} ${earlier.dot === undefined ? 'rested on it' : 'took it'}`
+    const why = `${operationText(earlier)} ${earlier.dot === undefined ? 'had seen it' : 'wrote it'}`
     const where =
       after === observer ? operationText(after) : `${operationText(observer)}, which had seen ${operationText(after)}`
     return { kind: 'violation', operations, explanation: `${lost} at ${where}, although ${why} before.` }

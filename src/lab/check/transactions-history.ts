@@ -158,7 +158,7 @@ function refuse(rule: string, operation: Operation): never {
 function refuseTwice(operation: Operation, other: Operation, key: string | number, value: unknown): void {
   invariant(false, 'argument', () => {
     const texts = `"${operationText(operation)}" and "${operationText(other)}"`
-    return `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in ${texts}. Append values that differ.`
+    return `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in ${texts}. Append unique values.`
   })
 }
 

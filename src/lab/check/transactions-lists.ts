@@ -78,10 +78,10 @@ function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
     const what = `${placeText(part.key, value)}, which ${named(reader)} read`
     if (append === undefined) return unwritten(part, read, place)
     const writer = append.by.operation
-    if (seen.has(append)) return anomaly('duplicate', [writer, reader], `${what}, stands there twice.`)
+    if (seen.has(append)) return anomaly('duplicate', [writer, reader], `${what}, occurs twice.`)
     const count = counts.get(append.by) ?? 0
     if (append.nth !== count) {
-      const why = `${what}, stands there without or before what ${named(writer)} had appended first.`
+      const why = `${what}, occurs without, or before, an earlier append by ${named(writer)}.`
       return anomaly('incompatible order', [writer, reader], why)
     }
     seen.add(append)
@@ -95,7 +95,7 @@ function unwritten({ key, appends, failed }: ListPart, { by, list }: ListRead, p
   const what = placeText(key, list[place])
   const loser = failed.get(valueKey(list[place]))
   if (loser === undefined) {
-    return anomaly('value out of thin air', [reader], `${named(reader)} read ${what}, which nobody appended.`)
+    return anomaly('value out of thin air', [reader], `${named(reader)} read ${what}, which was never appended.`)
   }
   const later = list.slice(place + 1).find(value => appends.has(valueKey(value)))
   const aborted = `${what}, appended by ${named(loser)}, which failed`
@@ -142,6 +142,6 @@ function intermediate({ key }: ListPart, { by }: ListRead, last: Append | undefi
   if (last === undefined || last.isLast || last.by === by) return
   const operations: readonly Operation[] = [last.by.operation, by.operation]
   const [writer, reader] = operations.map(named)
-  const why = `${reader} read ${placeText(key, last.value)} as the last value, and not what ${writer} appended after it.`
+  const why = `${reader} read ${placeText(key, last.value)} as the last value, but ${writer} appended more in the same transaction.`
   return anomaly('G1b', operations, why)
 }

@@ -231,7 +231,7 @@ function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orde
     if (witness !== undefined) operations.push(witness.by.operation)
     return `${named(a.operation)} comes before ${named(b.operation)}, ${why}`
   })
-  return anomaly(name, operations, `No order fits: ${reasons.join('; ')}.`)
+  return anomaly(name, operations, `No valid order exists: ${reasons.join('; ')}.`)
 }
 
 interface Reason {
@@ -321,7 +321,7 @@ function lostUpdate({ part }: ListOrder): Anomaly | undefined {
     if (other !== undefined && other !== read.by) {
       const [a, b] = [other.operation, read.by.operation]
       const known = version === 0 ? 'still empty' : `up to ${textOf(read.list[version - 1])}`
-      const why = `${named(a)} and ${named(b)} both read ${textOf(part.key)} ${known} and appended to it, neither knowing of the other.`
+      const why = `${named(a)} and ${named(b)} both read ${textOf(part.key)} ${known} and appended to it, and neither saw the other's append.`
       return anomaly('lost update', [a, b], why)
     }
     updates.set(version, read.by)

@@ -70,7 +70,7 @@ export function versionStaleness<State>(
     return { kind: 'ok', guarantee, steps, order: mergedOrder(found.searches), k: found.k }
   }
   if (undecided !== undefined) {
-    const reason = `Whether ${undecided === 1 ? 'each read is of the newest version' : `each read is of one of the ${undecided} newest versions`} was not decided in time. Allow more steps, or record histories with fewer operations in progress at once and fewer of unknown outcome.`
+    const reason = `The search could not decide if each read returns ${undecided === 1 ? 'the newest version' : `one of the ${undecided} newest versions`}. Allow more steps, or record histories with fewer concurrent operations and fewer unknown outcomes.`
     return { kind: 'unknown', guarantee: guaranteeOf(kMax), steps, reason }
   }
   const verdict = checkLinearizable(staleModel(model, kMax), history, searchOptions)

@@ -63,6 +63,6 @@ function expiredRead(read: Operation, write: Operation, expiresAfter: number) {
   return {
     anomaly: 'read after expiry',
     operations: byCall([write, read]),
-    explanation: `"${operationText(read)}" has the value of "${operationText(write)}", which expired at ${endOf(write) + expiresAfter} at the latest.`,
+    explanation: `"${operationText(read)}" returned the value of "${operationText(write)}", which expired at ${endOf(write) + expiresAfter} at the latest.`,
   }
 }

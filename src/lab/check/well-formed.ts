@@ -55,7 +55,7 @@ function compare(a: number, b: number): number {
 function checkOperation(operation: Operation): void {
   const { process: who, key, name, outcome, call, return: end } = operation
   if (typeof who !== 'string' || typeof key !== 'string' || typeof name !== 'string') {
-    refuse(`History: process, key and name of an operation must be texts, got ${show(operation)}.`, operation)
+    refuse(`History: process, key and name of an operation must be strings, got ${show(operation)}.`, operation)
   }
   if (outcome !== 'ok' && outcome !== 'failed' && outcome !== 'unknown') {
     const what = `${show(outcome)} in ${show(operation)}`
@@ -67,7 +67,7 @@ function checkOperation(operation: Operation): void {
   if (outcome === 'unknown' || (Number.isFinite(end) && (end as number) >= call)) return
   const what = end === undefined ? 'no return' : `the return ${show(end)}`
   refuse(
-    `History: an ${outcome} operation must return at its call or later, got ${what} in ${show(operation)}. An operation that never returned is unknown.`,
+    `History: an ${outcome} operation must return at its call or later, got ${what} in ${show(operation)}. Record an operation that never returned as unknown.`,
     operation,
   )
 }
@@ -76,8 +76,8 @@ function refuseCall(last: Operation, next: Operation): never {
   const [before, after] = [operationText(last), operationText(next)]
   const message =
     last.outcome === 'unknown'
-      ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". Go on under another name of the process.`
-      : `History: a process must call after its last return, got "${after}" after "${before}". Give concurrent clients names of their own, and use a clock that tells all events of a process apart.`
+      ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". Continue under a new process name.`
+      : `History: a process must call after its last return, got "${after}" after "${before}". Give each concurrent client its own name, and each event of a process a distinct time.`
   return refuse(message, [last, next])
 }
 

@@ -169,7 +169,7 @@ export interface CheckedFile {
 const listedMax = 20
 
 /** Why an empty history is neither right nor wrong: mostly the recorder wrote nothing, or to another file. */
-const emptyText = 'There is nothing to check: the history holds no operation.'
+const emptyText = 'There is nothing to check: the history has no operations.'
 
 /** One line. */
 function checkedLine({ file, verdict, history, html }: CheckedFile): string {
@@ -193,7 +193,7 @@ function checkedText(checked: CheckedFile): string {
   ]
   if (verdict.kind === 'violation') {
     const { operations } = verdict
-    lines.push('', `The smallest illegal part found, ${counted(operations.length, 'operation')}:`)
+    lines.push('', `Smallest violation found, ${counted(operations.length, 'operation')}:`)
     for (const operation of operations.slice(0, listedMax)) lines.push(`  ${operationText(operation)}`)
     if (operations.length > listedMax) lines.push(`  and ${operations.length - listedMax} more`)
   }

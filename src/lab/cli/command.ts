@@ -31,7 +31,7 @@ export async function command(args: readonly string[], given: Shell, version: ()
     const run = Object.hasOwn(commands, name) ? commands[name] : undefined
     if (run === undefined) {
       throw new UsageError(
-        `There is no command ${name}, only ${Object.keys(commands).join(', ')} and help. Run \`npx meldkit --help\`.`,
+        `There is no command ${name}. The commands are ${Object.keys(commands).join(', ')} and help. Run \`npx meldkit --help\`.`,
       )
     }
     if (rest.includes('--help') || rest.includes('-h')) return told(shell, helpText(name))
@@ -52,7 +52,7 @@ export function complaint(error: unknown, debug: boolean): string {
   const own = isUsersFault(error)
   const name = error instanceof Error && !own && error.name !== 'Error' ? `${error.name}: ` : ''
   const message = own ? escapeControls(messageOf(error)) : messageOf(error)
-  const line = `meldkit: ${name}${message}${own || debug ? '' : ' (--debug shows where.)'}\n`
+  const line = `meldkit: ${name}${message}${own || debug ? '' : ' (Use --debug for the stack trace.)'}\n`
   if (!debug || !(error instanceof Error)) return shownLines(line)
   const cause = error.cause instanceof Error ? `${error.cause.stack}\n` : ''
   return shownLines(`${line}${error.stack}\n${cause}`)

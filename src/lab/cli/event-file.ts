@@ -143,7 +143,7 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
     }
     if (opened === undefined || opened.event.name !== event.name) {
       throw new UsageError(
-        `${path}:${line}: process ${process} has an outcome of ${event.name}, which it has not begun.`,
+        `${path}:${line}: process ${process} has an outcome of ${event.name}, which it did not invoke.`,
       )
     }
     open.delete(process)
@@ -174,5 +174,5 @@ function operationOf({ event, call }: Open, process: string, end: RecordedEvent 
 const isRead = (name: string): boolean => name === 'read' || name === 'get' || name === 'txn'
 
 function twice(path: string, event: RecordedEvent, before: RecordedEvent): string {
-  return `${path}:${event.line}: process ${event.process} begins ${event.name} while its ${before.name} of line ${before.line} is open. A process does one thing after another.`
+  return `${path}:${event.line}: process ${event.process} invokes ${event.name} while its ${before.name} of line ${before.line} is open. A process can have only one open operation.`
 }

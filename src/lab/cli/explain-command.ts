@@ -107,7 +107,7 @@ function explainOptions(args: readonly string[]): ExplainCommandOptions {
   const others = Object.keys(values).filter(name => name !== 'topology' && name !== 'json' && name !== 'debug')
   if (topology !== undefined && others.length > 0) {
     throw new UsageError(
-      `--topology has all of it in the file, so --${others[0]} has no meaning beside it. Leave one out.`,
+      `--topology cannot be combined with --${others[0]}. Put the value in the topology file.`,
     )
   }
   return {
@@ -134,9 +134,9 @@ function topologyOf(file: string, text: string): Topology {
       return topology as Topology
     }
   } catch (error) {
-    throw new UsageError(`${file} is no JSON: ${messageOf(error)}.`, { cause: error })
+    throw new UsageError(`${file} is not valid JSON: ${messageOf(error)}.`, { cause: error })
   }
-  throw new UsageError(`${file} holds no topology: expected at least "members", a list of names, and "latency", in ms.`)
+  throw new UsageError(`${file} is not a topology: expected at least "members", a list of names, and "latency", in ms.`)
 }
 
 /** How many, or their names. */

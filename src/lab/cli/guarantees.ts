@@ -32,12 +32,12 @@ interface Guarantee {
 
 const guarantees = {
   linearizable: {
-    text: 'each operation takes effect at one moment between call and return',
+    text: 'each operation takes effect at one instant between call and return',
     searches: true,
     check: ({ model, history, stepsMax }) => checkLinearizable(model(), history, { stepsMax }),
   },
   sequential: {
-    text: 'one order of all operations that keeps the order of each process',
+    text: 'one order of all operations that preserves the order of each process',
     searches: true,
     check: ({ model, history, stepsMax }) => checkSequential(model(), history, { stepsMax }),
   },
@@ -47,7 +47,7 @@ const guarantees = {
     check: ({ history, initial }) => checkRegister(history, { initial }),
   },
   regular: {
-    text: 'a read sees the last write before it or one at the same time',
+    text: 'a read sees the last write before it or a concurrent one',
     searches: false,
     check: ({ history, initial }) => checkRegular(history, 'weak', { initial }),
   },
@@ -57,41 +57,41 @@ const guarantees = {
     check: ({ history, initial }) => checkWeak(history, { initial }),
   },
   causal: {
-    text: 'nobody sees an effect without its causes, for registers where no value is written twice',
+    text: 'no process sees an effect without its causes; for registers where no value is written twice',
     searches: false,
     check: ({ history, initial }) => checkCausal(history, 'CC', { initial }),
   },
   'causal-memory': {
-    text: 'causal, and one explanation for all that a process saw',
+    text: 'causal, and one order of writes explains all reads of a process',
     searches: false,
     check: ({ history, initial }) => checkCausal(history, 'CM', { initial }),
   },
   'causal-convergence': {
-    text: 'causal, and all agree on the order of concurrent writes',
+    text: 'causal, and all processes agree on the order of concurrent writes',
     searches: false,
     check: ({ history, initial }) => checkCausal(history, 'CCv', { initial }),
   },
   'causal-dots': {
-    text: 'causal, for objects of any kind whose operations tell `dot` and `seen`',
+    text: 'causal, for objects of any kind whose operations have `dot` and `seen`',
     searches: false,
     check: ({ history }) => checkCausalDots(telling(history, ['dot', 'seen'])),
   },
   sessions: {
-    text: 'all of the four below; operations must tell `version`, or `dot` and `seen`',
+    text: 'all of the four below; operations must have `version`, or `dot` and `seen`',
     searches: false,
     check: ({ history }) => sessionVerdict(history),
   },
-  'read-your-writes': session('read your writes', 'a process sees what it wrote'),
-  'monotonic-reads': session('monotonic reads', 'what a process has seen it goes on seeing'),
-  'monotonic-writes': session('monotonic writes', 'writes of a process are seen in their order'),
-  'writes-follow-reads': session('writes follow reads', 'whoever sees a write sees what its writer had seen'),
-  'read-committed': isolation('read committed', 'transactions read only what was committed'),
+  'read-your-writes': session('read your writes', 'a process sees its own writes'),
+  'monotonic-reads': session('monotonic reads', 'a process never sees older data than before'),
+  'monotonic-writes': session('monotonic writes', 'the writes of a process are seen in order'),
+  'writes-follow-reads': session('writes follow reads', 'a write is visible only with the writes that its author had read'),
+  'read-committed': isolation('read committed', 'transactions read only committed data'),
   'snapshot-isolation': isolation(
     'snapshot isolation',
-    'each transaction reads from one moment, and no update is lost',
+    'each transaction reads from one snapshot, and no update is lost',
   ),
-  serializable: isolation('serializable', 'all is as if one transaction ran after the other'),
-  'strict-serializable': isolation('strict serializable', 'the same, in an order that keeps real time'),
+  serializable: isolation('serializable', 'transactions appear to run one at a time'),
+  'strict-serializable': isolation('strict serializable', 'serializable, in an order that respects real time'),
 } satisfies Readonly<Record<string, Guarantee>>
 
 function session(guarantee: SessionGuarantee, text: string): Guarantee {
@@ -114,7 +114,7 @@ function telling(history: History, fields: readonly ('dot' | 'seen' | 'version')
   if (history.length === 0 || history.some(operation => fields.some(field => operation[field] !== undefined))) {
     return history
   }
-  throw new UsageError(`this guarantee needs operations that tell ${fields.join(' or ')}, and none of these does.`)
+  throw new UsageError(`this guarantee needs operations with ${fields.join(' or ')}, but this history has none. Record these fields, or choose another --guarantee.`)
 }
 
 /** The name of a guarantee. */

@@ -7,64 +7,64 @@ import { modelTexts } from './models'
 import { table, wrapped } from './text'
 
 const exits = `Exit codes
-  0    all is well
+  0    no problems found
   1    a problem was found
-  2    wrong options, or a module or file that cannot be read
-  3    undecided: a check gave up, neither yes nor no
-  130  stopped by Ctrl-C; what was tried until then was well
+  2    invalid options, or a module or file that cannot be read
+  3    undecided: a check reached its limit, or had nothing to check
+  130  stopped by Ctrl-C, with no problems found so far
 `
 
 const general = `Usage: npx meldkit <command> …
 
-  simulate MODULE   searches the scenarios of a module for schedules that go wrong
+  simulate MODULE   searches the scenarios of a module for failing schedules
   check FILE…       checks recorded histories against a guarantee
-  explain [MODULE]  says what guarantees give and cost where the data will live
-  recommend         asks what a piece of data needs, and says how to declare it
-  help COMMAND      tells all about a command
+  explain [MODULE]  predicts the latency, staleness and availability of guarantees
+  recommend         asks about a field and recommends a guarantee and a type
+  help COMMAND      shows the options of a command
 
-  --help            shows this
+  --help            shows this help
   --version         shows the version
-  --debug           shows where an error comes from
+  --debug           prints the stack trace of an error
 
 ${exits}`
 
 const simulate = `Usage: npx meldkit simulate MODULE [options]
 
-Runs the scenarios that MODULE exports (JavaScript or TypeScript), seed by seed. A seed whose schedule goes wrong is made
-smaller, shown, and written to files: the run as a page for a browser, and the schedule, which --schedule runs again.
+Runs the scenarios that MODULE exports (JavaScript or TypeScript), one seed at a time. Shrinks the first failing
+schedule, prints it, and writes two files: an HTML timeline, and the schedule as JSON for --schedule.
 
-  --seeds N        how many seeds of each scenario (1000; without end if --minutes is given)
-  --from S         the first seed (1)
-  --minutes M      how long in all
-  --seed S         this one seed
-  --schedule FILE  the schedule in a file that an earlier run wrote
-  --faults A,B     the kinds of faults that may happen, in place of the scenario's
-  --export NAME    only the scenario exported under this name; \`default\` is one
-  --out FOLDER     where files are written (meldkit-report)
-  --text           with --seed or --schedule: shows the run also if all is well
-  --json           writes the result as JSON
-  --debug          shows where an error comes from
+  --seeds N        seeds per scenario (default: 1000; unlimited with --minutes)
+  --from S         first seed (default: 1)
+  --minutes M      total time limit, shared by all scenarios
+  --seed S         runs only this seed
+  --schedule FILE  replays a saved schedule
+  --faults A,B     kinds of faults to inject, instead of the scenario's
+  --export NAME    runs only this export, which may be \`default\`
+  --out FOLDER     output folder (default: meldkit-report)
+  --text           with --seed or --schedule: shows the run also if no problems found
+  --json           prints the result as JSON
+  --debug          prints the stack trace of an error
 
 Kinds of faults
 ${wrapped(Object.keys(faultKinds).join(', '), 100, '  ')}
 
-TypeScript is loaded by Node from 22.18 on; before, by esbuild or tsx if your project has one of them.
+Node 22.18 and newer load TypeScript directly. Older versions need esbuild or tsx in your project.
 
 ${exits}`
 
 const check = `Usage: npx meldkit check FILE… [options]
 
-Reads histories and says of each whether it keeps the guarantee; \`-\` is standard input. A violation is drawn as a page for a
+Checks each history against a guarantee; \`-\` is standard input. For each violation, writes an HTML page to open in a
 browser.
 
-  --guarantee G    what to check (linearizable; strict-serializable for transactions)
-  --model M        what the objects are (found out from the names of the operations)
-  --initial JSON   the value at the start, in place of the model's
-  --steps N        how long to search before giving up, in steps of the search (20000000)
-  --format F       auto, jsonl, jepsen, porcupine (auto)
-  --out FOLDER     where pages are written (meldkit-report)
-  --json           writes the verdicts as JSON
-  --debug          shows where an error comes from
+  --guarantee G    guarantee to check (default: linearizable; strict-serializable for transactions)
+  --model M        model of the objects (default: detected from the operation names)
+  --initial JSON   initial value of registers (default: null)
+  --steps N        step limit of the search (default: 20000000)
+  --format F       auto, jsonl, jepsen, porcupine (default: auto)
+  --out FOLDER     output folder (default: meldkit-report)
+  --json           prints the verdicts as JSON
+  --debug          prints the stack trace of an error
 
 Guarantees
 ${table(guaranteeTexts.map(([name, text]) => [`  ${name}`, text]))}
@@ -73,38 +73,38 @@ ${table(modelTexts.map(([name, text]) => [`  ${name}`, text]))}
 Transactions are operations called txn: a list of steps ["append", key, value] and ["r", key, list].
 
 Formats
-  jsonl      JSON objects, one a line or in an array: process, key, name, input, output, outcome, call, return
-  jepsen     Jepsen's log, or EDN maps a line as in its history.edn
-  porcupine  EDN maps a line with :process, :type, :f, :key and :value
+  jsonl      JSON objects, one per line or in an array: process, key, name, input, output, outcome, call, return
+  jepsen     Jepsen's log, or EDN maps as in its history.edn
+  porcupine  EDN maps with :process, :type, :f, :key and :value
 
 ${exits}`
 
 const explain = `Usage: npx meldkit explain [MODULE] [options]
 
-Predicts what data give and cost: latency, round trips, how old reads are, what a crash takes, what happens in a split. MODULE exports
-declarations, such as eventual(pnCounter()), or schemas of them; without it all guarantees are shown side by side.
+Predicts latency, round trips, staleness, data loss in a crash, and behavior in a partition. MODULE exports
+declarations, such as eventual(pnCounter()), or schemas. Without MODULE, compares all guarantees.
 
-  --members N      how many members, or their names: fra,ams,nyc (3)
-  --latency MS     how long a message takes between two places, one way (20)
-  --disk MS        how long a write to disk takes (1)
-  --up P           the part of the time that a member is up (0.99)
-  --writers A,B    where data are written (at the members)
-  --readers A,B    where data are read (at the members)
-  --writes N       how often the datum is written in a second (1)
-  --topology FILE  all of this as JSON, with links and distributions, in place of the options
-  --json           writes the predictions as JSON
-  --debug          shows where an error comes from
+  --members N      number of members, or their names: fra,ams,nyc (default: 3)
+  --latency MS     one-way latency between two locations (default: 20)
+  --disk MS        duration of a disk write (default: 1)
+  --up P           fraction of the time that a member is up (default: 0.99)
+  --writers A,B    locations of the writers (default: the members)
+  --readers A,B    locations of the readers (default: the members)
+  --writes N       writes per second to the field (default: 1)
+  --topology FILE  a JSON topology with links and distributions, instead of the options above
+  --json           prints the predictions as JSON
+  --debug          prints the stack trace of an error
 
 ${exits}`
 
 const recommended = `Usage: npx meldkit recommend [options]
 
-Asks what a piece of data needs and says how to declare it, why, and what the next weaker and stronger guarantee would change. The exit
+Asks about a field and recommends a declaration, with the reason and the next weaker and stronger guarantees. The exit
 code is 1 when the answers contradict each other.
 
-  --answers A  the answers, in place of questions: kind=set,lost=no,…
-  --json       writes the advice as JSON
-  --debug      shows where an error comes from
+  --answers A  answers the questions without prompts: kind=set,lost=no,…
+  --json       prints the advice as JSON
+  --debug      prints the stack trace of an error
 
 Questions
 ${questionTexts()}

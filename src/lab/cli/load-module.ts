@@ -24,8 +24,8 @@ const typeTrouble = [
 /** What the module at a path exports. */
 export async function loadModule(path: string): Promise<Exports> {
   const file = resolve(path)
-  if (!existsSync(file)) throw new UsageError(`${path}: there is no such file. Give the path of a module.`)
-  if (!statSync(file).isFile()) throw new UsageError(`${path} is a folder. Give the path of a module.`)
+  if (!existsSync(file)) throw new UsageError(`${path}: there is no such file. Pass the path of a module.`)
+  if (!statSync(file).isFile()) throw new UsageError(`${path} is a folder. Pass the path of a module.`)
   try {
     return await load(file)
   } catch (error) {
@@ -46,7 +46,7 @@ async function load(file: string): Promise<Exports> {
     const why = unloadable[String(code)]
     if (why === undefined) throw error
     throw new UsageError(
-      `${file} ${why} Run \`npm install --save-dev esbuild\` (or tsx), or give the module as JavaScript.`,
+      `${file} ${why} Run \`npm install --save-dev esbuild\` (or tsx), or pass the module as JavaScript.`,
       { cause: error },
     )
   }
@@ -54,8 +54,8 @@ async function load(file: string): Promise<Exports> {
 
 /** What only helps is another loader. */
 const unloadable: Readonly<Record<string, string>> = {
-  ERR_UNKNOWN_FILE_EXTENSION: `is TypeScript, which Node ${process.versions.node} does not load. Take Node 22.18 or newer.`,
-  ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX: 'has TypeScript that is more than types, which Node does not load.',
+  ERR_UNKNOWN_FILE_EXTENSION: `is TypeScript, which Node ${process.versions.node} does not load. Use Node 22.18 or newer.`,
+  ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX: 'uses TypeScript syntax that Node cannot strip, such as an enum.',
 }
 
 /** What a CommonJS module assigns comes as `default`, and its names beside it where Node sees them. */

@@ -22,7 +22,7 @@ const kinds = {
     make: registerModel,
   },
   cas: {
-    text: 'read, write and cas with [from, to], which answers true or false',
+    text: 'read, write and cas with [from, to], which returns true or false',
     names: ['read', 'write', 'cas'],
     hasInitial: true,
     make: casRegisterModel,
@@ -40,7 +40,7 @@ const kinds = {
     make: () => queueModel() as Model<unknown>,
   },
   kv: {
-    text: 'get, put and append of texts; a missing key is the empty text',
+    text: 'get, put and append of strings; a missing key reads as the empty string',
     names: ['get', 'put', 'append'],
     hasInitial: false,
     make: () => keyValueModel() as Model<unknown>,
@@ -74,7 +74,7 @@ export function fittingModel(history: History): ModelName {
     )
   }
   throw new UsageError(
-    `no model has the operations ${names.join(', ')} together. Rename them to those of one model (\`npx meldkit help check\` lists them), or check the history in a program, with a model of your own.`,
+    `no model has the operations ${names.join(', ')} together. Rename them to match one model (\`npx meldkit help check\` lists them), or check the history in code with your own model.`,
   )
 }
 
@@ -82,13 +82,13 @@ export function fittingModel(history: History): ModelName {
 export function modelOf(name: ModelName, history: History, initial?: { readonly value: unknown }): Model<unknown> {
   const { hasInitial, make } = kinds[name]
   if (initial !== undefined && !hasInitial) {
-    throw new UsageError(`--initial is for registers; the model ${name} starts empty. Leave it out.`)
+    throw new UsageError(`--initial is for registers; the model ${name} starts empty. Remove --initial.`)
   }
   const odd =
     name === 'kv' ? history.find(({ input = '', output = '' }) => !isText(input) || !isText(output)) : undefined
   if (odd !== undefined) {
     throw new UsageError(
-      `the model kv holds texts, got "${operationText(odd)}". Rename put and get to write and read for other values.`,
+      `the model kv holds strings, got "${operationText(odd)}". Rename put and get to write and read for other values.`,
     )
   }
   return make(initial?.value ?? null)

@@ -33,7 +33,7 @@ export function nodeShell(): Shell {
         await mkdir(dirname(path), { recursive: true })
         await writeFile(path, content)
       } catch (error) {
-        throw new UsageError(`${path} cannot be written: ${reasonOf(error)} \`--out\` names another folder.`, {
+        throw new UsageError(`${path} cannot be written: ${reasonOf(error)} Choose another folder with \`--out\`.`, {
           cause: error,
         })
       }

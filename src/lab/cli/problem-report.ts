@@ -29,7 +29,7 @@ export async function reportProblem(
   shell: Shell,
 ): Promise<ProblemReport> {
   const { seed, actions } = failed.schedule
-  shell.err(`Making the schedule of seed ${seed} smaller …\n`)
+  shell.err(`Shrinking the schedule of seed ${seed} …\n`)
   // What follows does not breathe: the line above is to be seen before.
   await shell.breathe()
   const again = runSchedule(scenario, failed.schedule)
@@ -40,7 +40,7 @@ export async function reportProblem(
   const base = baseName(out, scenario, schedule)
   const json = `${base}.json`
   await shell.write(json, scheduleText(scenario.name, schedule, run.problem))
-  const smaller = `The smallest schedule found that shows it, with ${schedule.actions.length} of ${counted(actions.length, 'action')}:\n\n`
+  const smaller = `Smallest failing schedule found, with ${schedule.actions.length} of ${counted(actions.length, 'action')}:\n\n`
   return { ...(await shown(run, base, smaller, shell)), json }
 }
 
@@ -67,7 +67,7 @@ function baseName(out: string, { name }: AnyScenario, { seed }: Schedule): strin
 
 function notRepeated({ name }: AnyScenario, seed: number): UsageError {
   return new UsageError(
-    `${name}: seed ${seed} went wrong, but not the same way when it was run again. So the scenario depends on something outside of it, as a clock, Math.random or a variable that lasts; take times and random numbers from the events and keep everything in the state.`,
+    `${name}: seed ${seed} failed, but a second run had a different result. The scenario depends on outside state, such as a clock, Math.random or a shared variable. Read times and random numbers from the events, and keep all data in the state.`,
   )
 }
 
@@ -89,7 +89,7 @@ function scheduleText(scenario: string, schedule: Schedule, problem: Problem): s
 /** Reads the text; a schedule by itself will do. */
 export function parseScheduleText(path: string, text: string): StoredSchedule {
   const refuse = (what: string): never => {
-    throw new UsageError(`${path} is no schedule: ${what} Take a file that \`meldkit simulate\` has written.`)
+    throw new UsageError(`${path} is not a schedule: ${what} Use a file written by \`meldkit simulate\`.`)
   }
   const parsed = parseJson(text)
   if (!isRecord(parsed)) return refuse('it must be a JSON object.')

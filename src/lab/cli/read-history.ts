@@ -16,7 +16,7 @@ export function readHistory(path: string, text: string, format: HistoryFormat | 
   if (known === 'jsonl') return parseHistory(text)
   const history = known === 'jepsen' && !isEdn(text) ? parseJepsenLog(path, text) : parseEdnMaps(path, text)
   if (history.length === 0 && text.trim() !== '') {
-    throw new UsageError(`${path} holds no operation in the format ${known}. --format names another.`)
+    throw new UsageError(`${path} has no operations in the format ${known}. Choose another format with --format.`)
   }
   return history
 }
@@ -28,7 +28,7 @@ function formatOf(path: string, text: string): HistoryFormat {
   if (isEdn(text)) return 'porcupine'
   if (text.split('\n').some(isLogLine)) return 'jepsen'
   throw new UsageError(
-    `${path}: cannot tell the format. Expected JSON lines, EDN maps, or a Jepsen log; the file starts with ${JSON.stringify(start.slice(0, 40).split('\n')[0])}. --format names one.`,
+    `${path}: cannot detect the format. Expected JSON lines, EDN maps, or a Jepsen log; the file starts with ${JSON.stringify(start.slice(0, 40).split('\n')[0])}. Set it with --format.`,
   )
 }
 

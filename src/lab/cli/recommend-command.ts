@@ -14,7 +14,7 @@ const names = Object.keys(questions) as readonly QuestionName[]
 export async function recommendCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const { values, files } = parseCommand('recommend', args, types)
   if (files.length > 0) {
-    throw new UsageError(`meldkit recommend takes no files, got ${files.join(' ')}. Answers go after --answers.`)
+    throw new UsageError(`meldkit recommend takes no files, got ${files.join(' ')}. Pass answers with --answers.`)
   }
   const answers = values.answers === undefined ? await asked(shell) : answersOf(values.answers)
   if (answers === undefined) return exitCode.interrupted
@@ -52,7 +52,7 @@ async function asked(shell: Shell): Promise<DatumAnswers | undefined> {
   const { ask } = shell
   if (ask === undefined) {
     throw new UsageError(
-      'Without a terminal there is nobody to ask. Give --answers; `npx meldkit help recommend` has the questions.',
+      'Cannot ask questions without a terminal. Pass --answers; `npx meldkit help recommend` lists the questions.',
     )
   }
   const answers: Partial<Record<QuestionName, string>> = {}
@@ -80,7 +80,7 @@ async function choose(
     const fitting = given === '' ? [] : words.filter((word, at) => word.startsWith(given) || given === String(at + 1))
     const chosen = words.find(word => word === given) ?? (fitting.length === 1 ? fitting[0] : undefined)
     if (chosen !== undefined) return chosen
-    shell.err(`One of ${words.join(', ')}, or its number.\n`)
+    shell.err(`Enter one of ${words.join(', ')}, or its number.\n`)
   }
 }
 

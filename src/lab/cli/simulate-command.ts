@@ -90,7 +90,7 @@ function scenarioFor(
   const names = scenarios.map(scenario => scenario.name).join(', ')
   if (first === undefined) throw new UsageError(`${path} is for the scenario ${name}; ${module} has ${names}.`)
   if (second === undefined) return first
-  throw new UsageError(`${path} fits several scenarios of ${module}: ${names}. Say which by --export.`)
+  throw new UsageError(`${path} matches several scenarios of ${module}: ${names}. Choose one with --export.`)
 }
 
 function codeOf({ failed, tally }: Search, stopped: boolean): ExitCode {
@@ -165,17 +165,17 @@ function simulateOptions(args: readonly string[]): SimulateOptions {
   const search = (['seeds', 'from', 'minutes'] as const).filter(name => values[name] !== undefined)
   for (const [name, value] of Object.entries({ seed, schedule })) {
     if (value === undefined || search.length === 0) continue
-    throw new UsageError(`--${name} runs one schedule, so --${search[0]} has no meaning beside it. Leave one out.`)
+    throw new UsageError(`--${name} runs one schedule and cannot be combined with --${search[0]}. Remove one of them.`)
   }
   if (seed !== undefined && schedule !== undefined) {
-    throw new UsageError('--schedule has its seed in the file, so --seed has no meaning beside it. Leave one out.')
+    throw new UsageError('--schedule contains its seed and cannot be combined with --seed. Remove one of them.')
   }
   if (schedule !== undefined && faults !== undefined) {
-    throw new UsageError('--schedule says which faults happen, so --faults has no meaning beside it. Leave one out.')
+    throw new UsageError('--schedule contains its faults and cannot be combined with --faults. Remove one of them.')
   }
   const text = values.text === true
   if (text && seed === undefined && schedule === undefined) {
-    throw new UsageError('--text shows one run: say which by --seed or --schedule.')
+    throw new UsageError('--text prints one run. Choose it with --seed or --schedule.')
   }
   return {
     module: onlyFile('simulate', 'module', files),
@@ -222,7 +222,7 @@ function searchText(search: Search, stopped: boolean): string {
 
 function resultText({ failed, tally: { undecided, firstUndecided } }: Search): string {
   if (failed !== undefined) return `a problem at seed ${failed.schedule.seed}`
-  if (firstUndecided === undefined) return 'all well'
+  if (firstUndecided === undefined) return 'no problems found'
   const { seed, text } = firstUndecided
   return `${counted(undecided, 'check')} gave up, first at seed ${seed}: ${text.replace(/\.$/, '')}`
 }
@@ -259,7 +259,7 @@ function scenariosOf(exports: Exports, path: string, name?: string): readonly An
     const value = named.get(name)
     if (isScenario(value)) return [value]
     throw new UsageError(
-      `${path}: ${named.has(name) ? `the export ${name} is no scenario, which has a name and a protocol` : `nothing is exported as ${name}`}. ${theirScenarios(named)}`,
+      `${path}: ${named.has(name) ? `the export ${name} is not a scenario (an object with a name and a protocol)` : `nothing is exported as ${name}`}. ${theirScenarios(named)}`,
     )
   }
   const found = [...new Set(named.values())].filter(isScenario)

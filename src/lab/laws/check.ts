@@ -202,7 +202,7 @@ function issueOf(
 /** The issue of a law that was broken once and not again: the type keeps something outside of its values. */
 function unsteadyIssue(law: Law, seed: number, path: string): Issue {
   const history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
-  const detail = 'the same history broke it once and kept it once, so something outside of the values has changed'
+  const detail = 'the same history failed once and passed once, so the type depends on state outside its values'
   return { law: law.name, says: law.says, detail, history, timeline: '', seed, path }
 }
 

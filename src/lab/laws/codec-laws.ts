@@ -8,17 +8,17 @@ import type { AnyDelta } from './verbs'
 
 const roundTrip: Law = {
   name: 'round trip',
-  says: 'What is decoded from bytes, or from JSON, encodes to the same bytes, shows the same, and merges the same.',
+  says: 'A value decoded from bytes or JSON has the same bytes, view and merge results as the original.',
   check: trial =>
     firstOf(encodable(trial), ({ label, value }) => {
       const { verbs, subject } = trial.world
       const copy = verbs.decode(subject.type, verbs.encode(subject.type, value))
-      if (copy.stamp !== value.stamp) return `${label}: the stamp ${value.stamp} comes back as ${copy.stamp}`
+      if (copy.stamp !== value.stamp) return `${label}: the stamp ${value.stamp} is decoded as ${copy.stamp}`
       const other = trial.points[0] as Point
       const [a, b] = [copy, value].map(part => verbs.merge(subject.type, other.value, part)) as [AnyDelta, AnyDelta]
       return (
-        sameBytes(trial, copy, value, () => `${label}, decoded and as it was`) ??
-        sameBytes(trial, a, b, () => `${other.label} ⊔ ${label}, decoded and as it was`) ??
+        sameBytes(trial, copy, value, () => `${label}, decoded and original`) ??
+        sameBytes(trial, a, b, () => `${other.label} ⊔ ${label}, decoded and original`) ??
         jsonProblem(trial, label, value)
       )
     }),
@@ -33,7 +33,7 @@ function jsonProblem(trial: Trial, label: string, value: AnyDelta): string | und
 
 const revival: Law = {
   name: 'revival',
-  says: 'A replica made from bytes goes on exactly as the one that was encoded would have.',
+  says: 'A replica restored from bytes behaves like the original in later edits and merges.',
   check: trial => {
     const { verbs, subject, changes, newest } = trial.world
     const { type } = subject
@@ -52,7 +52,7 @@ const revival: Law = {
 
 const strictReading: Law = {
   name: 'strict reading',
-  says: 'A reader refuses with a DecodeError whatever a writer would not have written.',
+  says: 'Decoding throws a DecodeError for any input that encoding would not produce.',
   check: trial => {
     const { verbs, subject } = trial.world
     return firstOf(trial.shuffled(trial.points, 5).slice(0, 2), ({ label, value }) => {
@@ -69,13 +69,13 @@ const strictReading: Law = {
 
 const freshViews: Law = {
   name: 'fresh views',
-  says: 'A view is remembered by its state: asked again it is the same object, and a copy of the state shows the same.',
+  says: 'Repeated calls of `view` return the same object, and a decoded copy has an equal view.',
   check: trial => {
     const { verbs, subject } = trial.world
     return firstOf(trial.versions, ({ value, column, step }) => {
       const label = `${trial.world.names[column]} after step ${step}`
       const [first, second] = [1, 2].map(() => verbs.view(subject.type, value))
-      if (first !== second) return `${label}: two looks give two objects`
+      if (first !== second) return `${label}: two calls of view return different objects`
       const copy = verbs.decode(subject.type, verbs.encode(subject.type, value))
       const [live, decoded] = [shown(trial, value), shown(trial, copy)]
       return live === decoded ? undefined : `${label} shows ${live}, a decoded copy ${decoded}`

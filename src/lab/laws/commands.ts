@@ -77,7 +77,7 @@ export function replicaCommands<T extends AnyCrdt, Op>(
     )
   const exchanges = fc
     .tuple(at, at, fc.constantFrom(...ways))
-    .map(([from, to, how]) => exchange(from, to, how, `${name(to)} hears ${how} of ${name(from)}`))
+    .map(([from, to, how]) => exchange(from, to, how, `${name(to)} receives ${how} of ${name(from)}`))
   const partitions = fc.array(fc.nat(1), { minLength: names.length, maxLength: names.length }).map(groups =>
     command(`partition into ${groups.join('')}`, (model, real) => {
       model.groups = groups
@@ -169,7 +169,7 @@ function exchange(from: number, to: number, how: (typeof ways)[number], text: st
       const sent = model.knows[from] as ReadonlySet<number>
       const known = model.knows[to] as ReadonlySet<number>
       send(model, real, value, how === 'the diff' ? new Set([...sent].filter(number => !known.has(number))) : sent)
-      deliver(model, real, real.sent.length - 1, to, `hears ${how} of ${source.id}`)
+      deliver(model, real, real.sent.length - 1, to, `receives ${how} of ${source.id}`)
     },
     toString: () => text,
   }

@@ -21,7 +21,7 @@ import type { AnyDelta, AnyReplica } from './verbs'
 
 const dots: Law = {
   name: 'fresh dots',
-  says: 'A change takes the next dots of its writer, at least one, claims no others, and removes only what its author had seen.',
+  says: 'A change uses at least one new dot of its writer, in sequence, claims no other dots, and removes only dots that its author had seen.',
   check: trial => firstOf(trial.changes, dotProblem),
 }
 
@@ -31,9 +31,9 @@ function dotProblem({ number, before, after, delta, stamp }: Change): string | u
   const last = highestOf(before.value.seen, id)
   const now = highestOf(after.value.seen, id)
   const label = `change ${number + 1}`
-  if (now <= last) return `${label} takes no dot`
+  if (now <= last) return `${label} uses no dot`
   if (countDots(seen) !== now - last || !hasSeen(seen, id, last + 1) || !hasSeen(seen, id, now)) {
-    return `${label} takes the dots ${last + 1} to ${now} of ${id}, but its delta has seen ${countDots(seen)} dots: ${JSON.stringify(seen)}`
+    return `${label} uses the dots ${last + 1} to ${now} of ${id}, but its delta has seen ${countDots(seen)} dots: ${JSON.stringify(seen)}`
   }
   if (!contextLeq(ahead, before.value.seen))
     return `${label} removes dots that its author had not seen: ${JSON.stringify(ahead)}`
@@ -43,7 +43,7 @@ function dotProblem({ number, before, after, delta, stamp }: Change): string | u
 
 const complete: Law = {
   name: 'complete deltas',
-  says: 'A replica is the merge of all deltas that it has seen, in any order, any number of times.',
+  says: 'A replica equals the merge of its deltas, in any order and with duplicates.',
   check: trial =>
     firstOf(trial.replicas, ({ label, value, knows }) =>
       firstOf(orders(trial, deltasOf(trial, knows)), deltas => {
@@ -61,7 +61,7 @@ const complete: Law = {
 
 const groups: Law = {
   name: 'delta groups',
-  says: 'Groups of deltas that overlap in part merge to what their deltas say together, with each other and with a replica.',
+  says: 'Merging overlapping groups of deltas equals merging their deltas one by one.',
   check: trial => {
     const deltas = trial.shuffled(trial.changes, 1).map(deltaPoint)
     if (deltas.length < 2) return undefined
@@ -89,7 +89,7 @@ const groups: Law = {
 
 const convergence: Law = {
   name: 'convergence',
-  says: 'Whoever has seen the same changes has the same dots, the same bytes and the same view.',
+  says: 'Replicas that have seen the same changes have the same dots, bytes and view.',
   check: trial => {
     const known = new Map<string, Point>()
     return firstOf(values(trial), point => {
@@ -138,7 +138,7 @@ function names(points: readonly Point[]): string {
 
 const diffSuffices: Law = {
   name: 'diff suffices',
-  says: 'Merging the diff has the effect of merging the version from which it was made.',
+  says: 'Merging a diff has the same effect as merging its source version.',
   check: trial =>
     firstOf(pairs(trial.points), ([newer, older]) => {
       const { verbs, subject } = trial.world
@@ -149,16 +149,16 @@ const diffSuffices: Law = {
 
 const diffMinimal: Law = {
   name: 'diff is minimal',
-  says: 'A diff claims no dot of the reader’s version vector, is empty when nothing is lacking, and holds no state that adds nothing.',
+  says: 'A diff has no dots from the receiver’s version vector and no redundant state, and is empty if nothing is missing.',
   check: trial => {
     const { subject } = trial.world
     return firstOf(allPairs(trial.points), ([newer, older]) => {
       const delta = diffOf(trial, newer, older)
       const what = `diff(${newer.label}, ${older.label})`
       if (!contextsDisjoint(delta.seen, contextOf(versionOf(older.value.seen))))
-        return `${what} claims dots that the reader has seen`
-      if (!contextLeq(delta.seen, newer.value.seen)) return `${what} claims dots that nobody has seen`
-      if (contextLeq(newer.value.seen, older.value.seen) && delta.seen.ids.length > 0) return `${what} is not empty, though the reader has it all` // biome-ignore format: one line
+        return `${what} claims dots that the receiver has seen`
+      if (!contextLeq(delta.seen, newer.value.seen)) return `${what} claims dots that its source has not seen`
+      if (contextLeq(newer.value.seen, older.value.seen) && delta.seen.ids.length > 0) return `${what} is not empty, although the receiver is up to date` // biome-ignore format: one line
       // Beyond a gap a diff repeats what the reader has: its state follows from the dots that it claims.
       const isGapless = contextLeq(older.value.seen, contextOf(versionOf(older.value.seen)))
       const addsNothing = isGapless && trial.merged(older, newer).state === older.value.state
@@ -170,16 +170,16 @@ const diffMinimal: Law = {
 
 const changesSuffice: Law = {
   name: 'changes since',
-  says: 'What the log gives to a reader who tells what it has seen has the effect of merging the replica.',
+  says: 'Merging the result of `changesSince` has the same effect as merging the whole replica.',
   check: trial =>
     firstOf(pairs(trial.points), ([newer, older]) => {
       if (!('id' in newer.value)) return undefined
       const { verbs, subject } = trial.world
       const { kind, delta } = verbs.changesSince(subject.type, newer.value as AnyReplica, older.value.seen)
-      const what = () => `${older.label} ⊔ what ${newer.label} gives it (${kind}), and ⊔ ${newer.label}`
+      const what = () => `${older.label} ⊔ changesSince of ${newer.label} (${kind}), and ⊔ ${newer.label}`
       const missing = subtractContexts(newer.value.seen, older.value.seen)
       if (missing.ids.length === 0 && delta.seen.ids.length > 0)
-        return `${what()}: it is not empty, though the reader has it all`
+        return `${what()}: it is not empty, although the receiver is up to date`
       return sameBytes(trial, verbs.merge(subject.type, older.value, delta), trial.merged(older, newer), what)
     }),
 }

@@ -10,7 +10,7 @@ import { textOfBytes } from './view-text'
 
 const noOp: Law = {
   name: 'no-op',
-  says: 'A recipe that does nothing gives the same replica and an empty delta; one that throws changes nothing.',
+  says: 'An empty recipe returns the same replica and an empty delta. A recipe that throws changes nothing.',
   check: trial => {
     const { verbs, subject } = trial.world
     const { type } = subject
@@ -27,25 +27,25 @@ const noOp: Law = {
           for (const op of edits) subject.apply(edit as never, op)
           throw stop
         })
-        return `${label}: what the recipe throws does not come out`
+        return `${label}: the error of the recipe is not rethrown`
       } catch (error) {
         if (error !== stop) throw error
       }
       return textOfBytes(verbs.encode(type, value)) === before
         ? undefined
-        : `${label}: a recipe that throws has changed it`
+        : `${label}: a recipe that threw changed the replica`
     })
   },
 }
 
 const untouched: Law = {
   name: 'old versions',
-  says: 'Every version ever made still encodes to the same bytes and shows the same after all that came later.',
+  says: 'Later changes do not alter the bytes or the view of an earlier version.',
   check: trial => {
     const { verbs, subject, names } = trial.world
     return firstOf(trial.versions, ({ value, column, step, bytes, view }) => {
       const what = `${names[column]} after step ${step}`
-      if (textOfBytes(verbs.encode(subject.type, value)) !== bytes) return `${what} encodes to other bytes than before`
+      if (textOfBytes(verbs.encode(subject.type, value)) !== bytes) return `${what} encodes to different bytes than before`
       const now = shown(trial, value)
       return now === view ? undefined : `${what} shows ${now}, before it was ${view}`
     })
@@ -54,7 +54,7 @@ const untouched: Law = {
 
 const independent: Law = {
   name: 'independence',
-  says: 'Two changes of one version do not influence each other: each comes out as if it were alone.',
+  says: 'Two changes made from the same version do not affect each other.',
   check: trial => {
     const { verbs, subject } = trial.world
     const { type } = subject
@@ -77,7 +77,7 @@ const independent: Law = {
 
 const inputs: Law = {
   name: 'frozen inputs',
-  says: 'Nothing that a verb was given, or has returned, is changed in place.',
+  says: 'No function mutates its arguments or earlier results.',
   check: ({ world }) => {
     if (world.failure === undefined) return undefined
     const { world: thawed } = trialOf(interpret(world.subject, world.history, { names: world.names, freeze: false }))
@@ -88,14 +88,14 @@ const inputs: Law = {
 
 const total: Law = {
   name: 'totality',
-  says: 'No verb throws on what replicas can reach.',
+  says: 'No function throws on a reachable state.',
   check: ({ world }) =>
     world.failure === undefined ? undefined : `step ${world.failure.step} throws ${String(world.failure.error)}`,
 }
 
 const batches: Law = {
   name: 'batches',
-  says: 'Edits made in one change show what the same edits show when each is a change of its own.',
+  says: 'Several edits produce the same view in one change as in separate changes.',
   check: trial => {
     const { verbs, subject } = trial.world
     const { type } = subject

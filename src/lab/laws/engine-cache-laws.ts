@@ -20,7 +20,7 @@ const longMs = 60_000
 
 /** Updates until it is there, since an update may be lost. */
 async function put(engine: CacheEngine, key: string, value: Uint8Array, world: World, expireMs = longMs) {
-  await world.until('an update that is there', async () => {
+  await world.until('a visible update', async () => {
     await engine.update(key, () => value, expireMs, world.inTime)
     return sameBytes(await engine.get(key, world.inTime), value) || undefined
   })
@@ -28,7 +28,7 @@ async function put(engine: CacheEngine, key: string, value: Uint8Array, world: W
 
 const shares: EngineLaw<CacheEngine> = {
   name: 'cache: others see updates',
-  says: 'What one client has put is what another gets, and what the next change is given; any key, any bytes.',
+  says: 'A value that one client writes reaches other clients and the next update, for any key and any bytes.',
   async run(world) {
     const [a, b] = [world.client(), world.client()]
     const key = world.name('x')
@@ -37,7 +37,7 @@ const shares: EngineLaw<CacheEngine> = {
       await put(a, key, value, world)
       demand(
         sameBytes(await b.get(key, world.inTime), value),
-        () => `${value.length} bytes came changed to another client`,
+        () => `${value.length} bytes were changed when another client read them`,
       )
     }
     await put(a, key, bytesOf(1), world)
@@ -51,20 +51,20 @@ const shares: EngineLaw<CacheEngine> = {
       longMs,
       world.inTime,
     )
-    demand(before === 1, () => `an update was given ${before}, expected what was there`)
+    demand(before === 1, () => `an update received ${before}, expected the current value`)
     const keys = oddNames.map(odd => `${world.name('')}${odd}`)
     for (const odd of keys) await put(a, odd, bytesOf(odd), world)
     for (const odd of keys)
       demand(
         sameBytes(await b.get(odd, world.inTime), bytesOf(odd)),
-        () => `the key ${JSON.stringify(odd)} is taken for another`,
+        () => `the key ${JSON.stringify(odd)} collides with another key`,
       )
   },
 }
 
 const merges: EngineLaw<CacheEngine> = {
   name: 'cache: updates at once are merged',
-  says: 'An update is a function of what is there, so that those of several clients come together when each says it again.',
+  says: 'An update is a function of the current value, so concurrent updates merge when each client repeats its own.',
   async run(world) {
     const key = world.name('x')
     const clients = [0, 1, 2].map(() => world.client())
@@ -72,7 +72,7 @@ const merges: EngineLaw<CacheEngine> = {
       const names = new Set(before === undefined ? [] : String(meaningOf(before)).split(' '))
       return bytesOf([...names.add(`c${at}`)].sort().join(' '))
     }
-    await world.until('all of three clients in one value', async () => {
+    await world.until('the updates of three clients in one value', async () => {
       await Promise.all(clients.map((client, at) => client.update(key, say(at), longMs, world.inTime)))
       const value = await clients[0]?.get(key, world.inTime)
       return (value !== undefined && meaningOf(value) === 'c0 c1 c2') || undefined
@@ -82,22 +82,22 @@ const merges: EngineLaw<CacheEngine> = {
 
 const expires: EngineLaw<CacheEngine> = {
   name: 'cache: what is not said again goes',
-  says: 'A value goes by itself after its time, counted from the last update, and not long before.',
+  says: 'A value expires after its time to live, counted from the last update, and not much earlier.',
   async run(world) {
     const engine = world.client()
     const [kept, left] = [world.name('kept'), world.name('left')]
     await put(engine, left, bytesOf(1), world, 1000)
     await put(engine, kept, bytesOf(1), world, longMs)
-    await world.until('the end of a value that nobody says again', async () => {
+    await world.until('the expiry of a value that is not updated', async () => {
       return (await engine.get(left, world.inTime)) === undefined || undefined
     })
-    demand((await engine.get(kept, world.inTime)) !== undefined, () => 'a value went long before its time')
+    demand((await engine.get(kept, world.inTime)) !== undefined, () => 'a value expired much too early')
   },
 }
 
 const listens: EngineLaw<CacheEngine> = {
   name: 'cache: who listens is told',
-  says: 'An engine that can listen tells of updates by others, of the keys that were asked for alone, until it is told to stop.',
+  says: 'If the engine has `listen`, it reports updates by other clients, only for the requested keys, until unsubscribed.',
   async run(world) {
     const [a, b] = [world.client(), world.client()]
     if (a.listen === undefined) return
@@ -105,27 +105,27 @@ const listens: EngineLaw<CacheEngine> = {
     const told: string[] = []
     const end = await a.listen([key], (of, value) => told.push(`${of === key} ${meaningOf(value)}`))
     let n = 0
-    await world.until('the news of an update', async () => {
+    await world.until('a notification of an update', async () => {
       await b.update(other, () => bytesOf('other'), longMs, world.inTime)
       await b.update(key, () => bytesOf(++n), longMs, world.inTime)
       return told.length > 0 || undefined
     })
     demand(
       told.every(text => text.startsWith('true ') && !text.endsWith('other')),
-      () => `a listener was told ${told[0]}`,
+      () => `a listener received ${told[0]}`,
     )
     end()
     await world.sleep(50)
     const before = told.length
     await b.update(key, () => bytesOf('late'), longMs, world.inTime)
     await world.sleep(50)
-    demand(told.length === before, () => 'a listener was called after its end')
+    demand(told.length === before, () => 'a listener was called after it unsubscribed')
   },
 }
 
 const inTheWay: EngineLaw<CacheEngine> = {
   name: 'cache: never in the way',
-  says: 'Without the server a get is a miss and an update is lost, by the deadline and without an error; then all goes on.',
+  says: 'Without the server, a get misses and an update is dropped, within the deadline and without an error. Both work again after a reconnect.',
   needsFaults: true,
   async run(world) {
     const [engine, key] = [world.client(), world.name('x')]
@@ -143,7 +143,7 @@ const inTheWay: EngineLaw<CacheEngine> = {
 
 const closes: EngineLaw<CacheEngine> = {
   name: 'cache: closed is closed',
-  says: 'After close, which may be called twice, everything is a miss.',
+  says: 'After close, which may be called twice, every get is a miss.',
   async run(world) {
     const [engine, key] = [world.client(), world.name('x')]
     await put(engine, key, bytesOf(1), world)

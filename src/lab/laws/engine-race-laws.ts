@@ -21,7 +21,7 @@ import {
 
 const oneWins: EngineLaw<StrongEngine> = {
   name: 'strong: one wins',
-  says: 'Of compare-and-sets from one revision at once exactly one swaps, and its value stays.',
+  says: 'Exactly one of several concurrent compare-and-sets from the same revision succeeds, and its value is kept.',
   async run(world) {
     const clients = [world.client(), world.client(), world.client(), world.client()]
     for (let round = 0; round < 10; round++) {
@@ -29,7 +29,7 @@ const oneWins: EngineLaw<StrongEngine> = {
       const swaps = await Promise.all(
         clients.map(async (client, at) => {
           const write = { key, revision, value: bytesOf(10 * round + at) }
-          return answerOf(await client.compareAndSet([write], world.inTime), 'a compare-and-set among others')
+          return answerOf(await client.compareAndSet([write], world.inTime), 'a concurrent compare-and-set')
         }),
       )
       const winners = swaps.flatMap((swap, at) => (swap.kind === 'swapped' ? [at] : []))
@@ -42,13 +42,13 @@ const oneWins: EngineLaw<StrongEngine> = {
 
 const linearizable: EngineLaw<StrongEngine> = {
   name: 'strong: linearizable',
-  says: 'There is one order of all reads and compare-and-sets, each between its call and its answer, that explains every answer.',
+  says: 'Reads and compare-and-sets are linearizable: each takes effect at one instant between its call and its response.',
   run: world => race(world, 30, async () => {}),
 }
 
 const linearizableUnderFaults: EngineLaw<StrongEngine> = {
   name: 'strong: linearizable under faults',
-  says: 'Connections that break and answers that are lost leave failed and unknown, and never a wrong answer.',
+  says: 'Broken connections and lost responses cause failed or unknown outcomes, never wrong results.',
   needsFaults: true,
   run: world =>
     race(world, 30, async () => {

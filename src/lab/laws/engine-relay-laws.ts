@@ -50,7 +50,7 @@ async function publish(engine: RelayEngine, stream: string, what: number | strin
 
 const oneOrder: EngineLaw<RelayEngine> = {
   name: 'relay: one order',
-  says: 'All who follow a stream, from whenever on, get every message once, in one order, which is that of the answers of each writer.',
+  says: 'Every follower of a stream receives each message once, in one order that preserves the order of each writer.',
   async run(world) {
     const stream = world.name('s')
     const writers = [world.client(), world.client(), world.client()]
@@ -68,25 +68,25 @@ const oneOrder: EngineLaw<RelayEngine> = {
       return (early.messages.length >= count && late.messages.length >= count) || undefined
     })
     demand(sameLists(early.messages, late.messages) && sameLists(early.positions, late.positions), () => {
-      return `two followers were told ${early.messages.join(' ')} and ${late.messages.join(' ')}`
+      return `two followers received ${early.messages.join(' ')} and ${late.messages.join(' ')}`
     })
     for (const own of answers) {
       const places = own.map(([message, position]) => {
         const at = early.messages.indexOf(message)
-        demand(early.positions[at] === position, () => 'a message is at another position than its writer was told')
+        demand(early.positions[at] === position, () => 'the position of a message differs from the one that publish returned')
         return at
       })
       demand(
         places.every((place, at) => at === 0 || place > (places[at - 1] as number)),
         () => {
-          return `messages of one writer are in the places ${places.join(', ')}`
+          return `messages of one writer are at the positions ${places.join(', ')}`
         },
       )
     }
     const middle = early.positions[20]
     const rest = await follow(world.client(), stream, middle)
     await world.until('the rest of a stream', () => rest.messages.length >= count - 21 || undefined)
-    demand(sameLists(rest.messages, early.messages.slice(21)), () => 'from a position on something else was told')
+    demand(sameLists(rest.messages, early.messages.slice(21)), () => 'a follower that started at a position received the wrong messages')
   },
 }
 
@@ -95,7 +95,7 @@ const sameLists = (a: readonly unknown[], b: readonly unknown[]) =>
 
 const oneAtATime: EngineLaw<RelayEngine> = {
   name: 'relay: one at a time',
-  says: 'The next message is given when the listener is done with the one before.',
+  says: 'The next message is delivered only after the listener has finished the previous one.',
   async run(world) {
     const [engine, stream] = [world.client(), world.name('s')]
     let [atOnce, most, count] = [0, 0, 0]
@@ -109,13 +109,13 @@ const oneAtATime: EngineLaw<RelayEngine> = {
     })
     await Promise.all([1, 2, 3, 4, 5].map(n => publish(engine, stream, n, world)))
     await world.until('five messages at a slow listener', () => count >= 5 || undefined)
-    demand(most === 1, () => `${most} messages were given at once`)
+    demand(most === 1, () => `${most} messages were delivered at the same time`)
   },
 }
 
 const anyMessage: EngineLaw<RelayEngine> = {
   name: 'relay: any message, any stream',
-  says: 'Messages up to the promised size come as they were, larger ones have failed, and every name is a stream of its own.',
+  says: 'Messages up to messageBytesMax arrive unchanged, larger ones fail, and different names are different streams.',
   async run(world) {
     const engine = world.client()
     const stream = world.name('large')
@@ -131,7 +131,7 @@ const anyMessage: EngineLaw<RelayEngine> = {
       () => `messageBytesMax is ${engine.messageBytesMax}, expected 64 KiB at least`,
     )
     answerOf(await engine.publish(stream, large, world.inTime), 'a message of messageBytesMax')
-    demand(sameBytes(await world.until('a large message', () => got), large), () => 'a large message came changed')
+    demand(sameBytes(await world.until('a large message', () => got), large), () => 'a large message was changed')
     const larger = new Uint8Array(engine.messageBytesMax + 1)
     const outcome = await engine.publish(stream, larger, world.inTime)
     demand(outcome.kind === 'failed', () => `a message beyond messageBytesMax was ${outcome.kind}, expected failed`)
@@ -143,14 +143,14 @@ const anyMessage: EngineLaw<RelayEngine> = {
         `the message of the stream ${JSON.stringify(name)}`,
         () => told.messages.length > 0 || undefined,
       )
-      demand(sameLists(told.messages, [name]), () => `the stream ${JSON.stringify(name)} is taken for another`)
+      demand(sameLists(told.messages, [name]), () => `the stream ${JSON.stringify(name)} collides with another stream`)
     }
   },
 }
 
 const snapshots: EngineLaw<RelayEngine> = {
   name: 'relay: snapshots',
-  says: 'The newest snapshot is given, of whatever size; who follows from its position on gets the rest, and who is behind all or a gap.',
+  says: 'Loading returns the newest snapshot, at any size. A follower from its position receives the rest; an earlier follower receives everything or a gap.',
   async run(world) {
     const [engine, stream] = [world.client(), world.name('s')]
     const load = async () => answerOf(await world.client().loadSnapshot(stream, world.inTime), 'loading a snapshot')
@@ -161,15 +161,15 @@ const snapshots: EngineLaw<RelayEngine> = {
     for (let n = 0; n < 12; n++) positions.push(await publish(engine, stream, n, world))
     const large = manyBytes(Math.min(2 * engine.messageBytesMax + 7, 3 * 1024 * 1024))
     await save(bytesOf('first'), positions[3] as string)
-    demand(sameBytes((await load())?.bytes, bytesOf('first')), () => 'the first snapshot was not there')
+    demand(sameBytes((await load())?.bytes, bytesOf('first')), () => 'the first snapshot was missing')
     await save(large, positions[7] as string)
     await save(bytesOf('old'), positions[5] as string)
     const snapshot = await load()
-    demand(sameBytes(snapshot?.bytes, large), () => 'a snapshot came changed, or an older one took its place')
-    demand(snapshot?.upTo === positions[7], () => `a snapshot of ${positions[7]} came as one of ${snapshot?.upTo}`)
+    demand(sameBytes(snapshot?.bytes, large), () => 'a snapshot was changed, or replaced by an older one')
+    demand(snapshot?.upTo === positions[7], () => `a snapshot of ${positions[7]} was loaded with the position ${snapshot?.upTo}`)
     const rest = await follow(world.client(), stream, snapshot?.upTo)
-    await world.until('what comes after a snapshot', () => rest.messages.length >= 4 || undefined)
-    demand(sameLists(rest.messages, [8, 9, 10, 11]), () => `after the snapshot came ${rest.messages.join(' ')}`)
+    await world.until('the messages after a snapshot', () => rest.messages.length >= 4 || undefined)
+    demand(sameLists(rest.messages, [8, 9, 10, 11]), () => `the messages after the snapshot were ${rest.messages.join(' ')}`)
     const all = await follow(world.client(), stream)
     await world.until(
       'the beginning of a stream, or a gap',
@@ -177,14 +177,14 @@ const snapshots: EngineLaw<RelayEngine> = {
     )
     const isWhole = sameLists(all.messages, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
     demand(all.gaps === 0 ? isWhole : all.messages.length === 0, () => {
-      return `who begins at the beginning was told ${all.messages.join(' ')} and ${all.gaps} gaps`
+      return `a follower from the start received ${all.messages.join(' ')} and ${all.gaps} gaps`
     })
   },
 }
 
 const goesOn: EngineLaw<RelayEngine> = {
   name: 'relay: goes on after a cut',
-  says: 'When the connection was lost and is back, who follows gets what came since, without a gap, and says so meanwhile.',
+  says: 'A follower reports a lost connection. After reconnecting, it receives the missed messages without a gap.',
   needsFaults: true,
   async run(world) {
     const [engine, stream] = [world.client(), world.name('s')]
@@ -192,7 +192,7 @@ const goesOn: EngineLaw<RelayEngine> = {
     const sent: number[] = []
     const send = async (n: number) => {
       // What is unknown may be sent again, and may come twice.
-      await world.until('a message that is taken', async () => {
+      await world.until('a successful publish', async () => {
         return (await engine.publish(stream, bytesOf(n), world.inTime)).kind === 'ok' || undefined
       })
       sent.push(n)
@@ -201,12 +201,12 @@ const goesOn: EngineLaw<RelayEngine> = {
     await world.until('the first messages', () => told.messages.length >= 3 || undefined)
     for (const n of [4, 7]) {
       await world.faults.cut()
-      await world.until('the news that there is no connection', () => told.connected.at(-1) === false || undefined)
+      await world.until('a notification of the lost connection', () => told.connected.at(-1) === false || undefined)
       await world.faults.heal()
       for (const m of [n, n + 1, n + 2]) await send(m)
     }
     await world.until('the last message', () => told.messages.includes(9) || undefined)
-    demand(told.connected.at(-1) === true, () => 'a listener that gets messages was told that there is no connection')
+    demand(told.connected.at(-1) === true, () => 'a listener receives messages, but connected(true) was not called')
     const once = told.messages.filter((message, at) => told.messages.indexOf(message) === at)
     demand(sameLists(once, sent), () => `sent ${sent.join(' ')} and got ${told.messages.join(' ')}`)
   },
@@ -214,7 +214,7 @@ const goesOn: EngineLaw<RelayEngine> = {
 
 const deadlines: EngineLaw<RelayEngine> = {
   name: 'relay: deadlines hold',
-  says: 'Without answers a publish is unknown or failed by the deadline; what has failed never comes.',
+  says: 'Without a response, a publish is unknown or failed by the deadline. A failed message is never delivered.',
   needsFaults: true,
   async run(world) {
     const [engine, stream] = [world.client(), world.name('s')]
@@ -228,20 +228,20 @@ const deadlines: EngineLaw<RelayEngine> = {
       const loaded = await inTime(world, `loading under a ${fault}`, at => engine.loadSnapshot(stream, at))
       demand(loaded.kind === 'failed', () => `loading under a ${fault} was ${loaded.kind}, expected failed`)
       await world.faults.heal()
-      await world.until('an answer after the network was whole again', async () => {
+      await world.until('a response after the network healed', async () => {
         return (await engine.publish(stream, bytesOf('between'), world.inTime)).kind === 'ok' || undefined
       })
     }
     await publish(engine, stream, 'last', world)
     const told = await follow(world.client(), stream)
     await world.until('the last message', () => told.messages.includes('last') || undefined)
-    demand(!never.some(fault => told.messages.includes(fault)), () => 'a message that was said to have failed came')
+    demand(!never.some(fault => told.messages.includes(fault)), () => 'a message was delivered although its publish had failed')
   },
 }
 
 const closes: EngineLaw<RelayEngine> = {
   name: 'relay: closed is closed',
-  says: 'After close, which may be called twice, everything is failed and nobody is told anything; the stream stays.',
+  says: 'After close, which may be called twice, every call fails and no listener is called. The stream is kept.',
   async run(world) {
     const [a, b, stream] = [world.client(), world.client(), world.name('s')]
     const told = await follow(a, stream)

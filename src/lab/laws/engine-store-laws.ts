@@ -14,13 +14,13 @@ import { answerOf, demand, type EngineLaw, type EngineWorld, sameBytes, whileIt 
 
 const onceEach: EngineLaw<StrongEngine> = {
   name: 'strong: stores count right',
-  says: 'Updates of several stores at once are each done once, and their results are all different.',
+  says: 'Concurrent updates from several stores are each applied once and return distinct results.',
   run: world => countTogether(world, async () => {}),
 }
 
 const onceUnderFaults: EngineLaw<StrongEngine> = {
   name: 'strong: stores count right under faults',
-  says: 'What is unknown is resumed under its operation and done once; what has failed is not done.',
+  says: 'An unknown update that is retried with its operation id is applied once. A failed update is not applied.',
   needsFaults: true,
   run: world =>
     countTogether(world, async () => {
@@ -60,20 +60,20 @@ async function countTogether(world: EngineWorld<StrongEngine>, happen: () => Pro
   const total = answerOf(await (stores[0] as (typeof stores)[number]).sum.read(), 'a read of a store')
   const sorted = results.toSorted((a, b) => a - b)
   demand(total === results.length && sorted.every((result, at) => result === at + 1), () => {
-    return `${results.length} updates by one were answered ${sorted.join(' ')}, and the sum is ${total}`
+    return `${results.length} increments returned ${sorted.join(' ')}, and the sum is ${total}`
   })
   await Promise.all(stores.map(each => each.close()))
 }
 
 const converges: EngineLaw<RelayEngine> = {
   name: 'relay: stores converge',
-  says: 'Stores that know each other only through the stream come to equal bytes, late ones too, and no effect comes before its cause.',
+  says: 'Stores connected only by the stream converge to equal bytes, including late joiners, and apply changes in causal order.',
   run: world => writeTogether(world, async () => {}),
 }
 
 const convergesUnderFaults: EngineLaw<RelayEngine> = {
   name: 'relay: stores converge under faults',
-  says: 'The same holds while connections break and answers are lost.',
+  says: 'Stores converge in causal order while connections break and responses are lost.',
   needsFaults: true,
   run: world =>
     writeTogether(world, async () => {

@@ -25,7 +25,7 @@ const triedBytesMax = 4 * 1024 * 1024
 /** Reads one key on a healthy engine. */
 export async function readOne(engine: StrongEngine, key: string, { inTime }: World): Promise<EngineEntry> {
   const entries = answerOf(await engine.read([key], inTime), 'a read')
-  demand(entries.length === 1 && entries[0]?.key === key, () => `a read of one key gave ${JSON.stringify(entries)}`)
+  demand(entries.length === 1 && entries[0]?.key === key, () => `a read of one key returned ${JSON.stringify(entries)}`)
   return entries[0] as EngineEntry
 }
 
@@ -39,17 +39,17 @@ export async function writeOne(
   const { key, revision } = before
   const swap = answerOf(await engine.compareAndSet([{ key, revision, value }], inTime), 'a compare-and-set')
   if (swap.kind === 'changed')
-    return complain('a compare-and-set said that a key had changed, which nobody had written')
+    return complain('a compare-and-set reported a conflict on a key that no other client had written')
   const [entry] = swap.entries
   demand(swap.entries.length === 1 && entry?.key === key && sameBytes(entry.value, value), () => {
-    return 'a compare-and-set did not answer with what it had written'
+    return 'a compare-and-set did not return the entry that it wrote'
   })
   return entry as EngineEntry
 }
 
 const readsWrites: EngineLaw<StrongEngine> = {
   name: 'strong: reads see writes',
-  says: 'What was written is read by every client, also no bytes at all and, after a delete, nothing.',
+  says: 'Every client reads the last written value, including an empty one, and no value after a delete.',
   async run(world) {
     const [a, b] = [world.client(), world.client()]
     let entry = await readOne(a, world.name('x'), world)
@@ -58,14 +58,14 @@ const readsWrites: EngineLaw<StrongEngine> = {
       entry = await writeOne(a, entry, value, world)
       const seen = await readOne(b, entry.key, world)
       demand(sameBytes(seen.value, value), () => `wrote ${value?.length} bytes and read ${seen.value?.length}`)
-      demand(seen.revision === entry.revision, () => 'a read had another revision than the write before it')
+      demand(seen.revision === entry.revision, () => 'a read returned a different revision than the preceding write')
     }
   },
 }
 
 const oldRevisions: EngineLaw<StrongEngine> = {
   name: 'strong: old revisions are refused',
-  says: 'A revision that was replaced never swaps again, though the same value came back or the key was deleted and made anew.',
+  says: 'A replaced revision never swaps again, even if the key has the same value again or was deleted and recreated.',
   async run(world) {
     const engine = world.client()
     const same = bytesOf('same')
@@ -85,7 +85,7 @@ const oldRevisions: EngineLaw<StrongEngine> = {
 
 const anyKey: EngineLaw<StrongEngine> = {
   name: 'strong: any key',
-  says: 'Every well-formed text of up to 200 bytes is a key of its own.',
+  says: 'Every well-formed string of up to 200 bytes is a distinct key.',
   async run(world) {
     const engine = world.client()
     const keys = oddNames.map(odd => `${world.name('')}${odd}`)
@@ -93,7 +93,7 @@ const anyKey: EngineLaw<StrongEngine> = {
     const entries = answerOf(await engine.read(keys, world.inTime), 'a read of many keys')
     keys.forEach((key, at) => {
       demand(entries[at]?.key === key && sameBytes(entries[at]?.value, bytesOf(key)), () => {
-        return `the key ${JSON.stringify(key)} is taken for another, or not given in its place`
+        return `the key ${JSON.stringify(key)} collides with another key, or is returned at the wrong index`
       })
     })
   },
@@ -101,25 +101,25 @@ const anyKey: EngineLaw<StrongEngine> = {
 
 const anySize: EngineLaw<StrongEngine> = {
   name: 'strong: any size that is promised',
-  says: 'Values up to the promised size, of any bytes, come back as they were; larger ones have failed and changed nothing.',
+  says: 'Values up to valueBytesMax are read back unchanged. Larger writes fail and have no effect.',
   async run(world) {
     const engine = world.client()
     const { valueBytesMax } = engine
     const large = manyBytes(Math.min(valueBytesMax, triedBytesMax))
     const entry = await writeOne(engine, await readOne(engine, world.name('x'), world), large, world)
-    demand(sameBytes((await readOne(engine, entry.key, world)).value, large), () => 'a large value came back changed')
+    demand(sameBytes((await readOne(engine, entry.key, world)).value, large), () => 'a large value was changed')
     if (valueBytesMax > 16 * triedBytesMax) return
     const write = { key: entry.key, revision: entry.revision, value: new Uint8Array(valueBytesMax + 1) }
     const outcome = await engine.compareAndSet([write], world.inTime)
     demand(outcome.kind === 'failed', () => `a value beyond valueBytesMax was ${outcome.kind}, expected failed`)
     const after = await readOne(engine, entry.key, world)
-    demand(after.revision === entry.revision, () => 'a value that was refused had an effect')
+    demand(after.revision === entry.revision, () => 'a rejected value had an effect')
   },
 }
 
 const allOrNone: EngineLaw<StrongEngine> = {
   name: 'strong: all or none',
-  says: 'Several writes take effect together or not at all; an engine that is not transactional says failed to more than one.',
+  says: 'Several writes take effect together or not at all. A non-transactional engine fails a call with more than one write.',
   async run(world) {
     const engine = world.client()
     const keys = [world.name('x'), world.name('y')]
@@ -145,13 +145,13 @@ const allOrNone: EngineLaw<StrongEngine> = {
 
 const watches: EngineLaw<StrongEngine> = {
   name: 'strong: a watch misses no end',
-  says: 'A watch tells the states of its keys in their order, and the last one always; after its end it tells nothing.',
+  says: 'A watch reports the states of its keys in order, always including the last one, and stops when unsubscribed.',
   run: world => watchThrough(world, async () => {}),
 }
 
 const watchesAgain: EngineLaw<StrongEngine> = {
   name: 'strong: a watch goes on after a cut',
-  says: 'When the connection was lost and is back, a watch tells what has changed since.',
+  says: 'After a reconnect, a watch reports the changes that it missed.',
   needsFaults: true,
   run: world =>
     watchThrough(world, async () => {
@@ -174,7 +174,7 @@ async function watchThrough(world: World, happen: () => Promise<void>): Promise<
   }
   for (const value of [bytesOf(1), undefined, bytesOf(2)]) await write(value)
   await happen()
-  entry = await world.until('a read after the network was whole again', async () => {
+  entry = await world.until('a read after the network healed', async () => {
     const outcome = await writer.read([entry.key], world.inTime)
     return outcome.kind === 'ok' ? outcome.value[0] : undefined
   })
@@ -189,19 +189,19 @@ async function watchThrough(world: World, happen: () => Promise<void>): Promise<
     return last
   })
   demand(!places.includes(-1), () => {
-    return `a watch told a state that was not taken after the one before it, in the places ${places.join(', ')}`
+    return `a watch reported states out of order, at the positions ${places.join(', ')}`
   })
   for (const [at, place] of places.entries())
-    demand(sameBytes(told[at]?.value, written[place]?.value), () => 'a watch told another value than was written')
+    demand(sameBytes(told[at]?.value, written[place]?.value), () => 'a watch reported a value that differs from the written one')
   end()
   await write(bytesOf(5))
   await world.sleep(50)
-  demand(told.at(-1)?.revision !== entry.revision, () => 'a watch went on after its end')
+  demand(told.at(-1)?.revision !== entry.revision, () => 'a watch continued after it was unsubscribed')
 }
 
 const deadlines: EngineLaw<StrongEngine> = {
   name: 'strong: deadlines hold',
-  says: 'Without answers a read fails and a write is unknown, or failed without effect, by the deadline; then a read tells which.',
+  says: 'Without a response, by the deadline a read fails and a write is unknown or fails without effect. A later read shows the result.',
   needsFaults: true,
   async run(world) {
     const engine = world.client()
@@ -217,13 +217,13 @@ const deadlines: EngineLaw<StrongEngine> = {
       const read = await inTime(world, `a read under a ${fault}`, deadline => engine.read([entry.key], deadline))
       demand(read.kind === 'failed', () => `a read under a ${fault} was ${read.kind}, expected failed`)
       await world.faults.heal()
-      const after = await world.until('a read after the network was whole again', async () => {
+      const after = await world.until('a read after the network healed', async () => {
         const outcome = await engine.read([entry.key], world.inTime)
         return outcome.kind === 'ok' ? outcome.value[0] : undefined
       })
       const isDone = after.revision !== entry.revision
-      demand(!(isDone && outcome.kind === 'failed'), () => 'a write that was said to have failed had an effect')
-      demand(sameBytes(after.value, isDone ? write.value : entry.value), () => 'a write had an effect of its own')
+      demand(!(isDone && outcome.kind === 'failed'), () => 'a write reported as failed had an effect')
+      demand(sameBytes(after.value, isDone ? write.value : entry.value), () => 'the key has neither the old nor the written value')
     }
   },
 }
@@ -238,13 +238,13 @@ export async function inTime<T>(
   const startMs = nowMs()
   const answer = await ask({ deadlineMs })
   const tookMs = nowMs() - startMs
-  demand(tookMs <= deadlineMs + patienceMs / 4, () => `${what} had ${deadlineMs} ms and took ${tookMs}`)
+  demand(tookMs <= deadlineMs + patienceMs / 4, () => `${what} had a deadline of ${deadlineMs} ms and took ${tookMs} ms`)
   return answer
 }
 
 const closes: EngineLaw<StrongEngine> = {
   name: 'strong: closed is closed',
-  says: 'After close, which may be called twice, everything is failed; what was written is there for others.',
+  says: 'After close, which may be called twice, every call fails. Other clients can still read the written values.',
   async run(world) {
     const [a, b] = [world.client(), world.client()]
     const entry = await writeOne(a, await readOne(a, world.name('x'), world), bytesOf('kept'), world)
@@ -256,7 +256,7 @@ const closes: EngineLaw<StrongEngine> = {
     demand(read.kind === 'failed' && written.kind === 'failed', () => {
       return `after close a read was ${read.kind} and a write ${written.kind}`
     })
-    demand(sameBytes((await readOne(b, key, world)).value, bytesOf('kept')), () => 'a value went with its writer')
+    demand(sameBytes((await readOne(b, key, world)).value, bytesOf('kept')), () => 'a value was lost when its writer closed')
   },
 }
 

@@ -11,21 +11,21 @@ import type { AnyDelta } from './verbs'
 
 const commutative: Law = {
   name: 'commutative',
-  says: 'Merging a into b gives the same bytes as merging b into a.',
+  says: 'Merging a into b produces the same bytes as merging b into a.',
   check: trial =>
     firstOf(couples(trial.points), ([a, b]) =>
       sameBytes(
         trial,
         trial.merged(a, b),
         trial.merged(b, a),
-        () => `${a.label} ⊔ ${b.label}, and the other way round`,
+        () => `${a.label} ⊔ ${b.label}, and in reverse order`,
       ),
     ),
 }
 
 const associative: Law = {
   name: 'associative',
-  says: 'It does not matter which two of three are merged first.',
+  says: 'Merging three values produces the same bytes whichever two are merged first.',
   check: trial => {
     const { verbs, subject } = trial.world
     return firstOf(triples(trial.points), ([a, b, c]) => {
@@ -43,7 +43,7 @@ const associative: Law = {
 
 const idempotent: Law = {
   name: 'idempotent',
-  says: 'Joining a part a second time adds nothing, also through `join` itself.',
+  says: 'Joining a value a second time changes nothing, also when `join` is called directly.',
   check: trial =>
     firstOf(pairs(trial.points), ([a, b]) => {
       const both = trial.merged(a, b)
@@ -57,15 +57,15 @@ const idempotent: Law = {
 
 const bottom: Law = {
   name: 'bottom',
-  says: 'Bottom adds nothing to a state, and a state joined into bottom is that state.',
+  says: 'Joining a state with `bottom`, in either order, returns that state.',
   check: trial => {
     const { verbs, subject } = trial.world
     const { join, bottom: empty } = subject.type
     const contextOf = ({ names, seen }: AnyDelta) => (names ? emptyContext() : seen)
     return firstOf(trial.points, ({ label, value }) => {
       if (verbs.merge(subject.type, value, nothing(trial)) !== value)
-        return `${label} ⊔ the empty delta is another object`
-      if (join(value.state, empty, contextOf(value), emptyContext(), null) !== value.state) return `${label}: joining bottom gives another object` // biome-ignore format: one line
+        return `${label} ⊔ the empty delta is a new object`
+      if (join(value.state, empty, contextOf(value), emptyContext(), null) !== value.state) return `${label}: joining bottom returns a new object` // biome-ignore format: one line
       const over = verbs.merge(subject.type, fresh(trial), value)
       return sameBytes(trial, over, value, () => `an empty replica ⊔ ${label}, and ${label}`)
     })
@@ -74,7 +74,7 @@ const bottom: Law = {
 
 const inflation: Law = {
   name: 'inflation',
-  says: 'A change only goes up: the version after it absorbs the version before it and its own delta.',
+  says: 'The version after a change includes the previous version and the change’s delta.',
   check: trial => {
     const { verbs, subject } = trial.world
     return firstOf(trial.changes, change => {
@@ -83,9 +83,9 @@ const inflation: Law = {
       const up = verbs.merge(subject.type, before.value, after.value)
       const complaint = sameBytes(trial, up, after.value, what('before ⊔ after, and after'))
       if (complaint !== undefined) return complaint
-      if (verbs.merge(subject.type, after.value, before.value) !== after.value) return what('after ⊔ before is another object than after')() // biome-ignore format: one line
+      if (verbs.merge(subject.type, after.value, before.value) !== after.value) return what('after ⊔ before is a new object')() // biome-ignore format: one line
       const delta = change.delta as AnyDelta
-      if (verbs.merge(subject.type, after.value, delta) !== after.value) return what('after ⊔ its delta is another object than after')() // biome-ignore format: one line
+      if (verbs.merge(subject.type, after.value, delta) !== after.value) return what('after ⊔ its delta is a new object')() // biome-ignore format: one line
       return sameBytes(
         trial,
         verbs.merge(subject.type, before.value, delta),
@@ -98,21 +98,21 @@ const inflation: Law = {
 
 const stable: Law = {
   name: 'stable references',
-  says: 'A merge gives back the very same object exactly when nothing was added, and the same state when the state says the same.',
+  says: 'A merge returns the same object exactly when it adds nothing, and reuses the state object if the state is equal.',
   check: trial =>
     firstOf(pairs(trial.points), ([a, b]) => {
       const both = trial.merged(a, b)
       const addsNothing = [...b.knows].every(number => a.knows.has(number) || !isEffective(trial, number))
-      if ((both === a.value) !== addsNothing) return `${a.label} ⊔ ${b.label} is ${addsNothing ? 'another object, though it adds nothing' : 'the same object, though it adds something'}` // biome-ignore format: one line
-      if (both.state !== a.value.state && trial.form(both) === trial.form(a.value)) return `${a.label} ⊔ ${b.label} has an equal state that is another object` // biome-ignore format: one line
-      if (joinInto(trial, both, b.value) !== both.state) return `join gives another object when ${b.label} is joined again into ${a.label} ⊔ ${b.label}` // biome-ignore format: one line
+      if ((both === a.value) !== addsNothing) return `${a.label} ⊔ ${b.label} is ${addsNothing ? 'a new object, although it adds nothing' : 'the same object, although it adds something'}` // biome-ignore format: one line
+      if (both.state !== a.value.state && trial.form(both) === trial.form(a.value)) return `${a.label} ⊔ ${b.label} has an equal state that is a new object` // biome-ignore format: one line
+      if (joinInto(trial, both, b.value) !== both.state) return `join returns a new object when ${b.label} is joined again into ${a.label} ⊔ ${b.label}` // biome-ignore format: one line
       return undefined
     }),
 }
 
 const contexts: Law = {
   name: 'contexts',
-  says: 'A merge has seen the dots of both sides and no others.',
+  says: 'The context of a merge is the union of the two contexts.',
   check: trial =>
     firstOf(pairs(trial.points), ([a, b]) => {
       const { seen } = trial.merged(a, b)

@@ -13,7 +13,7 @@ import type { AnyDelta, AnyReplica } from './verbs'
 
 const oracle: Law = {
   name: 'oracle',
-  says: 'A view is what the naive model says of the edits seen, wherever each came after all that its author had seen.',
+  says: 'After causal delivery, the view equals the oracle’s result for the edits seen.',
   check: trial => {
     const { subject, changes, names } = trial.world
     if (subject.oracle === undefined) return undefined
@@ -32,7 +32,7 @@ const oracle: Law = {
 
 const stamps: Law = {
   name: 'stamps',
-  says: 'A replica’s stamp is the largest of the changes that it has seen.',
+  says: 'A replica’s stamp is the largest stamp of the changes that it has seen.',
   check: trial =>
     firstOf(trial.versions, ({ value, knows, column, step }) => {
       const expected = stampSeen([...knows].flatMap(number => trial.world.changes[number] ?? []))
@@ -44,7 +44,7 @@ const stamps: Law = {
 
 const observedRemove: Law = {
   name: 'observed remove',
-  says: 'Clearing removes what its author shows, and of what others made exactly what it had seen; nothing old returns.',
+  says: 'Clearing removes exactly the writes that its author had seen, and they never reappear.',
   check: trial => {
     if (trial.world.subject.type.kind !== 'causal') return undefined
     return firstOf(trial.shuffled(trial.replicas, 6).slice(0, 3), from => clearProblem(trial, from))
@@ -68,7 +68,7 @@ function clearProblem(trial: Trial, from: Point): string | undefined {
       trial,
       back,
       onto,
-      () => `${from.label} cleared ⊔ ${other.label}, and the other way round`,
+      () => `${from.label} cleared ⊔ ${other.label}, and in reverse order`,
     )
     if (complaint !== undefined) return complaint
     const survivors = dotsOf(trial, trial.merged(from, other)).filter(text => !wasSeen(text, from.value.seen))
@@ -82,7 +82,7 @@ function clearProblem(trial: Trial, from: Point): string | undefined {
 
 const reconciling: Law = {
   name: 'reconcile',
-  says: 'After reconciling with the view of another version a replica shows that view.',
+  says: 'After reconciling with the view of another version, a replica has that view.',
   check: trial => {
     const { subject } = trial.world
     const { type } = subject
@@ -102,7 +102,7 @@ const reconciling: Law = {
 
 const undoing: Law = {
   name: 'inverse',
-  says: 'The inverse of a change, when nothing came in between, restores the view before it.',
+  says: 'Applying the inverse directly after a change restores the previous view.',
   check: trial => {
     const { subject } = trial.world
     const { type } = subject
@@ -124,7 +124,7 @@ const undoing: Law = {
 
 const reasons: Law = {
   name: 'reasons',
-  says: 'Every write that `why` names was seen.',
+  says: 'The replica has seen every write that `why` lists.',
   check: trial =>
     firstOf(trial.points, ({ label, value }) => {
       const unseen = dotsOf(trial, value).find(text => !wasSeen(text, value.seen))
@@ -134,7 +134,7 @@ const reasons: Law = {
 
 const renaming: Law = {
   name: 'renaming',
-  says: 'Other replica ids in the same order give the same views and the same states, but for the ids.',
+  says: 'Renaming replica ids, with their order preserved, changes only the ids in views and states.',
   check: trial => {
     const { world } = trial
     const order = [...world.names].sort()
@@ -169,7 +169,7 @@ const otherNames: readonly string[] = ['~kilo', '~lima', '~mike']
 /** The law of compaction. */
 const compaction: Law = {
   name: 'compaction',
-  says: 'Dropping what is causally stable changes no view, there and wherever it arrives, drops all that can go, and done again does nothing.',
+  says: 'Compaction changes no view on any replica, removes all removable stable data, and does nothing when repeated.',
   check: trial => firstOf(trial.world.newest, version => compactionProblem(trial, version)),
 }
 
@@ -219,10 +219,10 @@ function compactionProblem(trial: Trial, version: Version): string | undefined {
   const stable = stableFor(version, newest, changes)
   const { label } = pointOf(trial.world, version)
   const [after, delta] = verbs.compact(type, verbs.branch(type, version.value, 'zz-compact'), stable)
-  const complaint = sameView(trial, after, version.value, () => `${label} compacted, and as it was`)
+  const complaint = sameView(trial, after, version.value, () => `${label} after and before compaction`)
   if (complaint !== undefined) return complaint
-  if (verbs.compact(type, after, stable)[0] !== after) return `${label} compacted twice is another object than once`
-  if (type.compact(after.state, contextOf(stable)) !== after.state) return `${label} compacted keeps what can go`
+  if (verbs.compact(type, after, stable)[0] !== after) return `${label} changes again in a second compaction`
+  if (type.compact(after.state, contextOf(stable)) !== after.state) return `${label} keeps removable data after compaction`
   return firstOf(newest, other => {
     const merged = verbs.merge(type, other.value, version.value)
     const compacted = verbs.merge<AnyDelta>(type, other.value, after)
@@ -230,7 +230,7 @@ function compactionProblem(trial: Trial, version: Version): string | undefined {
     // Beyond a gap a view may lack what the compaction had seen.
     const isCausal = version.isCausal && other.isCausal
     return (
-      (isCausal ? sameView(trial, compacted, merged, () => `${what()} compacted, and as it was`) : undefined) ??
+      (isCausal ? sameView(trial, compacted, merged, () => `${what()} after and before compaction`) : undefined) ??
       sameBytes(
         trial,
         compacted,

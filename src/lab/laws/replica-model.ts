@@ -141,12 +141,12 @@ export function healReplicas({ model, real }: ReplicaSetup): void {
     for (let from = 0; from <= last; from++) {
       const to = from === last ? 0 : from + 1
       send(model, real, real.replicas[from] as AnyReplica, model.knows[from] as ReadonlySet<number>)
-      deliver(model, real, real.sent.length - 1, to, `hears all of ${nameOf(real, from)}`)
+      deliver(model, real, real.sent.length - 1, to, `receives all of ${nameOf(real, from)}`)
     }
   }
   const [first, ...others] = real.replicas.map((_, at) => heldBy(model, real, at))
   for (const other of others)
-    demand(real, other.key === first?.key, () => 'The replicas have not heard of the same edits.')
+    demand(real, other.key === first?.key, () => 'The replicas have not received the same edits.')
 }
 
 /** What a replica holds from now on, and whether that is right. */

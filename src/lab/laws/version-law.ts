@@ -261,7 +261,7 @@ function put(run: Run, member: Member, next: Held<AnyReplica>): void {
   invariant(
     bytes(program, value) === bytes(run.wide, twin),
     'law',
-    () => `${member.name} has other bytes than a replica that always had the field`,
+    () => `${member.name} has different bytes than a replica that always had the field`,
   )
 }
 

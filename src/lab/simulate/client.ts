@@ -103,7 +103,7 @@ export function takeReply(world: World, entry: Entry): void {
     })
   }
   if (outcome.kind === 'unknown' && asked.call >= world.calmUs && world.scenario.mayBeUnknown !== true) {
-    const text = `${operation}, asked after all faults had stopped, was answered with unknown: ${outcome.reason}`
+    const text = `${operation}, sent after all faults had stopped, returned unknown: ${outcome.reason}`
     fail(world, { kind: 'settle', text })
   }
   close(world, client, asked, outcome)
@@ -125,7 +125,7 @@ export function losePatience(world: World, entry: Entry): void {
   if (!world.isCalm) countFault(world, 'abandon')
   if (asked.call >= world.calmUs) {
     const { operation, to } = asked
-    const text = `${operation}, asked of ${to} after all faults had stopped, was not answered within ${asked.patienceUs / 1000} ms.`
+    const text = `${operation}, sent to ${to} after all faults had stopped, was not answered within ${asked.patienceUs / 1000} ms.`
     fail(world, { kind: 'settle', text })
   }
   close(world, client, asked, undefined)

@@ -198,21 +198,21 @@ function convergence<T extends AnyCrdt>(
 }
 
 function difference(ours: Held, theirs: Held): string | undefined {
-  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'has, or had'}`
+  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'now or earlier'}`
   if (ours.view !== theirs.view) return `${who}, and shows ${ours.view} instead of ${theirs.view}.`
   const isSame = ours.bytes.length === theirs.bytes.length && ours.bytes.every((byte, at) => byte === theirs.bytes[at])
-  return isSame ? undefined : `${who}, and shows the same, but encodes to other bytes.`
+  return isSame ? undefined : `${who}, and has the same view, but different bytes.`
 }
 
 function unsettled(cluster: Cluster<GossipState<AnyCrdt>>): string | undefined {
   const [first, ...others] = [...cluster]
   if (first === undefined) return undefined
   for (const [node, state] of cluster)
-    if (state.durable !== state.replica) return `${node} has not yet persisted what it knows.`
+    if (state.durable !== state.replica) return `${node} has not yet persisted its state.`
   const [name, { replica }] = first
   const behind = others.find(([, state]) => dotsOf(state.replica) !== dotsOf(replica))
   if (behind === undefined) return undefined
-  return `${name} and ${behind[0]} have not seen the same: ${dotsOf(replica)} and ${dotsOf(behind[1].replica)}.`
+  return `${name} and ${behind[0]} have seen different dots: ${dotsOf(replica)} and ${dotsOf(behind[1].replica)}.`
 }
 
 const dotsOf = /* @__PURE__ */ memoByIdentity(({ seen: { ids, values } }: Replica<AnyCrdt>) =>
@@ -244,7 +244,7 @@ function checkAnswers(history: History): Verdict {
     if (other === undefined || (dot === undefined && textOf(output) === textOf(other.output))) continue
     const [anomaly, what] =
       dot === undefined
-        ? (['divergent read', 'Two reads rest on the same dots and show different views'] as const)
+        ? (['divergent read', 'Two reads have seen the same dots but returned different views'] as const)
         : (['dot used twice', `Two edits were acknowledged with one dot, ${dot[1]}@${dot[0]}`] as const)
     const explanation = `${what}: ${operationText(other)}; ${operationText(operation)}.`
     return { kind: 'violation', guarantee, steps: history.length, anomaly, operations: [other, operation], explanation }

@@ -202,7 +202,7 @@ function edit<T extends AnyCrdt, Op>(
     const isOpen = state.waiting.includes(operation) || state.writing?.operations.includes(operation)
     return { state, effects: isOpen ? [] : [reply(operation, ok(known))] }
   }
-  if (state.forked.includes(before.id)) return refuse(`Replica ${before.id} has two histories and writes no more.`)
+  if (state.forked.includes(before.id)) return refuse(`Replica ${before.id} is forked and accepts no more edits.`)
   try {
     const [after] = change(type, before, edit => void apply(edit, op), { now: Math.max(0, wallMs) })
     const answer = answerOf(before, after)

@@ -20,7 +20,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
   const target = world.byName.get(to)
   if (world.trace) traceSend(world, from, to, number, message)
   if (target === undefined) {
-    drop(world, from.id, number, `nobody is called ${to}`)
+    drop(world, from.id, number, `no node is named ${to}`)
     return
   }
   const path = from.index * world.size + target.index
@@ -148,8 +148,8 @@ export function refusesDamage(world: World, entry: Entry): void {
     drop(world, from, entry.number, 'damaged, and refused', world.nodes[entry.node]?.id)
     return
   }
-  const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, and decode took the ${bytes.length} bytes for a message.`
-  fail(world, { kind: 'corruption', text: `${text} Give messages a checksum.` })
+  const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, but decode accepted the ${bytes.length} bytes.`
+  fail(world, { kind: 'corruption', text: `${text} Add a checksum to messages.` })
 }
 
 function isCut(world: World, path: number): boolean {

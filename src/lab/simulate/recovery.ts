@@ -72,7 +72,7 @@ function isolateCore(world: World, by: 1 | -1): void {
 export function isSettled(world: World, isIdle: boolean): boolean {
   const { settled, settleSteps = 20_000 } = world.scenario
   const isSpent = isIdle || world.steps - world.calmSteps > settleSteps || world.turns > world.turnsMax
-  const why = () => (isIdle ? 'nothing is left to happen' : `${settleSteps} steps were not enough`)
+  const why = () => (isIdle ? 'no events are left' : `${settleSteps} steps were not enough`)
   if (world.openOperations > 0) {
     if (!isSpent) return false
     const who = world.isWhole ? 'the nodes' : `the core of ${world.core.join(', ')}`

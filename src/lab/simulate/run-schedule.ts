@@ -89,7 +89,7 @@ function played(world: World): World {
     if (world.turns > world.turnsMax) {
       fail(world, {
         kind: 'settle',
-        text: `There is no end of it: ${world.turnsMax} events before the faults stopped.`,
+        text: `The run reached the limit of ${world.turnsMax} events before the faults stopped. Look for a loop of messages or timers.`,
       })
       break
     }

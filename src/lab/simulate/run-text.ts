@@ -85,7 +85,7 @@ function table(layout: Layout): readonly string[] {
   const title = [' '.repeat(timeWidth + 1), ...names.map((name, lane) => name.padEnd(widths[lane]!))]
     .join('  ')
     .trimEnd()
-  const left = isLong ? [`  … ${numberText(rows.length - start.length - end.length)} lines left out …`] : []
+  const left = isLong ? [`  … ${numberText(rows.length - start.length - end.length)} lines omitted …`] : []
   return [title, ...startLines!.map(print), ...left, ...endLines!.map(print)]
 }
 

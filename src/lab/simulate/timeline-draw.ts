@@ -82,7 +82,7 @@ function messageTitle({ number, text, from, to, copies }: MessagePath): string {
     if (why !== undefined) return `${fate}: ${why}`
     return fate === 'plain' ? `arrives${flight}` : `${fate === 'copy' ? 'another copy' : 'late'}${flight}`
   })
-  return `#${number} ${from} → ${to}${text === '' ? '' : `: ${plainWords(text)}`}\n${fates.join('\n') || 'still on its way'}`
+  return `#${number} ${from} → ${to}${text === '' ? '' : `: ${plainWords(text)}`}\n${fates.join('\n') || 'still in transit'}`
 }
 
 /**
@@ -107,7 +107,7 @@ export function operationPiece(
   const wait = Math.max(16, next - end - 22)
   const lines = [...attempts.map(part => askSvg(layout, part, x)), ...answers.map(part => answerSvg(layout, part, x))]
   const label = (y: number, words: string) => `<text x="${x + 13}" y="${y + 4}">${escapeHtml(cutText(words, lane.characters))}</text>` // biome-ignore format: one line
-  const again = attempts.slice(1).map(({ left }) => label(yOf(left), 'asks again'))
+  const again = attempts.slice(1).map(({ left }) => label(yOf(left), 'retries'))
   const answer = told === undefined ? '' : label(end === top ? end + 12 : end, `→ ${plainWords(told)}`)
   const tail =
     operation.end === undefined ? `<rect class="tail" x="${x - 6}" y="${end + 6}" width="12" height="${wait}"/>` : ''

@@ -72,11 +72,11 @@ export function timelineHtml(run: Run): string {
 }
 
 const titles: Readonly<Record<Problem['kind'], string>> = {
-  check: 'What the clients saw is not allowed',
+  check: 'The history violates the guarantee',
   always: 'An invariant broke',
   settle: 'The nodes did not settle',
   throw: 'A step threw an error',
-  corruption: 'Damaged bytes were taken for a message',
+  corruption: 'A corrupted message was accepted',
   unknown: 'The check gave up',
 }
 
@@ -129,7 +129,7 @@ function faultsHtml({ faults, notes }: Run): string {
 }
 
 function repeatHtml({ scenario, schedule }: Run): string {
-  const how = `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule gives this run again, to the byte.`
+  const how = `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`
   return `<details><summary>How to repeat it</summary><p class="note">${escapeHtml(how)}</p><button type="button">Copy the schedule</button><pre>${escapeHtml(JSON.stringify(schedule))}</pre></details>`
 }
 
@@ -189,28 +189,28 @@ const strip = (look: string) =>
 const sign = (svg: string) => `<svg width="64" height="18" aria-hidden="true">${svg}</svg>`
 
 const rows: readonly (readonly [picture: string, text: string])[] = [
-  [arrow('plain'), 'a message, from where it was sent to where it arrived; its words stand where it arrived'],
-  [arrow('copy'), 'another copy of a message that had arrived before'],
-  [arrow('late'), 'a message that took far longer than the network takes'],
+  [arrow('plain'), 'a message, from where it was sent to where it arrived, labeled at the receiver'],
+  [arrow('copy'), 'a duplicate of a message that had already arrived'],
+  [arrow('late'), 'a message with an unusually long delay'],
   [arrow('lost', 'M2 6L46 12M42 8l8 8m0 -8l-8 8'), 'a message that did not arrive'],
-  [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was damaged and refused'],
-  [arrow('open', 'M2 6L44 12'), 'a message still on its way at the end'],
+  [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was corrupted and rejected'],
+  [arrow('open', 'M2 6L44 12'), 'a message still in transit at the end'],
   ['<code>#12</code>', 'the two ends of an arrow that would be too long to follow'],
   [sign('<g class="o"><rect x="2" y="3" width="56" height="12" rx="3"/></g>'), 'an operation of a client, from the call to the answer; one that was never answered fades out'],
   [sign('<g class="o bad"><rect x="2" y="3" width="56" height="12" rx="3"/><circle cx="12" cy="9" r="8"/><text class="mark" x="12" y="13">1</text></g>'), 'an operation of the violation, with its number'],
   [strip('down'), 'a node is down'],
   [strip('pause'), 'a node is paused'],
   [strip('slow'), 'a node is slow'],
-  [strip('clock'), 'the clock of a node stands still'],
+  [strip('clock'), 'the clock of a node is frozen'],
   [strip('cut'), 'lanes that cannot reach each other'],
   [strip('one-way'), 'lanes of which one cannot reach the other'],
-  [strip('clog'), 'a path that holds its messages back'],
+  [strip('clog'), 'a path that delays its messages'],
   [sign('<path class="diamond" d="M2 9l7 -7l7 7l-7 7z"/>'), 'a fault begins'],
-  [sign('<path class="silence" d="M0 9H60"/>'), 'nothing happened for long; time is not drawn to scale'],
+  [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
 ] // biome-ignore format: one line each
 
 /** The legend, folded away. */
-const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to see what it could know: all that cannot have had an influence on it is veiled. Click again, or press Escape, to lift the veil.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
+const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
 
 // The style of a run's picture, and its little script: what a step could know, copying the schedule, moving by keys.
 

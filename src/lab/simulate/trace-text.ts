@@ -22,7 +22,7 @@ function safeJson(value: unknown): string {
       return typeof part === 'bigint' ? `${part}n` : part
     })
   } catch {
-    return 'what JSON cannot show'
+    return 'not serializable as JSON'
   }
 }
 
