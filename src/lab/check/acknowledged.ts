@@ -1,35 +1,31 @@
-/**
- * Durability, seen from inside: what was acknowledged is still there in the end, and, if so promised, in every later read.
- */
+/** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
 import { endOf, type History, type Operation, operationText } from './history'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
 
-/** What a replica has seen when all is over: a version vector, which means all dots up to each counter. */
+/** The version vector of a replica at the end of a run. */
 export interface FinalSeen {
   readonly replica: string
   readonly seen: Readonly<Record<string, number>>
 }
 
-/** What {@link checkAcknowledged} is told. */
+/** Options of {@link checkAcknowledged}. */
 export interface AcknowledgedOptions {
   /**
-   * Whether each operation that tells what its answer rests on (`seen`, and no `dot`) must have every dot that was
-   * acknowledged for its key before it was called; false if left out.
+   * Also require each read (an operation with `seen` and no `dot`) to include every write to its key that was acknowledged before
+   * its call. Default: false.
    */
   readonly inReads?: boolean
 }
 
+// O(n·r + n log n) for n operations and r replicas. Failed and unknown operations may be lost.
 /**
- * Whether the dot of every acknowledged operation is among what each replica has seen in the end, and, when asked for, in
- * each later read of its key.
+ * Checks that every replica has seen every acknowledged write (an `ok` operation with a `dot`) at the end of a run.
  *
- * Acknowledged is an operation with the outcome `ok` and a `dot`; one that failed or is unknown may be lost. Replicas that
- * are gone for good are not to be listed. Cost: O(n·r + n log n), n = operations, r = replicas listed.
+ * Do not list permanently removed replicas in `seenAtEnd`. The anomalies are `acknowledged update lost` and `acknowledged update not
+ * read`.
  *
- * A violation is `acknowledged update lost`, with the update alone, or `acknowledged update not read`, with the read as well.
- *
- * @throws InvariantError `argument` when it is no history.
+ * @throws InvariantError `argument` if the history is malformed.
  *
  * @example
  * ```ts
@@ -39,6 +35,8 @@ export interface AcknowledgedOptions {
  * checkAcknowledged([add], [{ replica: 'n2', seen: { n1: 2 } }]).kind // => 'ok'
  * checkAcknowledged([add], [{ replica: 'n2', seen: { n1: 1 } }]).kind // => 'violation'
  * ```
+ *
+ * @see docs/check.md
  */
 export function checkAcknowledged(
   history: History,

@@ -11,44 +11,37 @@ import type { Verdict, Violation } from './verdict'
 import { byCall, byProcess, wellFormed } from './well-formed'
 
 /**
- * What the data type says that a read must answer, given the writes of its key that it had seen, by time of call. What is
- * concurrent among them shows in their own `seen` and `dot`.
+ * Returns the expected result of a read from the writes to its key that it had seen, sorted by call time. The `seen` and `dot` of
+ * the writes show which are concurrent.
  */
 export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
 
+// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017; here the history supplies the causal order, so
+// there is no search. O(n · r · w) for r replicas and w writes of one key, plus `value`; without it O(n · r · (r + log n)).
+// An operation with a `dot` is a write, even if its outcome is unknown. Failed operations and reads without `seen` are ignored. A
+// dot that no operation has is not a violation, because an unknown write may have used it. For the same reason a read's value is not
+// checked if an unknown write to its key without a dot was called before the read returned.
 /**
- * Checks that what each answer rests on is a causal past: it has all that its process did and saw before, and with each
- * write all that its writer had seen. With `value` also that the answer is that of the data type for exactly those writes.
+ * Checks causal consistency for any data type, from the `dot` and `seen` of each operation. With `value`, also compares the result
+ * of each read as JSON.
  *
- * Anomalies: `dot taken twice`, `write before itself`, `lost own write` (the session's own dot is missing), `went back` (what
- * the session rested on is missing), `gap` (a write is there without what it rests on), `wrong value`.
+ * Record a write that uses several dots with its last dot. The anomalies are `dot taken twice`, `write before itself`, `lost own
+ * write`, `went back` (a process no longer sees a write), `gap` (a write is visible without its causes) and `wrong value`.
  *
- * An operation with a `dot` is a write, also of unknown outcome. Failed ones say nothing, nor do others without `seen`. A dot
- * that no operation of the history took is no violation, since an unknown write may have taken it; for the same reason the
- * value of a read is not checked when a write of its key with an unknown outcome and no dot was called before it returned. A
- * write that takes several dots is told by the last. Answers are compared by their JSON.
- *
- * O(n · r · w) for r replicas and w writes of one key, and the cost of `value`; without it O(n · r · (r + log n)).
- *
- * @throws InvariantError `argument` when it is no history.
+ * @throws InvariantError `argument` if the history is malformed.
  *
  * @example
  * ```ts
  * import { checkCausalDots, type Operation } from 'meldkit/check'
  *
- * const ok = { key: 'tags', outcome: 'ok' } as const
- * const history: Operation[] = [
- *   { ...ok, process: 'alice', name: 'add', input: 'a', dot: ['n1', 1], seen: {}, call: 0, return: 1 },
- *   { ...ok, process: 'bob', name: 'read', output: ['a'], seen: { n1: 1 }, call: 2, return: 3 },
- *   { ...ok, process: 'bob', name: 'add', input: 'b', dot: ['n2', 1], seen: { n1: 1 }, call: 4, return: 5 },
- *   { ...ok, process: 'carol', name: 'read', output: ['b'], seen: { n2: 1 }, call: 6, return: 7 },
- * ]
- * const verdict = checkCausalDots(history, writes => writes.map(write => write.input))
- * verdict.kind === 'violation' && verdict.anomaly // => 'gap'
+ * const alice = { process: 'alice', key: 'tags', outcome: 'ok' } as const
+ * const add: Operation = { ...alice, name: 'add', input: 'a', dot: ['n1', 1], seen: {}, call: 0, return: 1 }
+ * const read: Operation = { ...alice, name: 'read', output: ['a'], seen: { n1: 1 }, call: 2, return: 3 }
+ * checkCausalDots([add, read], writes => writes.map(write => write.input)).kind // => 'ok'
+ * checkCausalDots([add, { ...read, seen: {} }]).kind // => 'violation'
  * ```
  *
- * @see Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, whose causal order we are told instead
- *   of searching for one.
+ * @see docs/check.md
  */
 export function checkCausalDots(history: History, value?: ValueOf): Verdict {
   wellFormed(history)
@@ -85,7 +78,8 @@ function dotProblem(told: History): Problem | undefined {
       return ['dot taken twice', [other, write], said]
     }
     taken.set(name, write)
-    if (hasSeen(seen, dot)) return ['write before itself', [write], `${text} wrote ${dotText(dot)}, which it had already seen.`]
+    if (hasSeen(seen, dot))
+      return ['write before itself', [write], `${text} wrote ${dotText(dot)}, which it had already seen.`]
   }
   return
 }

@@ -22,13 +22,15 @@ import type { Verdict } from './verdict'
 import { byCall } from './well-formed'
 
 /**
- * `CC`: causal consistency, each answer has an explanation that fits what came causally before. `CM`: causal memory, all
- * answers of a process have one explanation together. `CCv`: causal convergence, concurrent writes are ordered the same way
- * for all, as last-writer-wins stores do. CM and CCv both imply CC, neither the other.
+ * A level of causal consistency. `CM` and `CCv` each imply `CC`, but not each other.
+ *
+ * - `CC` (causal consistency): each read is consistent with its causal past.
+ * - `CM` (causal memory): one order of writes explains all reads of a process.
+ * - `CCv` (causal convergence): all processes order concurrent writes alike, as in a last-writer-wins store.
  */
 export type CausalLevel = 'CC' | 'CM' | 'CCv'
 
-/** What a history of its level does not have; the names are those of the paper. */
+/** An anomaly of causal consistency, named as in Bouajjani et al., "On Verifying Causal Consistency" (POPL 2017). */
 export type CausalPattern =
   | 'ThinAirRead'
   | 'CyclicCO'
@@ -38,16 +40,16 @@ export type CausalPattern =
   | 'CyclicHB'
   | 'CyclicCF'
 
-/** How registers start. */
+/** Options of {@link checkCausal} and {@link causalReport}. */
 export interface CausalOptions {
-  /** What a read returns before anything was written; null if left out. A read without an output returns null. */
+  /** The value of a register before its first write. Default: null. A read without an output counts as returning null. */
   readonly initial?: unknown
 }
 
-/** Which levels a history has, and which patterns. */
+/** The causal levels that a history satisfies, and the anomalies found. */
 export interface CausalReport {
   readonly holds: readonly CausalLevel[]
-  /** Those of CM and CCv only when the history is CC, and beside `CyclicCO` only `ThinAirRead`: they would follow from it. */
+  /** The anomalies found. Implied ones are omitted: those of CM and CCv if CC fails, and all but `ThinAirRead` next to `CyclicCO`. */
   readonly patterns: readonly CausalPattern[]
 }
 
@@ -56,23 +58,19 @@ const guarantees = { CC: 'causal consistency', CM: 'causal memory', CCv: 'causal
 /** Larger illegal parts are not looked through for operations to leave out, which takes as many checks as operations. */
 const shrinkMax = 300
 
+// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, section 5. We keep causal order as vectors
+// instead of matrices, and check causal memory only at the last operation of each process. Causal order is the transitive closure of
+// program order (by call time) and reads-from.
+// Reading a failed write is a `ThinAirRead`. An unknown write counts if it was read. Unanswered reads are ignored. Values are
+// compared as JSON.
 /**
- * Checks registers (`read` and `write` of keys) for causal consistency, causal memory or causal convergence.
+ * Checks `read` and `write` operations on registers for causal consistency, causal memory or causal convergence.
  *
- * A process is a session: its operations are in order, by time of call. An operation is causally after what its process did
- * before, after the write that it read, and after what these are after. All keys count together; a history is not causal
- * because each of its keys is.
+ * Each process is a session, and all keys are checked together. `anomaly` is a {@link CausalPattern}. For n operations and p
+ * processes, `CC` and `CCv` take O(n · p) time and space. `CM` is usually close to that, and O(n² · p²) at worst.
  *
- * A failed operation did nothing, and to read a failed write is a `ThinAirRead`. An unknown write counts if somebody read it.
- * A read whose answer did not come says nothing. Values are the same when their JSON is. `anomaly` is the pattern.
- *
- * O(n · p) time and space for n operations of p processes for `CC` and `CCv`, where a process that does nothing that counts is
- * none. For `CM` the worst case is O(n² · p²); histories of real stores take little more than `CC`.
- *
- * @throws InvariantError `argument` when it is no history.
- * @throws InvariantError `argument` when an operation is neither `read` nor `write`.
- * @throws InvariantError `argument` when a value is written twice to one key, or is the initial one: then nobody can tell what a
- *   read saw.
+ * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial value to a
+ * key.
  *
  * @example
  * ```ts
@@ -90,8 +88,7 @@ const shrinkMax = 300
  * verdict.kind === 'violation' && verdict.anomaly // => 'CyclicCF'
  * ```
  *
- * @see Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, section 5. We keep causal order as
- *   vectors instead of matrices, and look at the last operation of each process alone for causal memory.
+ * @see docs/check.md
  */
 export function checkCausal(history: History, level: CausalLevel, options: CausalOptions = {}): Verdict {
   const { initial } = options
@@ -114,9 +111,7 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
 }
 
 /**
- * Which of the three levels hold, and by which patterns the others fail. As three calls of `checkCausal`, in cost and errors.
- *
- * @throws InvariantError `argument` as `checkCausal` does.
+ * Reports which of the three causal levels a history satisfies. Costs and throws like three calls of {@link checkCausal}.
  *
  * @example
  * ```ts
@@ -126,8 +121,6 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
  * causalReport([thin]) // => { holds: [], patterns: ['ThinAirRead'] }
  * causalReport([]).holds // => ['CC', 'CM', 'CCv']
  * ```
- *
- * @see `checkCausal`
  */
 export function causalReport(history: History, { initial }: CausalOptions = {}): CausalReport {
   const registers = registersOf(history, initial)

@@ -5,12 +5,11 @@ import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { valueText } from './value-text'
 
+// The state is the elements, sorted by canonical JSON. A step is O(n log n).
 /**
- * A set: `add` and `remove` with the element as input, `read` with all elements as output, in any order but each once.
+ * Creates the model of a set: `add` and `remove` have an element as input, and `read` returns each element once, in any order.
  *
- * `add` and `remove` may answer whether they changed the set; without an answer anything is right.
- *
- * State: the elements, ascending by their canonical JSON. A step is O(n log n), n = elements.
+ * `add` and `remove` may return a boolean: true if the set changed.
  *
  * @example
  * ```ts
@@ -45,10 +44,10 @@ export function setModel(): Model<readonly unknown[]> {
   }
 }
 
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step is O(n).
 /**
- * A first-in-first-out queue: `enqueue` with the value as input, `dequeue` with the oldest value as output, null when empty.
- *
- * State: the values, oldest first. A step is O(n), n = values in the queue.
+ * Creates the model of a FIFO queue: `enqueue` has a value as input, and `dequeue` returns the oldest value, or null if the queue is
+ * empty.
  *
  * @example
  * ```ts
@@ -61,8 +60,6 @@ export function setModel(): Model<readonly unknown[]> {
  * ]
  * checkLinearizable(queueModel(), history).kind // => 'violation'
  * ```
- *
- * @see Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2.
  */
 export function queueModel(): Model<readonly unknown[]> {
   return {
@@ -85,10 +82,10 @@ export function queueModel(): Model<readonly unknown[]> {
   }
 }
 
+// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020), section 3, but with single
+// operations instead of transactions. A step is O(n).
 /**
- * A list that grows at its end: `append` with the value as input, `read` with the whole list as output.
- *
- * State: the list. A step is O(n), n = its length.
+ * Creates the model of an append-only list: `append` has a value as input, and `read` returns the whole list.
  *
  * @example
  * ```ts
@@ -101,9 +98,6 @@ export function queueModel(): Model<readonly unknown[]> {
  * ]
  * checkLinearizable(listAppendModel(), history).kind // => 'ok'
  * ```
- *
- * @see Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020), section 3. We
- *   differ: single operations, no transactions.
  */
 export function listAppendModel(): Model<readonly unknown[]> {
   return {

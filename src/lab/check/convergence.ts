@@ -5,30 +5,29 @@ import { invariant, show } from '../../core/base/error'
 import { type History, type Operation, operationText } from './history'
 import type { Verdict } from './verdict'
 
-/** What a replica held at a moment. */
+/** The state of one replica at one time. */
 export interface Observation {
   readonly replica: string
   /**
-   * The dots that it has seen: a version vector, or any text that is the same for the same dots only. Where states forget
-   * the past up to a horizon, the text must have the horizon too: states of the same dots and horizon have equal bytes.
+   * The dots that the replica has seen: a version vector, or a string that is equal only for equal dots. If states are compacted up
+   * to a horizon, include the horizon in the string.
    */
   readonly seen: Readonly<Record<string, number>> | string
-  /** Its state in canonical form. */
+  /** The state in canonical encoding. */
   readonly bytes: string | Uint8Array
-  /** When; of equal times the first in the list comes first. */
+  /** The time of the observation. List order breaks ties. */
   readonly at: number
 }
 
+// Shapiro et al., "Conflict-Free Replicated Data Types" (SSS 2011), section 2.2: strong convergence. We compare bytes instead of
+// query results, to find a difference before it is read. O(n log n + n·w) for n observations and w replicas in a vector.
 /**
- * Whether replicas that have seen the same dots hold equal bytes, whenever each of them was looked at, and whether what a
- * replica has seen never shrinks.
+ * Checks that replicas that have seen the same dots have equal bytes, and that the version vector of a replica never shrinks.
  *
- * That something shrinks shows only in version vectors; texts are compared for equality alone. A replica that lost its state
- * and comes back must do so under a new id. Cost: O(n log n + n·w), n = observations, w = replicas in a vector.
+ * A replica that loses its state must use a new id. A violation is `same dots, other bytes` or `seen shrank`, and lists two
+ * observations as `observe` operations.
  *
- * A violation is `same dots, other bytes` or `seen shrank`; its operations are two observations, named `observe`.
- *
- * @throws InvariantError `argument` when a time is no finite number or a counter no whole number of at least 0.
+ * @throws InvariantError `argument` if a time is not finite or a counter is not a non-negative integer.
  *
  * @example
  * ```ts
@@ -40,8 +39,7 @@ export interface Observation {
  * verdict.kind === 'violation' && verdict.anomaly // => 'same dots, other bytes'
  * ```
  *
- * @see Shapiro et al., "Conflict-Free Replicated Data Types" (SSS 2011), section 2.2: strong convergence. We differ: bytes are
- *   compared, not query results, so that a difference shows before anybody reads it.
+ * @see docs/check.md
  */
 export function checkConvergence(observations: readonly Observation[]): Verdict {
   const verdict = { guarantee: 'convergence', steps: observations.length }
@@ -104,7 +102,8 @@ function bytesText(bytes: string | Uint8Array): string {
 function fault(anomaly: string, first: Observation, second: Observation) {
   const operations: History = [operationOf(first), operationOf(second)]
   const [a, b] = operations.map(operation => `"${operationText(operation)}"`)
-  const what = anomaly === 'seen shrank' ? 'has seen fewer dots than' : 'has seen the same dots but has different bytes from'
+  const what =
+    anomaly === 'seen shrank' ? 'has seen fewer dots than' : 'has seen the same dots but has different bytes from'
   return { anomaly, operations, explanation: `${b} ${what} ${a}.` }
 }
 

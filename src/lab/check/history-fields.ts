@@ -72,7 +72,10 @@ export function timeOf(line: Line, field: string, value: unknown): number {
     typeof value === 'number' && Number.isFinite(value) && (Number.isSafeInteger(value) || !Number.isInteger(value))
   return isTime
     ? value
-    : line.refuse(`a number within ±(2^53 - 1) as ${field} (count from the start of the test, or use a coarser unit)`, value)
+    : line.refuse(
+        `a number within ±(2^53 - 1) as ${field} (count from the start of the test, or use a coarser unit)`,
+        value,
+      )
 }
 
 /** The fields with which a system tells of itself, as far as there are any. */

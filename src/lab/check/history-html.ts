@@ -1,41 +1,22 @@
-/**
- * A history and the verdict on it as one HTML page: what is wrong in words, then the operations as bars, one lane for each
- * process. Meant to be looked at when a check of a simulation or of a recorded run fails.
- */
+/** Renders a history and its verdict as an HTML page, with one lane per process. */
 import { type History, type Operation, operationText } from './history'
 import { type HistoryBar, type HistoryLayout, historyLayout } from './history-layout'
 import { escapeHtml, factsHtml, htmlPage } from './html'
 import { numberText } from './report-text'
 import type { Verdict } from './verdict'
 
+// O(n log n); about 500 bytes per operation drawn. The output is deterministic and follows the reader's color scheme.
 /**
- * A page that shows a history with the verdict on it: self-contained, light or dark as its reader has it, the same text for
- * the same arguments.
+ * Renders a history and its verdict as a self-contained HTML page, with the operations of a violation highlighted.
  *
- * A violation has its explanation on top and the illegal operations numbered and framed, all others dimmed; a verdict with
- * an order has the place of each operation in it. Time is not to scale: only the order of calls and returns is drawn. Of a
- * long history only the illegal part and what was called nearest to it is drawn, 240 operations at most; the page says so.
- * Cost: O(n log n) of the history's length; the page has some 500 bytes for each operation drawn.
+ * The page shows the order of calls and returns, not durations. It draws at most 240 operations, those closest to the violation.
  *
  * @example
  * ```ts
- * import { type History, historyHtml, type Verdict } from 'meldkit/check'
+ * import { checkRegister, type History, historyHtml } from 'meldkit/check'
  *
- * const history: History = [
- *   { process: 'ann', key: 'x', name: 'write', input: 1, outcome: 'ok', call: 0, return: 1 },
- *   { process: 'bob', key: 'x', name: 'read', output: null, outcome: 'ok', call: 2, return: 3 },
- * ]
- * const verdict: Verdict = {
- *   kind: 'violation',
- *   guarantee: 'linearizability',
- *   steps: 2,
- *   anomaly: 'stale read',
- *   operations: history,
- *   explanation: 'bob reads nothing after the write of 1 has returned.',
- * }
- * const page = historyHtml(history, verdict)
- * page.includes('bob reads nothing after the write of 1 has returned.') // => true
- * page.includes('<g class="op bad">') // => true
+ * const history: History = [{ process: 'bob', key: 'x', name: 'read', output: 7, outcome: 'ok', call: 0, return: 1 }]
+ * historyHtml(history, checkRegister(history)).includes('value out of thin air') // => true
  * ```
  */
 export function historyHtml(history: History, verdict: Verdict): string {

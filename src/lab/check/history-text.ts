@@ -1,7 +1,4 @@
-/**
- * Histories as text: JSON, an operation a line or an array of them. The parser also takes lines of events, as recorders of real processes
- * write them while things happen, which are paired into operations.
- */
+/** Reads and writes histories as JSON. The parser also pairs invoke and outcome events into operations. */
 
 import { jsonText } from '../../core/codec/byte-values'
 import { valuesEqual } from '../../core/codec/value'
@@ -9,8 +6,8 @@ import type { History, Operation } from './history'
 import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from './history-fields'
 
 /**
- * The operations as text, one line of JSON each, in their order: {@link parseHistory} gives them back, but for bytes, which
- * come back as records `{ $bytes }`.
+ * Serializes a history as JSON lines for {@link parseHistory}. Bytes are written as `{ $bytes }` objects and stay objects when
+ * parsed.
  *
  * @example
  * ```ts
@@ -25,36 +22,33 @@ export function historyText(history: History): string {
 }
 
 /**
- * The history of a text: JSON, either of operations or of events, not of both. They stand one a line, or in an array, or one
- * after another over several lines. Lines that are empty or start with `#` or `//` are skipped.
+ * Parses a history from JSON lines, a JSON array or consecutive JSON objects. The text holds either operations or events.
  *
- * An operation has the fields of {@link Operation}; `key` is the empty text if left out. The outcome may be in capital letters,
- * and `fail` and `info` stand for `failed` and `unknown`. Other fields are skipped, but for misspelt ones, such as `Output`.
+ * An operation has the fields of {@link Operation}; `key` defaults to `''`. Outcomes are case-insensitive, and `fail` and `info`
+ * mean `failed` and `unknown`. Blank lines, `#` and `//` comments and extra fields are skipped, but misspelled fields such as
+ * `Output` throw.
  *
- * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}` for a call, and later one of the same process
- * with the type `ok`, `fail` (it certainly had no effect) or `info` (nobody knows) for its end:
+ * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}`, followed later by an `ok`, `fail` or `info` event
+ * of the same process:
  *
- * - `process` is a text or a whole number, `name` may be called `f`, as Jepsen does. Other fields are skipped.
- * - `value` of a call is its input, if it is not null; of an `ok` the output, unless it repeats the input of anything but a
- *   transaction (`txn`). To say exactly what is meant, use `input` and `output` instead. An `ok` may bring `seen`, `dot` and `version`.
- * - `time` stands on all lines or on none; without it, the number of the line is the time.
- * - Whoever had an `info` calls no more. An `info` of a process that has called nothing tells of the test itself, as Jepsen's
- *   nemesis does, and is skipped. What has not ended when the text ends has an unknown outcome.
+ * - `process` is a string or an integer. `f` is an alias of `name`, as in Jepsen.
+ * - `value` is the input of an `invoke`, unless null. It is the output of an `ok`, unless it repeats the input of an operation other
+ * than `txn`. Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
+ * - `time` is on all lines or on none. Default: the line number.
+ * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped. A call
+ * without an outcome is `unknown`.
  *
- * @throws DecodeError `malformed` when one is no JSON object, or its fields are not as said; `offset` is `line 3`, counted
- *   from 1. Whether the operations fit together is for the checkers to say.
+ * @throws DecodeError `malformed` for invalid JSON or fields, with an `offset` such as `line 3`. The checkers validate the order of
+ * operations.
  *
  * @example
  * ```ts
  * import { parseHistory } from 'meldkit/check'
  *
- * const events = `
+ * const history = parseHistory(`
  *   {"type":"invoke","process":0,"f":"write","key":"x","value":3}
- *   {"type":"invoke","process":1,"f":"read","key":"x","value":null}
- *   {"type":"ok","process":1,"f":"read","key":"x","value":3}
- *   {"type":"info","process":0,"f":"write","key":"x","value":3}`
- * parseHistory(events).map(({ process, outcome }) => `${process} ${outcome}`) // => ['0 unknown', '1 ok']
- * parseHistory('{"process":') // => throws DecodeError
+ *   {"type":"info","process":0,"f":"write","key":"x","value":3}`)
+ * history[0].outcome // => 'unknown'
  * ```
  */
 export function parseHistory(text: string): History {

@@ -8,47 +8,63 @@
 import { escapeControls } from '../../core/base/escape'
 import { jsonText } from '../../core/codec/byte-values'
 
-/** One operation of a process on an object. */
+/** One operation of a process on an object, from call to return. */
 export interface Operation {
-  /**
-   * Who did it. A process does one thing after another: it calls again only after it was told an outcome, and after
-   * `unknown` never, so that its successor is another process.
-   */
+  /** The name of the caller. A process has one open operation at a time, and continues under a new name after an `unknown` outcome. */
   readonly process: string
-  /** The object: a register, a set, one key of a store. */
+  /** The name of the object, such as a register or one key of a store. */
   readonly key: string
-  /** What was done, a word of the model: `read`, `write`, `cas`, `add` … */
+  /** The name of the operation in the model, such as `read`, `write` or `cas`. */
   readonly name: string
-  /** What was given along, JSON or bytes; absent when nothing was. */
+  /** The argument, as JSON or bytes. */
   readonly input?: unknown
-  /** What was answered, JSON or bytes; absent when nothing was, or when the answer never came. */
+  /** The result, as JSON or bytes. Absent if there is none or it never arrived. */
   readonly output?: unknown
   /**
-   * `ok`: it happened between call and return. `failed`: it certainly had no effect and never will. `unknown`: it may have
-   * happened, at any time after the call, also after the end of the history.
+   * `ok`: took effect between call and return. `failed`: had no effect and never will. `unknown`: may take effect at any time after
+   * the call, even after the history ends.
    */
   readonly outcome: 'ok' | 'failed' | 'unknown'
-  /** When it was called, on one clock for the whole history; only the order counts, but for staleness. */
+  /** The time of the call, on one clock for the whole history. Only the order matters, except in staleness and expiry checks. */
   readonly call: number
-  /** When it returned, at `call` or later; absent for what never did. An `unknown` one is open for ever, whatever stands here. */
+  /** The time of the return, at or after `call`. Ignored if the outcome is `unknown`. */
   readonly return?: number
-  /** White box: the version vector of what the answer rests on, or, of a write, of what its writer had seen before it. */
+  /** For white-box checks: the version vector that a read observed, or that a writer had seen before its write. */
   readonly seen?: Readonly<Record<string, number>>
-  /** White box: the dot that a write took, as replica and counter. */
+  /** For white-box checks: the id of a write, as replica and counter. */
   readonly dot?: readonly [replica: string, counter: number]
-  /** White box: the place of the written or read value in the order of all versions of its key. Compared left to right. */
+  /** For white-box checks: the version of the written or read value. Versions of a key are ordered by counter, then by writer. */
   readonly version?: readonly [counter: number, writer: string]
 }
 
-/** Operations in any order; their times order them. */
+/** A list of recorded operations, in any order. */
 export type History = readonly Operation[]
 
-/** When an operation has certainly ended: infinity for one that is open for ever. */
+/**
+ * Returns the time by which an operation has ended, or infinity if its outcome is unknown.
+ *
+ * @example
+ * ```ts
+ * import { endOf } from 'meldkit/check'
+ *
+ * endOf({ process: 'alice', key: 'x', name: 'write', outcome: 'unknown', call: 10 }) // => Infinity
+ * ```
+ */
 export function endOf({ outcome, return: end }: Operation): number {
   return outcome === 'unknown' || end === undefined ? Number.POSITIVE_INFINITY : end
 }
 
-/** An operation in one line: `alice: write x 3 (10 to 14)`. Names and values of others cannot break it. */
+/**
+ * Formats an operation as one line, with control characters escaped.
+ *
+ * @example
+ * ```ts
+ * import { type Operation, operationText } from 'meldkit/check'
+ *
+ * const write: Operation = { process: 'alice', key: 'x', name: 'write', input: 3, outcome: 'ok', call: 10, return: 14 }
+ * operationText(write) // => 'alice: write x 3 (10 to 14)'
+ * ```
+ */
 export function operationText(operation: Operation): string {
   const { key, name, input, output, outcome, call } = operation
   const end = endOf(operation)

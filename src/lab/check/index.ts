@@ -1,5 +1,5 @@
 /**
- * History checkers: was what these processes saw what the guarantee allows? For simulators and for records of real systems.
+ * History checkers: verify recorded operations against a consistency guarantee, for simulated and real systems.
  *
  * @packageDocumentation
  */

@@ -1,8 +1,6 @@
 /**
- * The check for linearizability: is there one order of all operations, each at a moment between its call and its return, that
- * explains every answer? Objects are checked one by one, which is enough for this guarantee and for no weaker one.
- *
- * Left out: how one object is searched (`linear-search.ts`).
+ * Checks linearizability one object at a time, which is valid for this guarantee but not for weaker ones. The search is in
+ * `linear-search.ts`.
  */
 
 import { evidenceOf } from './evidence'
@@ -12,53 +10,38 @@ import type { Model } from './model'
 import { groupsBy, removableGroups, withoutGroups } from './shrink-history'
 import type { Undecided, Verdict } from './verdict'
 
-/** How far {@link checkLinearizable} goes, and what it takes for one object. */
+/** Options of {@link checkLinearizable}. */
 export interface LinearizableOptions {
-  /** How many trials of an operation in a state are made before the verdict is `unknown`; 20,000,000 if left out. */
+  /** The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000. */
   readonly stepsMax?: number
-  /**
-   * The object that an operation is on; its key if left out. Right only where objects are independent, so that the
-   * whole is a product of them.
-   */
+  /** Returns the name of the object that an operation acts on. Objects must be independent. Default: the operation's `key`. */
   readonly partition?: (operation: Operation) => string
 }
 
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990); Wing and Gong, "Testing and
+// verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability" (CCPE 2017); Horn and Kroening, "Faster
+// linearizability checking via P-compositionality" (FORTE 2015). We differ: matching reads are never postponed, interchangeable
+// operations are tried in one order only, and objects share one thread. Preparation is O(n log n).
 /**
- * Checks whether a history is linearizable: as if each operation took effect at one moment between call and return.
+ * Checks that each operation appears to take effect at one instant between its call and its return.
  *
- * Operations at the same time may take effect in either order, and so may those that touch: one that is called when another
- * returns. Failed ones had no effect and are dropped. Unknown ones may take effect at any time after their call, or never.
+ * An `ok` verdict includes a valid `order`. The search is about linear for correct histories and, at worst, exponential in the
+ * number of concurrent operations. It uses at most 256 MiB per object. Shrinking a violation takes up to `stepsMax` more steps.
  *
- * `ok` comes with such an order; `violation` with the smallest illegal part found and the operation that has no moment in
- * it. When the steps run out the verdict is `unknown`. A violation is made smaller with as many steps again at most.
- *
- * Cost: O(n log n) to prepare, then exponential in the operations in progress at once in the worst case, and about linear in
- * healthy histories. Objects are searched in turn with growing shares of the steps, so that one that is easily refuted need not
- * wait for a hard one. Memory: a few words for each step, 256 MiB for each object at most.
- *
- * @param model what the object answers when operations come one at a time.
- * @throws InvariantError `argument` when the operations are no history: a process does two things at once, or a time or an
- *   outcome makes no sense.
- * @throws InvariantError `argument` when the model does not have such an operation.
+ * @throws InvariantError `argument` if the history is malformed or has an operation that the model does not support.
  *
  * @example
  * ```ts
- * import { checkLinearizable, type History, registerModel, verdictText } from 'meldkit/check'
+ * import { checkLinearizable, type History, registerModel } from 'meldkit/check'
  *
  * const history: History = [
- *   { process: 'alice', key: 'x', name: 'write', input: 1, outcome: 'ok', call: 0, return: 10 },
- *   { process: 'bob', key: 'x', name: 'read', output: 1, outcome: 'ok', call: 2, return: 4 },
- *   { process: 'carol', key: 'x', name: 'read', output: 0, outcome: 'ok', call: 5, return: 7 },
+ *   { process: 'alice', key: 'x', name: 'write', input: 1, outcome: 'ok', call: 0, return: 1 },
+ *   { process: 'bob', key: 'x', name: 'read', output: 0, outcome: 'ok', call: 2, return: 3 },
  * ]
- * const verdict = checkLinearizable(registerModel(0), history)
- * verdict.kind // => 'violation'
- * verdict.kind === 'violation' && verdict.anomaly // => 'impossible read'
+ * checkLinearizable(registerModel(0), history).kind // => 'violation'
  * ```
  *
- * @see Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990); Wing and Gong,
- *   "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability" (CCPE 2017); Horn and
- *   Kroening, "Faster linearizability checking via P-compositionality" (FORTE 2015). We differ: reads that fit are never put
- *   off, interchangeable operations are tried in one order only, and objects share one thread in turns.
+ * @see docs/check.md
  */
 export function checkLinearizable<State>(
   model: Model<State>,

@@ -4,30 +4,43 @@
 import { InvariantError } from '../../core/base/error'
 import { type Operation, operationText } from './history'
 
-/** What `step` gives for an answer that the object never gives in that state. */
+/**
+ * The value that a model's `step` returns when an operation's result is impossible in the current state.
+ *
+ * @example
+ * ```ts
+ * import { illegal, registerModel } from 'meldkit/check'
+ *
+ * const read = { process: 'bob', key: 'x', name: 'read', output: 7, outcome: 'ok', call: 0, return: 1 } as const
+ * registerModel().step(0, read) === illegal // => true
+ * ```
+ */
 export const illegal: unique symbol = /* @__PURE__ */ Symbol('illegal')
 
-/** An object as a pure function of its operations. */
+/**
+ * The sequential specification of an object: its behavior when operations run one at a time.
+ *
+ * @see docs/check.md#write-a-model
+ */
 export interface Model<State> {
   readonly name: string
   readonly initial: State
   /**
-   * The state after the operation, or `illegal` when its answer is wrong in this state. Pure; the state is never changed in
-   * place. An operation whose outcome is unknown has no answer to be wrong: it has its effect. It depends on name, input,
-   * output and outcome alone: searches take operations that agree in these for interchangeable. A lock's owner is an input.
+   * Returns the state after an operation, or `illegal` if its result is impossible. Must not mutate the state.
+   *
+   * Apply an `unknown` operation without checking its result. Use only `name`, `input`, `output` and `outcome`, because the search
+   * treats operations that agree in these as interchangeable. For example, pass the owner of a lock as input.
    */
   readonly step: (state: State, operation: Operation) => State | typeof illegal
-  /** A scalar that is equal for equal states only; the state itself, or its JSON, if left out. */
+  /** Returns a key that is equal only for equal states. Default: the state itself, or its JSON. */
   readonly stateKey?: (state: State) => string | number
-  /**
-   * Whether the operation, with this answer, never changes a state, in any state: a read, or a compare-and-set that answers
-   * false.
-   */
+  /** Returns true if the operation, with this result, changes no state: a read, or a compare-and-set that returned false. */
   readonly isRead: (operation: Operation) => boolean
   /**
-   * The values that the operation is about, as text, where a legal history stays legal when all that is about one value of a key
-   * is taken out: of a register the writes and reads of this value, of a set its adds and removes and the reads that show it.
-   * Only for smaller evidence; none if left out.
+   * Lists the values that an operation involves, so that reported violations can be smaller. Default: none.
+   *
+   * Removing all operations that involve one value of a key must keep a valid history valid. For a register, these are the writes
+   * and reads of that value.
    */
   readonly about?: (operation: Operation) => readonly string[]
 }

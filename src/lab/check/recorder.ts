@@ -4,51 +4,50 @@
 import { invariant, show } from '../../core/base/error'
 import type { History, Operation } from './history'
 
-/** What is asked. */
+/** The name, key and input of a recorded call. */
 export type Asked = Pick<Operation, 'name'> & Partial<Pick<Operation, 'key' | 'input'>>
 
-/** What is answered, and what the system tells of itself along with it. */
+/** The result of a recorded call, with optional white-box metadata. */
 export type Answered = Partial<Pick<Operation, 'output' | 'seen' | 'dot' | 'version'>>
 
-/** A call whose outcome has not been recorded; hand it to the recorder that made it. */
+/** A call without an outcome yet. Pass it to `ok`, `failed` or `unknown` of the recorder that created it. */
 export interface PendingCall {
   readonly process: string
 }
 
-/** A history that grows. */
+/** Records calls and their outcomes as a history. */
 export interface HistoryRecorder {
-  /** Just before a call is made. `process` names who calls, for example a session. */
+  /** Records the start of a call. Call it just before the operation; `process` names the client or session. */
   invoke(process: string, asked: Asked): PendingCall
-  /** Just after it was answered. Nothing, as an answer, is null; without an output a checker takes the answer as not known. */
+  /** Records a successful return. Use `output: null` for an empty result, because checkers treat a missing output as not known. */
   ok(call: PendingCall, answered?: Answered): void
-  /** It certainly had no effect, and never will. */
+  /** Records that the call had no effect and never will. */
   failed(call: PendingCall): void
-  /** Nobody can say: a timeout, a lost connection. Its process goes on as a successor, as `alice/2` after `alice`. */
+  /** Records a timeout or a lost connection. The process continues under a new name, such as `alice/2`. */
   unknown(call: PendingCall): void
-  /** What happened so far, by call; calls without an outcome are unknown. */
+  /** Returns the operations so far, sorted by call time. Pending calls are `unknown`. */
   history(): History
 }
 
 /**
- * Makes a recorder. It belongs to one thread, whose order of calls it keeps: no two events get the same time.
+ * Creates a recorder for the operations of one thread. Every event gets a distinct time.
  *
- * @param options.now the clock, for checkers of staleness and expiry, in any unit; a tie, or a step back, becomes a little
- *   later than the event before. If left out, events are numbered from 1.
- * @throws InvariantError `argument` by `invoke`, when the process has a call whose outcome is not recorded.
- * @throws InvariantError `argument` by `ok`, `failed` and `unknown`, when the call is not pending here.
+ * @param options.now The clock for staleness and expiry checks, in any unit. A reading that does not advance is moved just after the
+ * previous event. Default: events are numbered from 1.
+ * @throws InvariantError `argument` from `invoke` if the process has a pending call, and from `ok`, `failed` and `unknown` if the
+ * call is not pending.
  *
  * @example
  * ```ts
  * import { checkRegister, historyRecorder } from 'meldkit/check'
  *
  * const recorder = historyRecorder()
- * const write = recorder.invoke('alice', { name: 'write', key: 'x', input: 3 })
- * recorder.unknown(write)
- * const read = recorder.invoke('alice', { name: 'read', key: 'x' })
- * recorder.ok(read, { output: 3 })
- * recorder.history().map(operation => operation.process) // => ['alice', 'alice/2']
+ * const call = recorder.invoke('alice', { name: 'read', key: 'x' })
+ * recorder.ok(call, { output: null })
  * checkRegister(recorder.history()).kind // => 'ok'
  * ```
+ *
+ * @see docs/check.md
  */
 export function historyRecorder(options: { readonly now?: () => number } = {}): HistoryRecorder {
   const operations: Operation[] = []
@@ -66,7 +65,8 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
     invariant(
       at !== undefined,
       'argument',
-      () => `History recorder: this call of ${show(call.process)} is not pending. Record each outcome once, on the recorder that created the call.`,
+      () =>
+        `History recorder: this call of ${show(call.process)} is not pending. Record each outcome once, on the recorder that created the call.`,
       call,
     )
     pending.delete(call)

@@ -9,9 +9,9 @@ import { checkValue } from '../../core/codec/check-value'
 import { type History, type Operation, operationText } from './history'
 import { inOrder } from './well-formed'
 
-/** What register checkers may be told. */
+/** Options of the register checkers. */
 export interface RegisterOptions {
-  /** What every key holds before its first write; null if left out. A write without an input writes null, too. */
+  /** The value of every key before its first write. Default: null. A write without an input also writes null. */
   readonly initial?: unknown
 }
 

@@ -1,17 +1,15 @@
-/**
- * Registers as sequential objects: one value that is read and written, and one that can also be compared and set.
- */
+/** Sequential models of registers and of a key-value store. */
 
 import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { sameValue, valueText } from './value-text'
 
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step is O(size of
+// the value).
 /**
- * A register: `write` with the value as input, `read` with the value as output.
+ * Creates the model of a register: `write` has a value as input, and `read` returns it.
  *
- * State: the value. A step is O(size of the value).
- *
- * @param initial what is read before any write; null if left out.
+ * @param initial The value before the first write. Default: null.
  *
  * @example
  * ```ts
@@ -23,8 +21,6 @@ import { sameValue, valueText } from './value-text'
  * ]
  * checkLinearizable(registerModel(0), history).kind // => 'ok'
  * ```
- *
- * @see Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2.
  */
 export function registerModel(initial: unknown = null): Model<unknown> {
   return {
@@ -41,15 +37,13 @@ export function registerModel(initial: unknown = null): Model<unknown> {
   }
 }
 
+// Herlihy, "Wait-free synchronization" (TOPLAS 1991), section 3. A step is O(size of the value).
 /**
- * A register with compare-and-set: `read` and `write` as in {@link registerModel}, and `cas` with `[from, to]` as input and
- * whether the register held `from`, and now holds `to`, as output.
+ * Creates the model of a register with `read`, `write` and `cas`, which has `[from, to]` as input and returns true if it swapped.
  *
- * A `cas` that answers false is a successful operation: it says that the register did not hold `from` at that moment.
+ * Record a `cas` that returns false as `ok`, not as `failed`: it observed a value other than `from`.
  *
- * State: the value. A step is O(size of the value).
- *
- * @param initial what is read before any write; null if left out.
+ * @param initial The value before the first write. Default: null.
  *
  * @example
  * ```ts
@@ -61,8 +55,6 @@ export function registerModel(initial: unknown = null): Model<unknown> {
  * ]
  * checkLinearizable(casRegisterModel(0), history).kind // => 'violation'
  * ```
- *
- * @see Herlihy, "Wait-free synchronization" (TOPLAS 1991), section 3.
  */
 export function casRegisterModel(initial: unknown = null): Model<unknown> {
   return {
@@ -100,10 +92,8 @@ function writtenOrRead(operation: Operation): readonly string[] {
 // One key of a store of texts as a sequential object. Keys are independent, so a checker looks at them one at a time.
 
 /**
- * One key of a store of texts: `put` with the text as input, `append` with what is added at its end, `get` with the text as
- * output. A missing key reads as the empty text.
- *
- * State: the text. A step is O(length of the text).
+ * Creates the model of one key in a string store: `put` and `append` have a string as input, and `get` returns the value. A missing
+ * key reads as `''`.
  *
  * @example
  * ```ts

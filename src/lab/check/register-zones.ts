@@ -1,6 +1,4 @@
-/**
- * From a conflict of two clusters to a verdict: the fewest operations that show it, a name for it, and the reasons in words.
- */
+/** Turns a conflict between two clusters into a verdict with a minimal set of operations. */
 
 import { show } from '../../core/base/error'
 import { type Cluster, clustersByKey } from './clusters'
@@ -103,24 +101,17 @@ function valueText({ cluster }: Zone): string {
 
 // Linearizability of registers whose written values are unique, without search: as fast as sorting.
 
+// Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an initial value,
+// and reduce a conflict to two writes and at most four reads. Reads that failed, are unknown or have no output are ignored.
 /**
- * Whether registers are linearizable: whether each `read` and `write` can take effect at one moment between call and return,
- * so that each read gives what was written last.
+ * Checks `read` and `write` operations on registers for linearizability, in O(n log n).
  *
- * Each key is a register of its own. Operations whose spans touch are concurrent. A write of unknown outcome is open for
- * ever and may never have happened; reads that failed or are unknown, or have no output, tell nothing. The written values of a key must be unique
- * and other than the initial one; use `checkLinearizable` where they are not.
+ * The values written to a key must be unique and differ from the initial value. Otherwise, use {@link checkLinearizable}. The
+ * anomalies are `value out of thin air`, `read of a failed write`, `read from the future`, `stale read`, `new-old inversion`, `reads
+ * disagree on the order of writes` and `two values alternate`.
  *
- * A violation names a read that has no source (`value out of thin air`, `read of a failed write`, `read from the future`), or
- * two values that must each come before the other (`stale read`, `new-old inversion`, `reads disagree on the order of
- * writes`, `two values alternate`), with the two writes and at most four reads.
- *
- * Cost: O(n log n), n = operations.
- *
- * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
- * @throws InvariantError `argument` when two writes of a key that may have happened have the same value, or one has the
- *   initial value.
- * @throws InvariantError `value` when a value is no JSON.
+ * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial value.
+ * @throws InvariantError `value` if a value is not JSON.
  *
  * @example
  * ```ts
@@ -133,8 +124,7 @@ function valueText({ cluster }: Zone): string {
  * verdict.kind === 'violation' && verdict.anomaly // => 'stale read'
  * ```
  *
- * @see Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: there are open
- *   writes and an initial value, and two values in conflict are reduced to the fewest operations that show it.
+ * @see docs/check.md
  */
 export function checkRegister(history: History, options: RegisterOptions = {}): Verdict {
   return clusterVerdict(history, options, 'linearizability', atomicZone)

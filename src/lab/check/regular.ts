@@ -1,7 +1,4 @@
-/**
- * Regularity: a read gives what was written last, or what is being written; but two reads may see two concurrent writes in
- * either order. It is what quorums that overlap give without writing back.
- */
+/** Checks regularity, the guarantee of overlapping quorums without write-back. */
 
 import { impossibleRead } from './clusters'
 import { endOf, type History, type Operation, operationText } from './history'
@@ -12,32 +9,28 @@ import { byCall } from './well-formed'
 import { countWhere, regularZone, sourcesOf } from './zones'
 
 /**
- * How much reads must agree.
+ * The strictness of {@link checkRegular}. Linearizability implies `write-order`, which implies `weak`. With one writer, the two are
+ * equal.
  *
- * - `weak`: each read, by itself, fits into some order of all writes.
- * - `write-order`: the orders of any two reads agree on the writes that were called before both had ended.
+ * - `weak`: each read on its own is consistent with some order of the writes.
+ * - `write-order`: any two reads also agree on the order of the writes that were called before both returned.
  */
 export type RegularCondition = 'weak' | 'write-order'
 
+// Lamport, "On Interprocess Communication" (Distributed Computing, 1986), part II; Shao, Welch, Pierce, Lee, "Multiwriter
+// Consistency Conditions for Shared Memory Registers" (SIAM Journal on Computing, 2011). These are the first two of their four
+// conditions, decided by pairs of writes instead of orders.
+// `weak`: a read may return a concurrent write, or a finished one unless another write lies entirely between the two. `write-order`:
+// in addition, no two writes had both ended before each other's value was read.
 /**
- * Whether registers with any number of writers are regular, each key by itself.
+ * Checks that each read of a register returns the last completed write or a concurrent one, in O(n log n). Any number of writers is
+ * allowed.
  *
- * `weak`: for each read there is an order of all writes and this read, in which what had ended before another was called
- * comes before it, and the read gives the last value written before it. So a read may give the value of a write that is
- * concurrent with it, or that had ended, unless another write lies wholly between the two. `write-order`: moreover the
- * orders for any two reads agree on the writes relevant to both, which are those that were not called after one of them had
- * ended. Equally: no two writes had both ended before each other's value was read.
+ * `write-order` needs unique values; `weak` does not. Anomalies are named as in {@link checkRegister}.
  *
- * Linearizable implies `write-order`, which implies `weak`; with one writer both are Lamport's regularity. `weak` takes
- * values that are written more than once; `write-order` demands unique ones, as `checkRegister` does. Cost: O(n log n).
- *
- * A violation is a read without a source (names as for `checkRegister`), a `stale read`, or, for `write-order`, `reads
- * disagree on the order of writes`.
- *
- * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
- * @throws InvariantError `argument` for `write-order`, when two writes of a key that may have happened have the same value, or
- *   one has the initial value.
- * @throws InvariantError `value` when a value is no JSON.
+ * @throws InvariantError `argument` if the history is malformed, has operations other than `read` and `write`, or (for
+ * `write-order`) writes a repeated or initial value.
+ * @throws InvariantError `value` if a value is not JSON.
  *
  * @example
  * ```ts
@@ -51,9 +44,7 @@ export type RegularCondition = 'weak' | 'write-order'
  * checkRegister(history, { initial: 0 }).kind // => 'violation'
  * ```
  *
- * @see Lamport, "On Interprocess Communication" (Distributed Computing, 1986), part II; Shao, Welch, Pierce, Lee,
- *   "Multiwriter Consistency Conditions for Shared Memory Registers" (SIAM Journal on Computing, 2011). We differ: of their
- *   four conditions these are the first two, decided by pairs of writes instead of orders.
+ * @see docs/check.md
  */
 export function checkRegular(history: History, condition: RegularCondition, options: RegisterOptions = {}): Verdict {
   const guarantee = `regularity (${condition})`

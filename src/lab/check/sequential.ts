@@ -12,31 +12,23 @@ import { groupsBy, removableGroups, withoutGroups } from './shrink-history'
 import type { StateTable } from './state-table'
 import type { Verdict, Violation } from './verdict'
 
-/** How far {@link checkSequential} goes. */
+/** Options of {@link checkSequential}. */
 export interface SequentialOptions {
-  /** How many trials of an operation in a state are made before the verdict is `unknown`; 20,000,000 if left out. */
+  /** The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000. */
   readonly stepsMax?: number
 }
 
+// Lamport, "How to make a multiprocessor computer that correctly executes multiprocess programs" (IEEE Transactions on Computers
+// 1979); Gibbons and Korach, "Testing shared memories" (SIAM Journal on Computing 1997), on why it is hard. Failed operations are
+// dropped. An unknown one may take effect after all other operations of its process, or never.
 /**
- * Checks whether a history is sequentially consistent: as if operations took effect one at a time, those of each process in the
- * order in which it called them.
+ * Checks sequential consistency: one order of all operations, across all keys, explains every result and preserves the order of each
+ * process.
  *
- * An operation may take effect before its call or long after its return, as long as its process sees nothing wrong. Failed
- * operations are dropped. Unknown ones may take effect, after all others of their process, or not.
+ * Real time between processes is ignored. An `ok` verdict includes a valid `order`. The search is about linear if effects roughly
+ * follow call order and, at worst, exponential in the number of processes. It uses at most 256 MiB.
  *
- * All keys are looked at together: histories of single keys may each be sequentially consistent while the whole is not.
- *
- * `ok` comes with such an order; `violation` with an illegal part. From it keys, reads and values were taken out as far as it
- * stays illegal; whatever else may matter is in it.
- *
- * Cost: exponential in the number of processes at worst; about linear where the guess that effects follow calls is
- * good. Memory: a word for each process and key for each step, 256 MiB at most.
- *
- * @param model what each key answers when operations come one at a time.
- * @throws InvariantError `argument` when the operations are no history: a process does two things at once, or a time or an
- *   outcome makes no sense.
- * @throws InvariantError `argument` when the model does not have such an operation.
+ * @throws InvariantError `argument` if the history is malformed or has an operation that the model does not support.
  *
  * @example
  * ```ts
@@ -50,8 +42,7 @@ export interface SequentialOptions {
  * checkSequential(registerModel(0), [...stale, { ...stale[1]!, process: 'alice' }]).kind // => 'violation'
  * ```
  *
- * @see Lamport, "How to make a multiprocessor computer that correctly executes multiprocess programs" (IEEE Transactions on
- *   Computers 1979); Gibbons and Korach, "Testing shared memories" (SIAM Journal on Computing 1997), on why it is hard.
+ * @see docs/check.md
  */
 export function checkSequential<State>(
   model: Model<State>,

@@ -1,8 +1,4 @@
-/**
- * The four session guarantees of a store that tells no vectors, only which version of a key was written or read.
- *
- * Only what certainly breaks a guarantee is reported. What versions cannot show is in the docstring.
- */
+/** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
 import { type History, type Operation, operationText } from './history'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
 import { smallestPart } from './shrink-history'
@@ -19,27 +15,21 @@ interface Floor {
 type Version = NonNullable<Operation['version']>
 type Floors = Map<string, Floor>
 
+// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. The
+// relevant writes of a read are the version that it returned and all that must be visible with it. O(n · k) for k keys, repeated for
+// each round in which a read returns a write that was called later.
+// Operations other than `read` and `write`, failed ones, unanswered reads and writes without a version are ignored.
 /**
- * Checks session guarantees of a store of registers from the `version` of what was written and read. Sessions are processes.
+ * Checks session guarantees of registers from the `version` of each write and read. Each process is a session.
  *
- * The store orders the versions of each key and shows the newest that is there. A read without a version saw nothing, which is
- * older than all. Operations other than `read` and `write`, failed ones, reads without an answer and writes without a version
- * say nothing.
+ * The store must return the newest version that it has; a read without a version counts as oldest. A violation names the smallest
+ * set of guarantees that cannot all hold.
  *
- * What must be there for a read: the value that it returned; with `read your writes` the earlier writes of its session; with
- * `monotonic reads` what its earlier reads returned; and with each write, by `monotonic writes` the earlier writes of its
- * session, by `writes follow reads` what its session had read before. If a newer version of the key must be there than the
- * one returned, or than the one written, the guarantees are broken. `guarantee` names the least that are broken together:
- * often one, across keys often two or three, of which nobody can say which one.
+ * Versions miss a lost write whose key is not read again or that a newer write hides. With a single key, they also miss most
+ * violations of `monotonic writes` and `writes follow reads`. {@link checkSessions} detects these.
  *
- * What versions cannot show: a write that is missing where its key is not read afterwards; one that is missing while a newer
- * one hides it; and with one key alone nearly all that `monotonic writes` and `writes follow reads` promise to others. The
- * vectors of `checkSessions` show it.
- *
- * O(n · k) for k keys, and as much again for each round in which a read is of a write that was called later.
- *
- * @param guarantees which to check; all four if left out.
- * @throws InvariantError `argument` when it is no history, or a guarantee is none of the four.
+ * @param guarantees The guarantees to check. Default: all four.
+ * @throws InvariantError `argument` if the history is malformed or a guarantee is unknown.
  *
  * @example
  * ```ts
@@ -54,8 +44,7 @@ type Floors = Map<string, Floor>
  * verdict.kind === 'violation' && verdict.anomaly // => 'read your writes'
  * ```
  *
- * @see Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS
- *   1994. We take the version that a read returned, with what must come with it, for its relevant writes.
+ * @see docs/check.md
  */
 export function checkSessionVersions(
   history: History,

@@ -11,10 +11,26 @@ import { smallestPart } from './shrink-history'
 import type { Verdict, Violation } from './verdict'
 import { byProcess, wellFormed } from './well-formed'
 
-/** A promise to one session, whatever replicas it talks to. */
+/**
+ * A guarantee for one session, whichever replicas it uses.
+ *
+ * - `read your writes`: a read sees all earlier writes of its session.
+ * - `monotonic reads`: a read sees everything that earlier reads of its session saw.
+ * - `monotonic writes`: a write is visible only with the earlier writes of its session.
+ * - `writes follow reads`: a write is visible only with everything that its session had read.
+ */
 export type SessionGuarantee = 'read your writes' | 'monotonic reads' | 'monotonic writes' | 'writes follow reads'
 
-/** All four; together, for all sessions, they are causal consistency. */
+/**
+ * The four session guarantees. Together, for all sessions, they amount to causal consistency.
+ *
+ * @example
+ * ```ts
+ * import { sessionGuarantees } from 'meldkit/check'
+ *
+ * sessionGuarantees.includes('read your writes') // => true
+ * ```
+ */
 export const sessionGuarantees: readonly SessionGuarantee[] = [
   'read your writes',
   'monotonic reads',
@@ -22,23 +38,16 @@ export const sessionGuarantees: readonly SessionGuarantee[] = [
   'writes follow reads',
 ]
 
+// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. Every
+// write that a read has seen counts as relevant. O(n · r · (r + log n)) for r replicas. The order of visible writes is not checked:
+// a type whose value depends only on its dots needs none.
 /**
- * Checks session guarantees from version vectors. Sessions are processes.
+ * Checks session guarantees from version vectors. Each process is a session.
  *
- * An operation with a `dot` is a write; any other with `seen` is a read. Others, reads without an answer and failed ones say
- * nothing. What counts is what was there at a moment: the `seen` of a read, the `seen` of a write and its own dot.
+ * An operation with a `dot` is a write, and any other with `seen` is a read. Failed operations and unanswered reads are ignored.
  *
- * - `read your writes`: a read rests on all earlier writes of its session.
- * - `monotonic reads`: a read rests on all that an earlier read of its session rested on.
- * - `monotonic writes`: wherever a write is there, the earlier writes of its session are.
- * - `writes follow reads`: wherever a write is there, all is there on which earlier reads of its session rested.
- *
- * The order among what is there is not looked at: a data type that is the same for the same dots needs none.
- *
- * O(n · r · (r + log n)) for r replicas.
- *
- * @param guarantees which to check, in this order; all four if left out.
- * @throws InvariantError `argument` when it is no history, or a guarantee is none of the four.
+ * @param guarantees The guarantees to check, in order. Default: all four.
+ * @throws InvariantError `argument` if the history is malformed or a guarantee is unknown.
  *
  * @example
  * ```ts
@@ -54,8 +63,7 @@ export const sessionGuarantees: readonly SessionGuarantee[] = [
  * verdict.kind === 'violation' && verdict.anomaly // => 'read your writes'
  * ```
  *
- * @see Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS
- *   1994. We take all that a read rests on for relevant, as a vector does not tell more.
+ * @see docs/check.md
  */
 export function checkSessions(history: History, guarantees: readonly SessionGuarantee[] = sessionGuarantees): Verdict {
   checkGuarantees(guarantees)

@@ -9,37 +9,35 @@ import { explanationOf, operationsOf, smallestConflict } from './register-zones'
 import type { Verdict } from './verdict'
 import { type Conflict, conflictOf, countWhere, laggingZone } from './zones'
 
-/** How stale the reads of one key are, in the unit of the history's clock. */
+/** The staleness of the reads of one key, in the unit of the history's clock. */
 export interface KeyStaleness {
   readonly key: string
-  /** The least lag that explains all reads of the key together; infinity when none does. */
+  /** The smallest lag that explains all reads of the key, or infinity if none does. */
   readonly lag: number
-  /** For each answered read by time of call, the least lag that explains it alone; infinity when it has no source. */
+  /** Each answered read, in call order, with the time that its value had been overwritten for. Infinity if no write explains it. */
   readonly reads: readonly { readonly read: Operation; readonly lag: number }[]
 }
 
-/** How stale the reads of a history are. */
+/** The result of {@link timeStaleness}. */
 export interface TimeStaleness {
-  /** The largest lag of a key; 0 when the history is linearizable. */
+  /** The largest lag of any key, or 0 if the history is linearizable. */
   readonly lag: number
-  /** By the first call of each key. */
+  /** The result for each key, in order of first call. */
   readonly keys: readonly KeyStaleness[]
 }
 
+// Golab, Li, Shah, "Analyzing Consistency Properties for Fun and Profit" (PODC 2011), section 4: Δ-atomicity. Our search advances by
+// the lag that each conflict needs, so it ends on an exact value. O(n log n) per step of a binary search, with at most two steps per
+// bit of the time span.
+// The lag of a single read is the time since the first end of a write that was called after its own write had ended. It never
+// exceeds the lag of its key.
 /**
- * The least lag Δ such that the history is linearizable when every read counts as called Δ earlier, for each key and in all.
+ * Measures how stale register reads are in time: the smallest lag that makes the history linearizable if every read is called that
+ * much earlier.
  *
- * 0 means linearizable. A read that has no source, or that had ended before its value was written, is explained by no lag:
- * infinity. For single reads the lag is how long before its call the value had certainly been superseded: the time since the
- * first end of a write that was called after the value's write had ended. No read has a larger one than its key.
+ * All times must be from one clock. The lag is infinite if a read returns a value that had not been written.
  *
- * The times must be those of one clock. Written values must be unique, as for `checkRegister`. Cost: O(n log n) for each step
- * of a binary search, at most two for each bit of the span of time.
- *
- * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
- * @throws InvariantError `argument` when two writes of a key that may have happened have the same value, or one has the
- *   initial value.
- * @throws InvariantError `value` when a value is no JSON.
+ * @throws InvariantError `argument` or `value`, like {@link checkRegister}. Written values must be unique.
  *
  * @example
  * ```ts
@@ -52,8 +50,7 @@ export interface TimeStaleness {
  * timeStaleness(history).lag // => 5
  * ```
  *
- * @see Golab, Li, Shah, "Analyzing Consistency Properties for Fun and Profit" (PODC 2011), section 4: Δ-atomicity. We differ:
- *   the search goes up by what the conflicts found need, so that it ends at one of the finitely many exact values.
+ * @see docs/check.md
  */
 export function timeStaleness(history: History, options: RegisterOptions = {}): TimeStaleness {
   const single = readLags(history, options)
@@ -65,13 +62,10 @@ export function timeStaleness(history: History, options: RegisterOptions = {}): 
 }
 
 /**
- * Whether no read is staler than a bound: the verdict on Δ-atomicity for Δ = `lagMax`, with the operations that need more.
+ * Checks that no register read is staler than `lagMax` (Δ-atomicity), in O(n log n).
  *
- * Throws and costs as {@link timeStaleness}, without its search.
- *
- * @param lagMax at least 0, in the unit of the history's clock.
- * @throws InvariantError `argument` when the bound is none, and as {@link timeStaleness} does.
- * @throws InvariantError `value` when a value is no JSON.
+ * @param lagMax The limit, at least 0, in the unit of the history's clock.
+ * @throws InvariantError `argument` if `lagMax` is invalid; otherwise like {@link timeStaleness}.
  *
  * @example
  * ```ts

@@ -14,7 +14,7 @@ import type { ListOrder } from './transactions-lists'
  */
 export const edgeKind = { ww: 1, wr: 2, rw: 4, process: 8, realtime: 16, out: 32 } as const
 
-/** Which order besides that of the values must be kept: that of each process, or that of time, which implies it. */
+/** An order that transactions must also respect: that of each process, or real time. */
 export type KeptOrder = 'process' | 'realtime'
 
 /** Edges as columns. Nodes below the number of transactions are these, by their numbers, the others hubs. */

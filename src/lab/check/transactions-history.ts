@@ -11,8 +11,8 @@ import type { Violation } from './verdict'
 import { byCall, inOrder } from './well-formed'
 
 /**
- * One step of a transaction: a value appended to the list of a key, or that list as it was read. As input, a read has null for
- * the list; as output, null is the empty list.
+ * One step of a transaction: an append to the list at a key, or a read of that list. A read has null as input; as output, null means
+ * an empty list.
  */
 export type TransactionStep =
   | readonly [name: 'append', key: string | number, value: unknown]

@@ -1,8 +1,4 @@
-/**
- * Isolation of transactions, from what they appended to lists and read of them.
- *
- * Left out: registers, whose order of versions cannot be read from an answer, and predicates.
- */
+/** Checks the isolation of list-append transactions. Registers and predicates are not supported. */
 
 import { InvariantError, show } from '../../core/base/error'
 import type { History, Operation } from './history'
@@ -32,15 +28,25 @@ import { type ListOrder, type ListOrders, listOrders } from './transactions-list
 import type { Verdict } from './verdict'
 
 /**
- * What transactions promise of each other, weakest first; each includes those before it.
+ * A transaction isolation level. Each level includes the previous ones.
  *
- * `read committed`: nobody reads what was not committed, or before its transaction was complete. `snapshot isolation`: each reads
- * from one moment, and of two at once that append to one list one fails. `serializable`: all is as if one ran after the other.
- * `strict serializable`: in an order that also keeps real time.
+ * - `read committed`: transactions read only complete, committed transactions.
+ * - `snapshot isolation`: each reads from one snapshot, and only one of two concurrent appenders to a list commits.
+ * - `serializable`: transactions appear to run one at a time.
+ * - `strict serializable`: that order also respects real time.
  */
 export type IsolationLevel = 'read committed' | 'snapshot isolation' | 'serializable' | 'strict serializable'
 
-/** All four, weakest first. */
+/**
+ * The four isolation levels, weakest first.
+ *
+ * @example
+ * ```ts
+ * import { isolationLevels } from 'meldkit/check'
+ *
+ * isolationLevels[0] // => 'read committed'
+ * ```
+ */
 export const isolationLevels: readonly IsolationLevel[] = [
   'read committed',
   'snapshot isolation',
@@ -48,20 +54,20 @@ export const isolationLevels: readonly IsolationLevel[] = [
   'strict serializable',
 ]
 
-/** What {@link checkTransactions} is told. */
+/** Options of {@link checkTransactions}. */
 export interface TransactionOptions {
   /**
-   * An order that must be kept besides: `process`, what a process did before (the *strong session* form of a level); or `realtime`,
-   * what had ended before a call (the *strong* form). Strict serializability always keeps real time.
+   * An extra order to respect: `process` (the "strong session" form of a level) or `realtime` (the "strong" form). Default: none,
+   * except that strict serializability always uses real time.
    */
   readonly order?: KeptOrder
 }
 
-/** What {@link isolationReport} finds. */
+/** The result of {@link isolationReport}. */
 export interface IsolationReport {
-  /** The levels that the history has, weakest first. */
+  /** The levels that the history satisfies, weakest first. */
   readonly holds: readonly IsolationLevel[]
-  /** By which anomalies the others fail, by their names in {@link checkTransactions}; each level tells its weakest. */
+  /** The weakest anomaly of each violated level, named as in {@link checkTransactions}. */
   readonly anomalies: readonly string[]
 }
 
@@ -72,32 +78,27 @@ const forbidden: Readonly<Record<IsolationLevel, Forbidden>> = {
   'strict serializable': 'all',
 }
 
+// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020). We differ: unread appends
+// count as later than all read ones, and snapshot isolation is decided by one search for cycles without two consecutive `rw` edges
+// (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016). O(v + n log n) for n operations and v values read. An unknown
+// transaction counts as committed if one of its appends was read.
 /**
- * Checks transactions that append values to lists and read whole lists.
+ * Checks the isolation level of transactions that append unique values to lists and read whole lists.
  *
- * Operations are called `txn`. Their `input` is a list of steps, `["append", key, value]` and `["r", key, null]`; their `output` is
- * the same with the lists that were read ({@link TransactionStep}), as Jepsen writes them. Each value is appended once to a list.
- * Failed transactions had no effect. One of unknown outcome has happened if somebody read something of it.
+ * Each operation is named `txn`. Its `input` is a list of {@link TransactionStep}s, and its `output` repeats them with the lists
+ * that were read. `anomaly` is the weakest one found:
  *
- * `anomaly` is the weakest one found, by its name in the literature:
+ * - At every level: `G0` (cycle of appends), `G1a` (aborted read), `dirty update`, `G1b` (intermediate read), `G1c` (cycle of
+ * appends and reads), `internal inconsistency`, `incompatible order`, `duplicate`, `value out of thin air`.
+ * - From snapshot isolation up: `lost update`, `G-single` (read skew), `G-nonadjacent`, and `internal inconsistency` for a
+ * non-repeatable read.
+ * - From serializable up: `G2` (such as write skew).
  *
- * - at every level: `G0`, a cycle of appends; `G1a`, a read of what failed; `dirty update`, an append after it; `G1b`, a read of part
- *   of a transaction; `G1c`, a cycle of appends and reads of them; `internal inconsistency`, a transaction that does not see its own
- *   appends; `incompatible order`, `duplicate`, `value out of thin air`.
- * - from snapshot isolation on: `lost update`, `G-single` (read skew), `G-nonadjacent`, and `internal inconsistency` also for a list
- *   that changes between two reads.
- * - from serializable on: `G2`, as write skew.
+ * A cycle that depends on process order or real time has the suffix `-process` or `-realtime`. For serializable levels, `ok`
+ * includes a valid `order`. Verdicts are exact, except that snapshot isolation can miss violations among appends that were never
+ * read.
  *
- * A cycle that needs the order of processes or time has `-process` or `-realtime` behind its name. Its operations are illegal by
- * themselves, when values of others are taken out of their lists.
- *
- * For read committed and the serializable levels the verdict is exact, and `ok` for the latter brings an `order` that explains all.
- * For snapshot isolation a violation is certain, while one among appends that nobody read may be missed: read all lists in the end.
- * O(v + n log n), n = operations, v = values in all reads together.
- *
- * @throws InvariantError `argument` when it is no history, or an operation is no such transaction.
- * @throws InvariantError `argument` when a value was appended twice to one list by transactions that may have happened.
- * @throws InvariantError `argument` when the level is none of the four, or the order none of the two.
+ * @throws InvariantError `argument` if the history, a transaction or an option is invalid, or a value is appended to a list twice.
  *
  * @example
  * ```ts
@@ -113,9 +114,7 @@ const forbidden: Readonly<Record<IsolationLevel, Forbidden>> = {
  * verdict.kind === 'violation' && verdict.anomaly // => 'G2'
  * ```
  *
- * @see Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020). We differ: appends that
- *   nobody read count as later than all that were; snapshot isolation is decided by one search for cycles that may not have two
- *   `rw` edges in a row (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016).
+ * @see docs/check.md#transactions
  */
 export function checkTransactions(history: History, level: IsolationLevel, options: TransactionOptions = {}): Verdict {
   const { order } = options
@@ -131,10 +130,7 @@ export function checkTransactions(history: History, level: IsolationLevel, optio
 }
 
 /**
- * Which levels a history has, and by which anomalies it fails the others: what a database really gives. As four calls of
- * `checkTransactions`, in cost and errors.
- *
- * @throws InvariantError `argument` as `checkTransactions` does.
+ * Reports which isolation levels a history satisfies. Costs and throws like four calls of {@link checkTransactions}.
  *
  * @example
  * ```ts
@@ -148,8 +144,6 @@ export function checkTransactions(history: History, level: IsolationLevel, optio
  * isolationReport(history).holds // => ['read committed', 'snapshot isolation', 'serializable']
  * isolationReport(history).anomalies // => ['G-single-realtime']
  * ```
- *
- * @see `checkTransactions`
  */
 export function isolationReport(history: History): IsolationReport {
   const transactions = transactionsOf(history)

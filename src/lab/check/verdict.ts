@@ -4,43 +4,52 @@
 import { escapeControls } from '../../core/base/escape'
 import type { Operation } from './history'
 
-/** The history keeps the guarantee. */
+/** The verdict for a history that satisfies the guarantee. */
 export interface Satisfied {
   readonly kind: 'ok'
-  /** The guarantee, as `linearizability`. */
+  /** The name of the guarantee, such as `linearizability`. */
   readonly guarantee: string
-  /** How much work it took, in the checker's own steps. */
+  /** The work done, in the checker's own steps. */
   readonly steps: number
-  /** The operations in an order that explains everything, where the checker finds one. */
+  /** An order of the operations that explains every result, if the checker computes one. */
   readonly order?: readonly Operation[]
 }
 
-/** The checker gave up; the history may keep the guarantee or not. */
+/** The verdict of a checker that reached its limit. The history may or may not satisfy the guarantee. */
 export interface Undecided {
   readonly kind: 'unknown'
   readonly guarantee: string
   readonly steps: number
-  /** A sentence: why, and what to do about it. */
+  /** The reason why the checker stopped, with advice. */
   readonly reason: string
 }
 
-/** The history certainly does not keep the guarantee. */
+/** The verdict for a history that definitely violates the guarantee. */
 export interface Violation {
   readonly kind: 'violation'
   readonly guarantee: string
   readonly steps: number
-  /** What kind of violation, as `stale read`; one checker uses few such words. */
+  /** The kind of violation, such as `stale read`. Each checker has a fixed set of names. */
   readonly anomaly: string
-  /** The smallest part found that is illegal by itself, by time of call. */
+  /** The smallest set of operations found that violates the guarantee on its own, sorted by call time. */
   readonly operations: readonly Operation[]
-  /** What is wrong, in sentences for people, with the operations named as `operationText` names them. */
+  /** A readable explanation, with operations formatted by `operationText`. */
   readonly explanation: string
 }
 
-/** One of three, told apart by `kind`. */
+/** The result of a checker. Its `kind` is `ok`, `unknown` or `violation`. */
 export type Verdict = Satisfied | Undecided | Violation
 
-/** A verdict as one line, for a terminal or the message of a failing test. */
+/**
+ * Formats a verdict as one line, for a terminal or a test failure.
+ *
+ * @example
+ * ```ts
+ * import { checkRegister, verdictText } from 'meldkit/check'
+ *
+ * verdictText(checkRegister([])) // => 'linearizability: ok'
+ * ```
+ */
 export function verdictText(verdict: Verdict): string {
   if (verdict.kind === 'ok') return `${verdict.guarantee}: ok`
   if (verdict.kind === 'unknown') return escapeControls(`${verdict.guarantee}: unknown. ${verdict.reason}`)

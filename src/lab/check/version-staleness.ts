@@ -1,6 +1,4 @@
-/**
- * How far readers lag behind, in versions: the least k with which each read is explained by one of the k newest states.
- */
+/** Measures how far reads lag behind writes, in versions. */
 
 import { invariant, show } from '../../core/base/error'
 import { saysSomething } from './evidence'
@@ -10,32 +8,25 @@ import { illegal, type Model } from './model'
 import { valueText } from './value-text'
 import type { Satisfied, Undecided, Violation } from './verdict'
 
-/** How far {@link versionStaleness} looks, and what it takes for one object. */
+/** Options of {@link versionStaleness}. */
 export interface VersionStalenessOptions extends LinearizableOptions {
-  /** The largest k that is acceptable; if left out, as many as there are versions, so that only what no lag explains is wrong. */
+  /** The largest acceptable `k`. Default: the number of versions, so any lag is accepted. */
   readonly kMax?: number
 }
 
-/** What {@link versionStaleness} finds: `ok` with the least k, or as any verdict. */
+/** The result of {@link versionStaleness}: a verdict that, if `ok`, includes the smallest `k`. */
 export type VersionStaleness = (Satisfied & { readonly k: number }) | Undecided | Violation
 
+// Aiyer, Alvisi and Bazzi, "On the availability of non-strict quorum systems" (DISC 2005); Golab, Hurwitz and Li, "On the
+// k-atomicity-verification problem" (ICDCS 2013). We differ: any model, a search instead of bounds on k, and values need not be
+// unique. The largest k of all objects counts. States are k times as large as in `checkLinearizable`.
 /**
- * Measures the least k such that the history is k-atomic: writes take effect one at a time between call and return, and each
- * read, between its call and return, sees one of the `k` newest versions. With `k` = 1 this is linearizability.
+ * Measures the smallest `k` such that every read returns one of the `k` newest versions (k-atomicity). `k` = 1 means linearizable.
  *
- * Every operation that may change the state makes a version, also when it writes what was there before. Reads, and others
- * whose answer says that they changed nothing, may be stale; the rest acts on the newest version.
+ * Every operation that is not a read acts on the newest version and creates a new one, even with an equal value. The verdict is
+ * `violation` if `kMax` is not enough. Runs about log2 `k` searches of up to `stepsMax` steps each.
  *
- * The largest k of all objects counts. `violation` when even `kMax` does not explain everything, with the smallest part found
- * that it does not explain; `unknown` when the steps ran out before the least k was certain.
- *
- * Cost: about log2 k searches as in {@link checkLinearizable}, each with up to `stepsMax` steps, over states that are k times as
- * large.
- *
- * @param model what the object answers when operations come one at a time.
- * @throws InvariantError `argument` when the operations are no history, see {@link checkLinearizable}.
- * @throws InvariantError `argument` when the model does not have such an operation.
- * @throws InvariantError `argument` when `kMax` is not a whole number of at least 1.
+ * @throws InvariantError `argument` if `kMax` is not a positive integer; otherwise like {@link checkLinearizable}.
  *
  * @example
  * ```ts
@@ -51,9 +42,7 @@ export type VersionStaleness = (Satisfied & { readonly k: number }) | Undecided 
  * versionStaleness(registerModel(0), history, { kMax: 1 }).kind // => 'violation'
  * ```
  *
- * @see Aiyer, Alvisi and Bazzi, "On the availability of non-strict quorum systems" (DISC 2005), on k-atomicity; Golab, Hurwitz
- *   and Li, "On the k-atomicity-verification problem" (ICDCS 2013). We differ: any model, and a search instead of bounds on
- *   k; values need not be unique.
+ * @see docs/check.md
  */
 export function versionStaleness<State>(
   model: Model<State>,

@@ -1,6 +1,4 @@
-/**
- * The least that a store of values may promise: it invents nothing, and keeps nothing longer than was said.
- */
+/** Checks the weakest guarantee: reads return only values that were written and have not expired. */
 
 import { impossibleRead } from './clusters'
 import { endOf, type History, type Operation, operationText } from './history'
@@ -9,23 +7,21 @@ import type { Verdict } from './verdict'
 import { byCall } from './well-formed'
 import { sourcesOf } from './zones'
 
-/** What {@link checkWeak} is told. */
+/** Options of {@link checkWeak}. */
 export interface WeakOptions extends RegisterOptions {
-  /** How long after its write a value may be read, in the unit of the history's clock; for ever if left out. */
+  /** The time to live of a value, from the return of its last write, in the unit of the history's clock. Default: no expiry. */
   readonly expiresAfter?: number
 }
 
 /**
- * Whether every read gives a value that was written, by a write called before the read had ended, and none that has expired;
- * the initial value may be read at any time.
+ * Checks that every read returns the initial value or an unexpired value whose write was called before the read returned, in O(n log
+ * n).
  *
- * A write may take effect as late as its return, so a value has certainly expired `expiresAfter` after the return of the last
- * write of it; that of an open write never has. Values may be written more than once. Cost: O(n log n), n = operations.
+ * Values may repeat, and the value of an `unknown` write never expires. The anomalies are `value out of thin air`, `read of a failed
+ * write`, `read from the future` and `read after expiry`.
  *
- * A violation is a read without a source (names as for `checkRegister`) or a `read after expiry`.
- *
- * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
- * @throws InvariantError `value` when a value is no JSON.
+ * @throws InvariantError `argument` if the history is malformed or has operations other than `read` and `write`.
+ * @throws InvariantError `value` if a value is not JSON.
  *
  * @example
  * ```ts
@@ -36,6 +32,8 @@ export interface WeakOptions extends RegisterOptions {
  * checkWeak([write, read], { expiresAfter: 11 }).kind // => 'ok'
  * checkWeak([write, read], { expiresAfter: 10 }).kind // => 'violation'
  * ```
+ *
+ * @see docs/check.md
  */
 export function checkWeak(history: History, options: WeakOptions = {}): Verdict {
   const { initial = null, expiresAfter = Number.POSITIVE_INFINITY } = options

@@ -106,9 +106,7 @@ function explainOptions(args: readonly string[]): ExplainCommandOptions {
   const { members = '3', latency = '20', disk, up, writers, readers, writes, topology, json } = values
   const others = Object.keys(values).filter(name => name !== 'topology' && name !== 'json' && name !== 'debug')
   if (topology !== undefined && others.length > 0) {
-    throw new UsageError(
-      `--topology cannot be combined with --${others[0]}. Put the value in the topology file.`,
-    )
+    throw new UsageError(`--topology cannot be combined with --${others[0]}. Put the value in the topology file.`)
   }
   return {
     module: files.length === 0 ? undefined : onlyFile('explain', 'module', files),

@@ -84,7 +84,10 @@ const guarantees = {
   'read-your-writes': session('read your writes', 'a process sees its own writes'),
   'monotonic-reads': session('monotonic reads', 'a process never sees older data than before'),
   'monotonic-writes': session('monotonic writes', 'the writes of a process are seen in order'),
-  'writes-follow-reads': session('writes follow reads', 'a write is visible only with the writes that its author had read'),
+  'writes-follow-reads': session(
+    'writes follow reads',
+    'a write is visible only with the writes that its author had read',
+  ),
   'read-committed': isolation('read committed', 'transactions read only committed data'),
   'snapshot-isolation': isolation(
     'snapshot isolation',
@@ -114,7 +117,9 @@ function telling(history: History, fields: readonly ('dot' | 'seen' | 'version')
   if (history.length === 0 || history.some(operation => fields.some(field => operation[field] !== undefined))) {
     return history
   }
-  throw new UsageError(`this guarantee needs operations with ${fields.join(' or ')}, but this history has none. Record these fields, or choose another --guarantee.`)
+  throw new UsageError(
+    `this guarantee needs operations with ${fields.join(' or ')}, but this history has none. Record these fields, or choose another --guarantee.`,
+  )
 }
 
 /** The name of a guarantee. */

@@ -41,7 +41,7 @@ schedule, prints it, and writes two files: an HTML timeline, and the schedule as
   --faults A,B     kinds of faults to inject, instead of the scenario's
   --export NAME    runs only this export, which may be \`default\`
   --out FOLDER     output folder (default: meldkit-report)
-  --text           with --seed or --schedule: shows the run also if no problems found
+  --text           with --seed or --schedule: prints the run even if it passes
   --json           prints the result as JSON
   --debug          prints the stack trace of an error
 

@@ -20,7 +20,7 @@ export interface SearchPlan {
   readonly ms: number
 }
 
-/** What came of it. */
+/** The result of searching one scenario. */
 export interface Search {
   readonly scenario: AnyScenario
   readonly from: number

@@ -1,9 +1,4 @@
-/**
- * The runners: many histories, every law on each, and for each broken law the smallest history that breaks it.
- *
- * A history is run once and all laws look at what came of it, so a few hundred histories take seconds. Left out: any test
- * framework; `lawTests` gives plain functions to hand to yours.
- */
+/** Runs generated histories, checks every law on each, and shrinks the failures. Independent of any test framework. */
 
 import fc, { type Arbitrary } from 'fast-check'
 import { InvariantError } from '../../core/base/error'
@@ -15,70 +10,67 @@ import { laws as allLaws, type Broken, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
 import { timeline } from './timeline'
 
-/** How a subject is tried. */
+/** Options of {@link checkLaws}, {@link assertLaws} and {@link lawTests}. */
 export interface CheckOptions {
-  /** How many histories; 300 if left out. */
+  /** The number of histories to generate. Default: 300. */
   readonly histories?: number
-  /** The most steps of a history; 12 if left out. */
+  /** The maximum number of steps in a history. Default: 12. */
   readonly stepsMax?: number
-  /** A whole number from which the histories follow; 1 if left out. */
+  /** The integer seed of the generator. Default: 1. */
   readonly seed?: number
-  /** The one history to run again, from the report of an issue. */
+  /** The `path` of an issue, to replay only that history. */
   readonly path?: string
-  /** The laws to check; all if left out. */
+  /** The laws to check. Default: {@link laws}. */
   readonly laws?: readonly Law[]
-  /** Whether a history that breaks a law is made small; true if left out. */
+  /** Set to false to report failing histories without shrinking them. Default: true. */
   readonly shrink?: boolean
 }
 
-/** What came of trying a subject. */
+/** The result of {@link checkLaws}. */
 export interface Report {
   readonly subject: string
-  /** How many histories were run. */
+  /** The number of histories that ran. */
   readonly histories: number
   readonly seed: number
-  /** The laws that do not hold, each with the smallest history found; empty when all hold. */
+  /** The broken laws, each with the smallest failing history found. Empty if all laws hold. */
   readonly issues: readonly Issue[]
 }
 
-/** One broken law. */
+/** A broken law with its counterexample. */
 export interface Issue {
   readonly law: string
   readonly says: string
-  /** What was found, in one line. */
+  /** A one-line description of the failure. */
   readonly detail: string
   readonly history: History<unknown>
-  /** The history as text, a column for each replica. */
+  /** The history as text, with one column per replica. */
   readonly timeline: string
-  /** With these two as options the history runs again. */
+  /** Pass `seed` and `path` as options to replay the history. */
   readonly seed: number
   readonly path: string
 }
 
-/** One law as a test. */
+/** A test of one law, for any test runner. */
 export interface LawTest {
   readonly name: string
-  /** Throws InvariantError `law` when the law is broken. */
+  /** Throws InvariantError `law` if the law is broken. */
   run(): void
 }
 
 /**
- * Tries a subject and reports which laws it breaks. Never throws for a broken law.
+ * Tests a data type against the laws and returns a report. Does not throw for a broken law.
  *
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { addWinsSet } from 'meldkit'
+ * import { pnCounter } from 'meldkit'
  * import { checkLaws } from 'meldkit/laws'
  *
- * const tags = {
- *   name: 'tags',
- *   type: addWinsSet<string>(),
- *   edits: fc.record({ add: fc.boolean(), tag: fc.constantFrom('a', 'b') }),
- *   apply: (edit, { add, tag }) => (add ? edit.add(tag) : edit.remove(tag)),
- * }
- * checkLaws(tags, { histories: 20 }).issues // => []
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * checkLaws(counter, { histories: 20 }).issues // => []
  * ```
+ *
+ * @see docs/laws.md
  */
 export function checkLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: CheckOptions = {}): Report {
   const tried = subject as unknown as AnySubject
@@ -102,10 +94,9 @@ export function checkLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, option
 }
 
 /**
- * Throws unless the subject keeps all laws.
+ * Tests a data type against the laws and throws if it breaks one.
  *
- * @throws InvariantError `law` when it breaks one; the message has the law, the timeline and how to repeat it, and
- *   `detail` the whole report.
+ * @throws InvariantError `law` with the law, the timeline and replay options in the message, and the report in `detail`.
  *
  * @example
  * ```ts
@@ -117,6 +108,8 @@ export function checkLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, option
  * assertLaws(counter, { histories: 20 })
  * assertLaws({ ...counter, oracle: () => 7 }, { histories: 20 }) // => throws InvariantError
  * ```
+ *
+ * @see docs/laws.md
  */
 export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: CheckOptions = {}): void {
   const report = checkLaws(subject, options)
@@ -125,9 +118,7 @@ export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, optio
 }
 
 /**
- * One test for each law, to hand to whatever runs your tests: `for (const { name, run } of lawTests(x)) test(name, run)`.
- *
- * The histories are run once, when the first test runs.
+ * Returns one test per law, for any test runner. The histories run once, during the first test.
  *
  * @example
  * ```ts
@@ -156,7 +147,20 @@ export function lawTests<T extends AnyCrdt, Op>(
   }))
 }
 
-/** An issue as people read it. */
+/**
+ * Formats an issue as text: the law, the failure, the timeline and the replay options.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { checkLaws, issueText } from 'meldkit/laws'
+ *
+ * const wrong = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by), oracle: () => 7 }
+ * const report = checkLaws(wrong, { histories: 5 })
+ * issueText(report, report.issues[0]).startsWith('counter breaks the law "oracle"') // => true
+ * ```
+ */
 export function issueText({ subject, issues }: Report, issue: Issue): string {
   const others = issues.filter(other => other !== issue).map(other => other.law)
   return [
@@ -239,19 +243,17 @@ function faultOf(subject: AnySubject, law: Law, history: History<unknown>): Faul
 
 // Generates histories. They shrink: steps go, edits get simpler, clocks and seeds get smaller.
 
-/** How long the histories are. */
+/** Options of {@link histories}. */
 export interface HistoryOptions {
-  /** The most steps of a history; 12 if left out. */
+  /** The maximum number of steps in a history. Default: 12. */
   readonly stepsMax?: number
 }
 
+// Two in five histories are rounds of concurrent edits, each followed by a full sync and, half of the time, a compaction. In the
+// rest, about two steps in five are edits; the other steps send deltas (late, duplicated or reordered), exchange states, compact,
+// restart and branch. Half of all histories use causal delivery, which the oracle needs.
 /**
- * The histories of three replicas whose edits come from `edits`.
- *
- * Two in five are rounds of concurrent edits, each followed by a meeting and, in half of them, a compaction. In the others
- * about two steps in five are edits; the rest sends deltas, late, again or out of order, lets replicas exchange all they
- * hold, compacts, restarts and branches them. Half of all histories keep causal order, which is where an oracle has
- * something to say.
+ * Returns a fast-check arbitrary of histories in which three replicas edit, sync, compact, restart and branch.
  *
  * @example
  * ```ts

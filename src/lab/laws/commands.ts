@@ -1,8 +1,4 @@
-/**
- * Commands for fast-check: they drive replicas through edits, partitions, crashes and late messages beside a model.
- *
- * Left out: protocols and time. For those there is the simulator.
- */
+/** Commands for fast-check's model-based testing of replicas. The simulator covers protocols and time. */
 import fc, { type Arbitrary, type Command } from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
@@ -21,31 +17,29 @@ import {
 import type { Subject } from './subject'
 import type { AnyReplica } from './verbs'
 
-/** One thing that is done to replicas. */
+/** A fast-check command that acts on the replicas and their model. */
 export type ReplicaCommand = Command<ReplicaModel, ReplicaReal>
 
-/** How a subject is driven. */
+/** Options of {@link assertReplicas}. */
 export interface ReplicaOptions {
-  /** How many runs; 100 if left out. */
+  /** The number of runs. Default: 100. */
   readonly runs?: number
-  /** The most commands of a run; 30 if left out. */
+  /** The maximum number of commands in a run. Default: 30. */
   readonly commandsMax?: number
-  /** The replicas' names; west, central and east if left out. */
+  /** The names of the replicas. Default: west, central and east. */
   readonly names?: readonly string[]
-  /** A whole number from which the runs follow; 1 if left out. */
+  /** The integer seed of the generator. Default: 1. */
   readonly seed?: number
-  /** The one run to repeat, from the message of an error. */
+  /** The `path` from an error message, to replay only that run. */
   readonly path?: string
 }
 
 /**
- * The commands of a subject, for `fc.commands`: edits, partitions into groups and their end, exchanges within a group, late
- * and repeated messages, saves, crashes that lose what was not saved, and restarts.
+ * Returns commands for `fc.commands`: edits, partitions, syncs, late and duplicate messages, saves, crashes and restarts.
  *
- * After each, replicas that have seen the same edits must hold the same bytes and show the same, and where edits came in
- * causal order they must show what the oracle says.
+ * Each command checks that replicas with the same edits have equal bytes and views and, after causal delivery, match the oracle.
  *
- * @param names the replicas' names; west, central and east if left out. The same as those of {@link replicaSetup}.
+ * @param names The same replica names as in {@link replicaSetup}. Default: west, central and east.
  *
  * @example
  * ```ts
@@ -61,6 +55,8 @@ export interface ReplicaOptions {
  * })
  * fc.check(property, { numRuns: 20, seed: 1 }).failed // => false
  * ```
+ *
+ * @see docs/laws.md
  */
 export function replicaCommands<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
@@ -104,26 +100,22 @@ export function replicaCommands<T extends AnyCrdt, Op>(
 }
 
 /**
- * Drives replicas of a subject through random commands, heals all partitions after each run, and throws unless the replicas
- * converge to what the oracle says.
+ * Runs random edits, partitions and crashes on replicas, then heals the network and checks that they converge and match the oracle.
  *
- * @throws InvariantError `law` when they do not; the message has the shortest run found and how to repeat it.
+ * @throws InvariantError `law` with the shortest failing run found and its replay options.
  *
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { addWinsSet } from 'meldkit'
+ * import { pnCounter } from 'meldkit'
  * import { assertReplicas } from 'meldkit/laws'
  *
- * const tags = {
- *   name: 'tags',
- *   type: addWinsSet<string>(),
- *   edits: fc.record({ add: fc.boolean(), tag: fc.constantFrom('a', 'b') }),
- *   apply: (edit, { add, tag }) => (add ? edit.add(tag) : edit.remove(tag)),
- * }
- * assertReplicas(tags, { runs: 20 })
- * assertReplicas({ ...tags, oracle: () => ['a'] }, { runs: 20 }) // => throws InvariantError
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * assertReplicas(counter, { runs: 20 })
+ * assertReplicas({ ...counter, oracle: () => 7 }, { runs: 20 }) // => throws InvariantError
  * ```
+ *
+ * @see docs/laws.md
  */
 export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: ReplicaOptions = {}): void {
   const { runs = 100, commandsMax = 30, names = replicaNames, seed = 1, path } = options

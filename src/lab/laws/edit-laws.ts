@@ -45,7 +45,8 @@ const untouched: Law = {
     const { verbs, subject, names } = trial.world
     return firstOf(trial.versions, ({ value, column, step, bytes, view }) => {
       const what = `${names[column]} after step ${step}`
-      if (textOfBytes(verbs.encode(subject.type, value)) !== bytes) return `${what} encodes to different bytes than before`
+      if (textOfBytes(verbs.encode(subject.type, value)) !== bytes)
+        return `${what} encodes to different bytes than before`
       const now = shown(trial, value)
       return now === view ? undefined : `${what} shows ${now}, before it was ${view}`
     })

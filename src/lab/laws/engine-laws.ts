@@ -12,20 +12,20 @@ import { relayStoreLaws, strongStoreLaws } from './engine-store-laws'
 import { strongLaws } from './engine-strong-laws'
 import { type EngineLaw, type EngineSubject, engineWorld } from './engine-world'
 
-/** One law of engines as a test. */
+/** A conformance test of an engine, for any test runner. */
 export interface EngineCheck {
   readonly name: string
-  /** The law as one sentence. */
+  /** The description of the law. */
   readonly says: string
-  /** Rejects with InvariantError `law` when the engine breaks it. */
+  /** Rejects with InvariantError `law` if the engine breaks the law. */
   readonly run: () => Promise<void>
 }
 
 /**
- * The laws that an engine must keep, for the capabilities that it has: `for (const { name, run } of engineLaws(x)) test(name, run)`.
+ * Returns the conformance tests for the capabilities of an engine.
  *
- * Each check makes clients of its own and closes them, and uses keys and streams that nobody has used before, which it leaves there.
- * Run one after another: faults concern all. A healthy engine takes a few seconds for all.
+ * Run them one at a time, because faults affect all clients. Each test opens and closes its own clients and leaves new keys and
+ * streams on the server. A healthy engine passes all tests in a few seconds.
  *
  * @example
  * ```ts
@@ -33,10 +33,10 @@ export interface EngineCheck {
  * import { engineLaws } from 'meldkit/laws'
  *
  * const engine = memoryEngine()
- * const checks = engineLaws({ cache: engine.cache, faults: engine })
- * for (const check of checks) await check.run()
- * checks.some(({ name }) => name === 'cache: never in the way') // => true
+ * for (const check of engineLaws({ cache: engine.cache, faults: engine })) await check.run()
  * ```
+ *
+ * @see docs/engines.md
  */
 export function engineLaws(subject: EngineSubject): readonly EngineCheck[] {
   const { strong, relay, cache } = subject

@@ -73,7 +73,10 @@ const oneOrder: EngineLaw<RelayEngine> = {
     for (const own of answers) {
       const places = own.map(([message, position]) => {
         const at = early.messages.indexOf(message)
-        demand(early.positions[at] === position, () => 'the position of a message differs from the one that publish returned')
+        demand(
+          early.positions[at] === position,
+          () => 'the position of a message differs from the one that publish returned',
+        )
         return at
       })
       demand(
@@ -86,7 +89,10 @@ const oneOrder: EngineLaw<RelayEngine> = {
     const middle = early.positions[20]
     const rest = await follow(world.client(), stream, middle)
     await world.until('the rest of a stream', () => rest.messages.length >= count - 21 || undefined)
-    demand(sameLists(rest.messages, early.messages.slice(21)), () => 'a follower that started at a position received the wrong messages')
+    demand(
+      sameLists(rest.messages, early.messages.slice(21)),
+      () => 'a follower that started at a position received the wrong messages',
+    )
   },
 }
 
@@ -166,10 +172,16 @@ const snapshots: EngineLaw<RelayEngine> = {
     await save(bytesOf('old'), positions[5] as string)
     const snapshot = await load()
     demand(sameBytes(snapshot?.bytes, large), () => 'a snapshot was changed, or replaced by an older one')
-    demand(snapshot?.upTo === positions[7], () => `a snapshot of ${positions[7]} was loaded with the position ${snapshot?.upTo}`)
+    demand(
+      snapshot?.upTo === positions[7],
+      () => `a snapshot of ${positions[7]} was loaded with the position ${snapshot?.upTo}`,
+    )
     const rest = await follow(world.client(), stream, snapshot?.upTo)
     await world.until('the messages after a snapshot', () => rest.messages.length >= 4 || undefined)
-    demand(sameLists(rest.messages, [8, 9, 10, 11]), () => `the messages after the snapshot were ${rest.messages.join(' ')}`)
+    demand(
+      sameLists(rest.messages, [8, 9, 10, 11]),
+      () => `the messages after the snapshot were ${rest.messages.join(' ')}`,
+    )
     const all = await follow(world.client(), stream)
     await world.until(
       'the beginning of a stream, or a gap',
@@ -235,7 +247,10 @@ const deadlines: EngineLaw<RelayEngine> = {
     await publish(engine, stream, 'last', world)
     const told = await follow(world.client(), stream)
     await world.until('the last message', () => told.messages.includes('last') || undefined)
-    demand(!never.some(fault => told.messages.includes(fault)), () => 'a message was delivered although its publish had failed')
+    demand(
+      !never.some(fault => told.messages.includes(fault)),
+      () => 'a message was delivered although its publish had failed',
+    )
   },
 }
 

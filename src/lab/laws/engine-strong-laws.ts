@@ -192,7 +192,10 @@ async function watchThrough(world: World, happen: () => Promise<void>): Promise<
     return `a watch reported states out of order, at the positions ${places.join(', ')}`
   })
   for (const [at, place] of places.entries())
-    demand(sameBytes(told[at]?.value, written[place]?.value), () => 'a watch reported a value that differs from the written one')
+    demand(
+      sameBytes(told[at]?.value, written[place]?.value),
+      () => 'a watch reported a value that differs from the written one',
+    )
   end()
   await write(bytesOf(5))
   await world.sleep(50)
@@ -223,7 +226,10 @@ const deadlines: EngineLaw<StrongEngine> = {
       })
       const isDone = after.revision !== entry.revision
       demand(!(isDone && outcome.kind === 'failed'), () => 'a write reported as failed had an effect')
-      demand(sameBytes(after.value, isDone ? write.value : entry.value), () => 'the key has neither the old nor the written value')
+      demand(
+        sameBytes(after.value, isDone ? write.value : entry.value),
+        () => 'the key has neither the old nor the written value',
+      )
     }
   },
 }
@@ -238,7 +244,10 @@ export async function inTime<T>(
   const startMs = nowMs()
   const answer = await ask({ deadlineMs })
   const tookMs = nowMs() - startMs
-  demand(tookMs <= deadlineMs + patienceMs / 4, () => `${what} had a deadline of ${deadlineMs} ms and took ${tookMs} ms`)
+  demand(
+    tookMs <= deadlineMs + patienceMs / 4,
+    () => `${what} had a deadline of ${deadlineMs} ms and took ${tookMs} ms`,
+  )
   return answer
 }
 
@@ -256,7 +265,10 @@ const closes: EngineLaw<StrongEngine> = {
     demand(read.kind === 'failed' && written.kind === 'failed', () => {
       return `after close a read was ${read.kind} and a write ${written.kind}`
     })
-    demand(sameBytes((await readOne(b, key, world)).value, bytesOf('kept')), () => 'a value was lost when its writer closed')
+    demand(
+      sameBytes((await readOne(b, key, world)).value, bytesOf('kept')),
+      () => 'a value was lost when its writer closed',
+    )
   },
 }
 

@@ -10,30 +10,30 @@ import { byteWriter } from '../../core/codec/byte-writer'
 import type { CacheEngine, EngineDeadline, EngineOutcome, RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { systemClock, systemRandom } from '../../store/platform'
 
-/** What can be done to the network between the clients and the server, as a proxy between them does it. */
+/** Controls network faults between the clients and the server, typically through a proxy. */
 export interface EngineFaults {
-  /** Breaks all connections, and lets none come, until `heal`. */
+  /** Closes all connections and blocks new ones until `heal`. */
   readonly cut: () => void | Promise<void>
-  /** Lets requests arrive and loses the answers, until `heal`. */
+  /** Delivers requests but drops responses until `heal`. */
   readonly stall: () => void | Promise<void>
   readonly heal: () => void | Promise<void>
 }
 
-/** An engine that is tried: for each capability that it has, what makes a new client of one and the same server. */
+/** An engine under test. Each capability is a function that creates a new client of the same server. */
 export interface EngineSubject {
   readonly strong?: () => StrongEngine
   readonly relay?: () => RelayEngine
   readonly cache?: () => CacheEngine
-  /** Without them it is not tried what happens when the network fails. */
+  /** The fault controls. Without them, the tests of network failures are skipped. */
   readonly faults?: EngineFaults
-  /** How long a healthy engine may take for anything, also for connecting again; 10,000 if left out. Only broken ones take that long. */
+  /** The time limit for any operation, including a reconnect, in milliseconds. Default: 10,000. */
   readonly patienceMs?: number
 }
 
 /** One law of engines. */
 export interface EngineLaw<Engine> {
   readonly name: string
-  /** The law as one sentence. */
+  /** The description of the law. */
   readonly says: string
   /** Whether it needs faults. */
   readonly needsFaults?: true

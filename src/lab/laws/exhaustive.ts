@@ -14,24 +14,25 @@ import { cut, timeline } from './timeline'
 import { fresh, nothing, type Trial, trialOf } from './trial'
 import type { AnyDelta } from './verbs'
 
-/** How far to go. */
+/** Options of {@link exhaustive}. */
 export interface ExhaustiveOptions {
-  /** The most edits of an execution; 3 if left out. Executions grow about thirtyfold with each. */
+  /** The maximum number of edits in an execution. Each extra edit multiplies the executions by about 30. Default: 3. */
   readonly edits?: number
 }
 
-/** What came of it. */
+/** The result of {@link exhaustive}. */
 export interface ExhaustiveReport {
-  /** How many executions were run; each ends with every order of delivery. */
+  /** The number of executions that ran, each with every delivery order. */
   readonly executions: number
-  /** The first execution after which replicas differ, or show what the oracle does not say. */
+  /** The first execution in which replicas diverged or contradicted the oracle. */
   readonly issue?: { readonly detail: string; readonly history: History<unknown>; readonly timeline: string }
 }
 
+// Enumerates each assignment of edits to three replicas (up to renaming) and each subset of earlier deltas that an author has
+// received. At the end it delivers all deltas, with duplicates, to each replica and to an empty one.
 /**
- * Runs every execution of up to three edits out of `ops`: each assignment to three replicas (up to renaming), before each
- * edit each subset of the earlier deltas delivered to its author, and at the end every order of delivery, with
- * duplicates, to each replica and to an empty one. All must have equal bytes, and show what the oracle says.
+ * Runs every execution of a few edits from `ops` on three replicas, in every delivery order, and checks that they converge and match
+ * the oracle.
  *
  * @example
  * ```ts
@@ -47,6 +48,8 @@ export interface ExhaustiveReport {
  * }
  * exhaustive(flag, [true, false], { edits: 2 }) // => { executions: 14 }
  * ```
+ *
+ * @see docs/laws.md
  */
 export function exhaustive<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,

@@ -1,35 +1,42 @@
 /**
- * What three replicas do, as plain data: a history can be printed, stored, shrunk and run again.
- *
- * Replicas are numbers from 0 to 2. References to deltas and versions are numbers too, taken modulo how many there are at
- * that point, so that any part of a history is a history.
+ * Histories of three replicas as plain data. References to deltas and versions are taken modulo their count, so any subsequence is a
+ * valid history.
  */
 
-/** One thing that one replica does. */
+/** One step of a history. Replicas are numbered from 0 to 2. */
 export type Step<Op> =
-  /** Makes one change of some edits, by a clock that shows `now` or by Lamport time. */
+  /** Applies edits as one change, at wall-clock time `now` or else in Lamport time. */
   | { readonly kind: 'edit'; readonly at: number; readonly ops: readonly Op[]; readonly now?: number }
-  /** Receives deltas made before, one after another or merged into one group; again, late, or in any order. */
+  /** Delivers earlier deltas, one by one or as one group, possibly duplicated or out of order. */
   | { readonly kind: 'send'; readonly to: number; readonly deltas: readonly number[]; readonly grouped: boolean }
-  /** Receives all that another replica holds: as it is, through bytes, as a diff, or from the log. */
+  /** Syncs from another replica: by its state (`merge`), its bytes (`load`), a diff (`diff`) or its log (`ask`). */
   | { readonly kind: 'merge' | 'load' | 'diff' | 'ask'; readonly from: number; readonly to: number }
-  /** All replicas receive all that the others hold: a common past for what comes next. */
+  /** Syncs all replicas with each other. */
   | { readonly kind: 'meet' }
-  /** Comes back from its bytes, as the next incarnation. */
+  /** Restores a replica from its bytes as a new incarnation. */
   | { readonly kind: 'restart'; readonly at: number }
-  /** Drops what is causally stable. */
+  /** Compacts causally stable data. */
   | { readonly kind: 'compact'; readonly at: number }
-  /** Goes on from any version that any replica ever had, but for those that a compaction took for left behind. */
+  /** Continues from an earlier version of any replica, unless that version predates a compaction. */
   | { readonly kind: 'branch'; readonly at: number; readonly version: number }
 
-/** A run of three replicas. */
+/** A run of three replicas as plain data, which can be stored and replayed with {@link interpret}. */
 export interface History<Op> {
   readonly steps: readonly Step<Op>[]
-  /** `causal`: a delta comes after all that its author had seen. `any`: as it happens, with gaps. */
+  /** `causal` delivers a delta only after its causes. `any` allows gaps. */
   readonly delivery: 'causal' | 'any'
-  /** What the orders and choices that the laws try depend on. */
+  /** The seed for the orders and samples that the laws choose. */
   readonly seed: number
 }
 
-/** The replicas' names, in the order of their numbers, which is not that of their ids. */
+/**
+ * The default replica names, by number. Their alphabetical order differs on purpose.
+ *
+ * @example
+ * ```ts
+ * import { replicaNames } from 'meldkit/laws'
+ *
+ * replicaNames // => ['west', 'central', 'east']
+ * ```
+ */
 export const replicaNames: readonly string[] = ['west', 'central', 'east']

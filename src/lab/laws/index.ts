@@ -1,7 +1,5 @@
 /**
- * The laws of replicated data, and the runners that try a type by them: Meldkit's own types and yours.
- *
- * The runners need the package fast-check; the laws themselves are pure predicates.
+ * Property tests for replicated data types and engines. Requires the package fast-check.
  *
  * @packageDocumentation
  */

@@ -1,8 +1,6 @@
 /**
- * Runs a history and keeps everything: each version of each replica, each change, and who has seen what.
- *
- * What was seen is counted here by the numbers of changes, without asking the library, so that its causal contexts can be
- * compared with something.
+ * Runs a history and keeps every version and change. Visibility is tracked by change numbers, independently of the library's causal
+ * contexts.
  */
 import { type CausalContext, contextLeq, contextOf, versionOf } from '../../core/clock/causal-context'
 import { hlcTick, stamp as stampOf } from '../../core/clock/hlc'
@@ -15,7 +13,7 @@ import type { AnySubject, Subject, Write } from './subject'
 import { type AnyDelta, type AnyReplica, freezingVerbs, standardVerbs, type Verbs } from './verbs'
 import { textOfBytes, viewText } from './view-text'
 
-/** One change of a history; `delta` is undefined when it did nothing. */
+/** One change of a history. `delta` is undefined if the change was a no-op. */
 export interface Change {
   readonly number: number
   readonly writes: readonly Write<unknown>[]
@@ -25,29 +23,29 @@ export interface Change {
   readonly stamp: number
 }
 
-/** What one replica held at one time. */
+/** The state of one replica after one step. */
 export interface Version {
-  /** The step after which it was so, from 1; 0 for the start. */
+  /** The step that produced this version, counted from 1, or 0 for the start. */
   readonly step: number
   readonly column: number
   readonly value: AnyReplica
-  /** What it encoded to and showed when it was made; both as text. */
+  /** The encoded bytes (here) and the view (`view`) at the time of creation, both as text. */
   readonly bytes: string
   readonly view: string
-  /** The numbers of the changes that it has seen. */
+  /** The numbers of the changes that this version has seen. */
   readonly knows: ReadonlySet<number>
-  /** Whether each of these changes came after all that its author had seen, all the way back. */
+  /** True if all of these changes and their causes were delivered in causal order. */
   readonly isCausal: boolean
 }
 
-/** What a step did, for the timeline. */
+/** One row of a timeline: a step and the version that it produced. */
 export interface Happening {
   readonly step: number
   readonly what: string
   readonly version: Version
 }
 
-/** A history with all that came of it. */
+/** The result of running a history: all changes and versions. */
 export interface World {
   readonly subject: AnySubject
   readonly history: History<unknown>
@@ -58,15 +56,15 @@ export interface World {
   /** The newest version of each replica. */
   readonly newest: readonly Version[]
   readonly happenings: readonly Happening[]
-  /** What a step threw; the history ends there. */
+  /** The error that ended the history early, if a step threw. */
   readonly failure?: { readonly step: number; readonly error: unknown }
 }
 
-/** How a history is run. */
+/** Options of {@link interpret}. */
 export interface InterpretOptions {
-  /** The replicas' names; west, central and east if left out. */
+  /** The names of the replicas. Default: west, central and east. */
   readonly names?: readonly string[]
-  /** Whether all results are frozen, so that changing an input in place throws; true if left out. */
+  /** Freezes all results, so that mutating an input throws. Default: true. */
   readonly freeze?: boolean
 }
 
@@ -87,7 +85,7 @@ interface Run {
 }
 
 /**
- * Runs a history from three empty replicas. What a step throws becomes a `failure` of the world.
+ * Runs a history on three empty replicas. An error in a step is returned as `failure`.
  *
  * @example
  * ```ts

@@ -14,12 +14,7 @@ const commutative: Law = {
   says: 'Merging a into b produces the same bytes as merging b into a.',
   check: trial =>
     firstOf(couples(trial.points), ([a, b]) =>
-      sameBytes(
-        trial,
-        trial.merged(a, b),
-        trial.merged(b, a),
-        () => `${a.label} ⊔ ${b.label}, and in reverse order`,
-      ),
+      sameBytes(trial, trial.merged(a, b), trial.merged(b, a), () => `${a.label} ⊔ ${b.label}, and in reverse order`),
     ),
 }
 

@@ -1,20 +1,16 @@
-/**
- * What a law is: a sentence, and a pure predicate over a trial that says what is wrong, or nothing.
- *
- * Below are the comparisons that all laws make.
- */
+/** The definition of a law, and the comparisons that laws share. */
 
 import { cut } from './timeline'
 import type { Trial } from './trial'
 import type { AnyDelta } from './verbs'
 import { viewText } from './view-text'
 
-/** One law of replicated data. */
+/** A property that every replicated data type must have. */
 export interface Law {
   readonly name: string
-  /** The law as one sentence. */
+  /** The description of the law. */
   readonly says: string
-  /** What breaks it in this trial; undefined when nothing does. */
+  /** Returns a description of the violation, or undefined if the law holds in this trial. */
   check(trial: Trial): string | undefined
 }
 

@@ -1,6 +1,4 @@
-/**
- * All laws, in the order in which their failures are worth reading: what cannot run first, what is merely not minimal last.
- */
+/** All laws, ordered by the importance of their failures. */
 
 import { codecLaws } from './codec-laws'
 import { deltaLaws, exchangeLaws } from './delta-laws'
@@ -12,7 +10,19 @@ import { meaningLaws } from './meaning-laws'
 import { type Trial, trialOf } from './trial'
 import { twoVersions } from './version-law'
 
-/** The laws that the runners check by default. */
+/**
+ * The laws that are checked by default. Filter this list to skip a law.
+ *
+ * @example
+ * ```ts
+ * import { laws } from 'meldkit/laws'
+ *
+ * const options = { laws: laws.filter(law => law.name !== 'inverse') }
+ * laws.length - options.laws.length // => 1
+ * ```
+ *
+ * @see docs/laws.md#the-laws
+ */
 export const laws: readonly Law[] = [
   ...editLaws,
   ...deltaLaws,
@@ -22,13 +32,25 @@ export const laws: readonly Law[] = [
   ...exchangeLaws,
 ]
 
-/** A law that does not hold, and what shows it. */
+/** A broken law with a description of the failure. */
 export interface Broken {
   readonly law: Law
   readonly detail: string
 }
 
-/** Which of some laws a world breaks. A world that did not run to its end is only asked why. */
+/**
+ * Returns the laws that one interpreted history breaks. If a step threw, checks only the laws that explain the error.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { brokenLaws, interpret } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * brokenLaws(interpret(counter, { steps: [{ kind: 'edit', at: 0, ops: [5] }], delivery: 'any', seed: 0 })) // => []
+ * ```
+ */
 export function brokenLaws(world: World, among: readonly Law[] = laws): readonly Broken[] {
   const trial = trialOf(world)
   const asked = trial.world.failure === undefined ? among : among.filter(law => lawsOfFailure.includes(law))

@@ -64,12 +64,7 @@ function clearProblem(trial: Trial, from: Point): string | undefined {
   return firstOf(trial.points, other => {
     const back = verbs.merge(type, cleared, other.value)
     const onto = verbs.merge(type, verbs.merge(type, other.value, delta), from.value)
-    const complaint = sameView(
-      trial,
-      back,
-      onto,
-      () => `${from.label} cleared ⊔ ${other.label}, and in reverse order`,
-    )
+    const complaint = sameView(trial, back, onto, () => `${from.label} cleared ⊔ ${other.label}, and in reverse order`)
     if (complaint !== undefined) return complaint
     const survivors = dotsOf(trial, trial.merged(from, other)).filter(text => !wasSeen(text, from.value.seen))
     const left = dotsOf(trial, back)
@@ -222,7 +217,8 @@ function compactionProblem(trial: Trial, version: Version): string | undefined {
   const complaint = sameView(trial, after, version.value, () => `${label} after and before compaction`)
   if (complaint !== undefined) return complaint
   if (verbs.compact(type, after, stable)[0] !== after) return `${label} changes again in a second compaction`
-  if (type.compact(after.state, contextOf(stable)) !== after.state) return `${label} keeps removable data after compaction`
+  if (type.compact(after.state, contextOf(stable)) !== after.state)
+    return `${label} keeps removable data after compaction`
   return firstOf(newest, other => {
     const merged = verbs.merge(type, other.value, version.value)
     const compacted = verbs.merge<AnyDelta>(type, other.value, after)

@@ -15,44 +15,56 @@ import { cut } from './timeline'
 import { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
 import { textOfBytes, viewText } from './view-text'
 
-/** What is known of the replicas without asking them. */
+/** The expected state of the replicas in a model-based test, tracked without the library. */
 export interface ReplicaModel {
-  /** All edits. */
+  /** All edits so far. */
   readonly writes: Write<unknown>[]
-  /** The numbers of those that did nothing; nobody need hear of them. */
+  /** The numbers of the no-op edits, which need no delivery. */
   readonly idle: Set<number>
-  /** The numbers of those whose author lacked something that others of the edits that it had seen rest on. */
+  /** The numbers of the edits whose author had a causal gap. */
   readonly loose: Set<number>
-  /** By replica, the numbers of the edits that it has seen; and those that its disk has. */
+  /** For each replica, the numbers of the edits that it has seen (here) and saved (`saved`). */
   readonly knows: ReadonlySet<number>[]
   readonly saved: ReadonlySet<number>[]
-  /** By message, the edits that it tells of. */
+  /** For each message, the numbers of the edits that it carries. */
   readonly sent: ReadonlySet<number>[]
-  /** By replica, its group: replicas of one group reach each other. */
+  /** For each replica, its partition group. Only replicas in the same group can sync. */
   groups: readonly number[]
 }
 
-/** The replicas themselves. */
+/** The actual replicas in a model-based test. */
 export interface ReplicaReal {
   readonly subject: AnySubject
   readonly verbs: Verbs
   readonly replicas: AnyReplica[]
-  /** By replica, what its disk has. */
+  /** The saved bytes of each replica. */
   readonly saved: Uint8Array[]
-  /** Everything that was ever under way, which may arrive late and again. */
+  /** Every message sent so far. Any of them may arrive late or more than once. */
   readonly sent: AnyDelta[]
   readonly incarnations: number[]
-  /** What was done, a line for each command. */
+  /** One line of text per command that ran. */
   readonly log: string[]
 }
 
-/** A model with its replicas, as `fc.modelRun` wants them. */
+/** A model and its replicas, in the form that `fc.modelRun` expects. */
 export interface ReplicaSetup {
   readonly model: ReplicaModel
   readonly real: ReplicaReal
 }
 
-/** Three empty replicas that all reach each other, named west, central and east, or those of other names. */
+/**
+ * Creates empty, connected replicas and their model, for {@link replicaCommands}.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { replicaSetup } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * replicaSetup(counter).real.replicas.map(replica => replica.id) // => ['west', 'central', 'east']
+ * ```
+ */
 export function replicaSetup<T extends AnyCrdt, Op>(
   of: Subject<T, Op>,
   names: readonly string[] = replicaNames,
@@ -129,10 +141,19 @@ export function start(model: ReplicaModel, real: ReplicaReal, at: number, what: 
 }
 
 /**
- * Heals all partitions, lets everyone hear of everything, and throws unless all replicas then agree, and agree on what the
- * oracle says.
+ * Heals all partitions, syncs all replicas, and checks that they converge and match the oracle.
  *
- * @throws InvariantError `law` when they do not.
+ * @throws InvariantError `law` if they do not.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { healReplicas, replicaSetup } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * healReplicas(replicaSetup(counter))
+ * ```
  */
 export function healReplicas({ model, real }: ReplicaSetup): void {
   model.groups = model.groups.map(() => 0)

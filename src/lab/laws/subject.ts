@@ -1,53 +1,51 @@
-/**
- * What the laws try: a data type, edits of it as plain data, and what is expected of it.
- *
- * Everything beyond `name`, `type`, `edits` and `apply` is optional; an `oracle` is what turns "all replicas agree" into
- * "all replicas agree on what is right", so write one.
- */
+/** The subject of the laws: a data type, its edits as plain data, and its expected behavior. */
 import type { Arbitrary } from 'fast-check'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import type { Verbs } from './verbs'
 
 /**
- * A type with what is needed to try it.
+ * A data type under test, with its edits. Use few keys and values, so that edits conflict often.
  *
- * Keep the universe of edits tiny, two keys and a few values: bugs need edits that meet.
+ * @see docs/laws.md
  */
 export interface Subject<T extends AnyCrdt, Op> {
   readonly name: string
   readonly type: T
-  /** Edits as plain data. */
+  /** A fast-check arbitrary of edits as plain data. */
   readonly edits: Arbitrary<Op>
-  /** Makes an edit through the mutators of the type. */
+  /** Applies one edit through the type's mutators. */
   apply(edit: Edit<T>, op: Op): void
-  /** An edit as text for the timeline; JSON if left out. */
+  /** Formats an edit for the timeline. Default: JSON. */
   show?(op: Op): string
-  /** The view that must be shown by whoever has seen exactly these edits. In the order in which they were made. */
+  /**
+   * Returns the expected view of a replica that has seen exactly these edits, listed in creation order. Without an oracle, replicas
+   * only have to agree.
+   */
   oracle?(writes: readonly Write<Op>[]): unknown
-  /** A view as plain data that can be compared; `plainOf` if left out. */
+  /** Converts a view to plain data for comparison. Default: `plainOf`. */
   plain?(view: Value<T>): unknown
-  /** Whether `reconcile` can lead from one plain view to another: not for what only grows. Always, if left out. */
+  /** Returns false if `reconcile` cannot turn one plain view into the other, as in a grow-only type. Default: always true. */
   reconciles?(from: unknown, to: unknown): boolean
-  /** Whether undoing a change restores the plain view before it. Always, if left out. */
+  /** Returns false if undo cannot restore the plain view `before`. Default: always true. */
   undoes?(before: unknown, after: unknown): boolean
-  /** Whether what was written into a part goes when the part is deleted, also where the deletion has not seen it. */
+  /** True if deleting a part also removes concurrent writes to it. Default: false. */
   readonly deletionsWin?: boolean
-  /** Verbs to use in place of Meldkit's. */
+  /** Replacements for Meldkit's core functions, for example to test a wrapper around `merge`. */
   readonly verbs?: Partial<Verbs>
 }
 
-/** A subject whose parts are not known here. */
+/** A {@link Subject} of any type. */
 export type AnySubject = Subject<AnyCrdt, unknown>
 
-/** One edit of a history, for an oracle. */
+/** One edit of a history, as an oracle receives it. */
 export interface Write<Op> {
-  /** Which edit of the history it is, counted over all replicas. */
+  /** The index of the edit in the history, across all replicas. */
   readonly number: number
   readonly by: ReplicaId
   readonly op: Op
-  /** The clock stamp of its change, larger than those of all changes that its author had seen. */
+  /** The clock stamp of its change, larger than every stamp that its author had seen. */
   readonly stamp: number
-  /** The numbers of the edits that its author had seen, earlier ones of the same change included. */
+  /** The numbers of the edits that its author had seen, including earlier edits in the same change. */
   readonly saw: ReadonlySet<number>
 }

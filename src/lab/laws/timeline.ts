@@ -1,6 +1,4 @@
-/**
- * A world as text: one column for each replica, one line for each step, with what it did and the view after it.
- */
+/** Formats an interpreted history as text. */
 
 import type { Happening, World } from './interpret'
 
@@ -8,17 +6,17 @@ import type { Happening, World } from './interpret'
 const cellMax = 56
 
 /**
- * The timeline of a world.
+ * Formats an interpreted history as a table, with one column per replica and one row per step.
  *
  * @example
  * ```ts
- * import { enableWinsFlag } from 'meldkit'
- * import { interpret, timeline } from 'meldkit/laws'
  * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { interpret, timeline } from 'meldkit/laws'
  *
- * const flag = { name: 'flag', type: enableWinsFlag(), edits: fc.constant('on'), apply: edit => edit.enable(), show: op => op }
- * const steps = [{ kind: 'edit', at: 0, ops: ['on'] }, { kind: 'merge', from: 0, to: 1 }]
- * timeline(interpret(flag, { steps, delivery: 'any', seed: 0 })).split('\n').map(line => line.trimEnd()) // => ['     west       central                      east', '  1  on → true  ·                            ·', '  2  ·          receives all of west → true  ·']
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const world = interpret(counter, { steps: [{ kind: 'edit', at: 0, ops: [5] }, { kind: 'meet' }], delivery: 'any', seed: 0 })
+ * timeline(world).includes('receives all of west → 5') // => true
  * ```
  */
 export function timeline(world: World): string {

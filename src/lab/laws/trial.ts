@@ -11,39 +11,52 @@ import type { Change, Version, World } from './interpret'
 import type { AnyDelta, AnyReplica } from './verbs'
 import { textOfBytes, viewText } from './view-text'
 
-/** A value of a world with the changes that it holds. */
+/** A sample value from a history, with the numbers of the changes that it contains. */
 export interface Point {
   readonly label: string
   readonly value: AnyDelta
   readonly knows: ReadonlySet<number>
 }
 
-/** What a law is tried on. */
+/** The input of a law: an interpreted history with sample values and cached results. */
 export interface Trial {
   readonly world: World
-  /** The changes that did something. */
+  /** The changes, without no-ops. */
   readonly changes: readonly Change[]
-  /** The newest versions, all of them merged, an older one, a delta and a group of two; at most seven. */
+  /** At most seven samples: the newest versions, their merge, an older version, a delta and a group of two deltas. */
   readonly points: readonly Point[]
-  /** Points that are versions of replicas. */
+  /** The samples that are replica versions. */
   readonly replicas: readonly Point[]
-  /** All versions, each once. */
+  /** All distinct versions. */
   readonly versions: readonly Version[]
-  /** The canonical bytes as text, the plain view as text, the canonical JSON of the state alone as text. */
+  /** Returns the canonical bytes as text. `view` does the same for the plain view, and `form` for the JSON of the state alone. */
   bytes(value: AnyDelta): string
   view(value: AnyDelta): string
   form(value: AnyDelta): string
-  /** The merge of two points. */
+  /** Returns the merge of two samples. */
   merged(a: Point, b: Point): AnyDelta
-  /** The state that a value says: a delta that names its removals is merged into an empty replica. */
+  /** Returns a value as a state: a delta that lists its removals is merged into an empty replica. */
   settled(value: AnyDelta): AnyDelta
-  /** A value with the same header and another state. */
+  /** Returns a copy of the value with a different state. */
   withState(value: AnyDelta, state: State<never>): AnyDelta
-  /** The items in an order that follows from the history's seed and `salt`. */
+  /** Shuffles items deterministically, by the history's seed and `salt`. */
   shuffled<Item>(items: readonly Item[], salt: number): readonly Item[]
 }
 
-/** Makes a world ready. One that failed, or whose replicas cannot be merged, has no points. */
+/**
+ * Prepares an interpreted history for a law's `check`. The trial has no `points` if a step or the final merge threw.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { pnCounter } from 'meldkit'
+ * import { interpret, trialOf } from 'meldkit/laws'
+ *
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const world = interpret(counter, { steps: [{ kind: 'edit', at: 0, ops: [5] }], delivery: 'any', seed: 0 })
+ * trialOf(world).changes.length // => 1
+ * ```
+ */
 export function trialOf(world: World): Trial {
   if (world.failure !== undefined) return withPoints(world, () => [])
   try {

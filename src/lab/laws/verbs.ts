@@ -1,8 +1,6 @@
 /**
- * The verbs as the laws call them: with types erased, and replaceable one by one.
- *
- * A subject may bring its own, so that a wrapper around `merge`, or a broken one, is tried by the same laws. Left out:
- * `leq`, `equal` and `select`, which are about what the others return.
+ * The core functions that the laws call, with erased types. `leq`, `equal` and `select` are omitted because they only inspect
+ * results.
  */
 import type { CausalContext } from '../../core/clock/causal-context'
 import type { VersionVector } from '../../core/clock/version-vector'
@@ -16,12 +14,12 @@ import { branch, type Delta, type Replica, replica } from '../../replica/replica
 import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
 
-/** A delta, or a replica, of whatever type is tried. */
+/** A delta or a replica of any type. */
 export type AnyDelta = Delta<AnyCrdt>
-/** A replica of whatever type is tried. */
+/** A replica of any type. */
 export type AnyReplica = Replica<AnyCrdt>
 
-/** What the laws are about; each does what the verb of that name does. */
+/** The core functions under test. Each corresponds to the `meldkit` export of the same name. */
 export interface Verbs {
   readonly replica: (type: AnyCrdt, id: string, from?: AnyDelta) => AnyReplica
   readonly branch: (type: AnyCrdt, from: AnyReplica, id: string) => AnyReplica
@@ -42,7 +40,18 @@ export interface Verbs {
   readonly view: (type: AnyCrdt, value: AnyDelta) => unknown
 }
 
-/** Meldkit's verbs. */
+/**
+ * Meldkit's own core functions, which a subject's `verbs` can wrap or replace.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter } from 'meldkit'
+ * import { standardVerbs } from 'meldkit/laws'
+ *
+ * const Likes = pnCounter()
+ * standardVerbs.view(Likes, standardVerbs.replica(Likes, 'west')) // => 0
+ * ```
+ */
 export const standardVerbs: Verbs = {
   replica,
   branch,

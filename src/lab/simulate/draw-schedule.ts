@@ -1,8 +1,7 @@
 /**
- * Draws the schedule of a seed. Each seed gets its own few kinds of faults (swarm testing): when everything fails at once,
- * most of what is interesting never happens.
+ * Generates the schedule of a seed. Each seed uses only a few kinds of faults, because too many at once hide most bugs.
  *
- * @see Groce, Zhang, Eide, Chen & Regehr, "Swarm Testing" (ISSTA 2012). We differ: the strength of each fault is drawn, too.
+ * @see Groce, Zhang, Eide, Chen & Regehr, "Swarm Testing" (ISSTA 2012). We also randomize the strength of each fault.
  */
 
 import { invariant, show } from '../../core/base/error'
@@ -15,10 +14,9 @@ import type { Action, ActionKind, Rates, Schedule } from './schedule'
 /** Faults of single messages and of clients, drawn as rates. */
 const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', 'retry'] as const
 /**
- * The schedule of a seed. O(actions).
+ * Generates the schedule of faults and client requests for a seed.
  *
- * @param seed a safe integer of at least 0.
- * @throws InvariantError `argument` when the seed is not one, or the scenario has no nodes or more than 16.
+ * @throws InvariantError `argument` if the seed is not a non-negative safe integer, or the scenario does not have 1 to 16 nodes.
  *
  * @example
  * ```ts

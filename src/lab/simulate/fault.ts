@@ -1,8 +1,17 @@
-/**
- * The kinds of faults, each with what it does. What a run draws, counts, shrinks and draws pictures of goes by these names.
- */
+/** The kinds of faults that the simulator injects. */
 
-/** Every kind of fault and what it does. */
+/**
+ * Every kind of fault, with a short description.
+ *
+ * @example
+ * ```ts
+ * import { faultKinds } from 'meldkit/simulate'
+ *
+ * faultKinds.loss // => 'a message is lost'
+ * ```
+ *
+ * @see docs/simulate.md#faults
+ */
 export const faultKinds = {
   // Single messages
   loss: 'a message is lost',
@@ -48,13 +57,32 @@ export const faultKinds = {
 /** The name of a kind of fault. */
 export type FaultKind = keyof typeof faultKinds
 
-/** The faults after which a node has less data than it had acknowledged, under its old id. */
+/**
+ * The faults after which a node keeps its id but lacks data that it had acknowledged.
+ *
+ * @example
+ * ```ts
+ * import { dataLossFaults } from 'meldkit/simulate'
+ *
+ * dataLossFaults // => ['rollback', 'truncated-log', 'clone', 'amnesia-same-id']
+ * ```
+ */
 export const dataLossFaults: readonly FaultKind[] = ['rollback', 'truncated-log', 'clone', 'amnesia-same-id']
 
 /** The keys of `faultKinds`. */
 export const faultNames: readonly FaultKind[] = /* @__PURE__ */ Object.keys(faultKinds) as FaultKind[]
 
-/** Every kind of fault except `truncated-log` and `clone`. A longer list would give stored seeds other schedules. */
+// Do not extend this list: stored seeds would generate different schedules.
+/**
+ * Every kind of fault except `truncated-log` and `clone`.
+ *
+ * @example
+ * ```ts
+ * import { allFaults } from 'meldkit/simulate'
+ *
+ * allFaults.includes('rollback') // => true
+ * ```
+ */
 export const allFaults: readonly FaultKind[] = /* @__PURE__ */ faultNames.filter(
   kind => kind !== 'truncated-log' && kind !== 'clone',
 )
@@ -63,7 +91,14 @@ export const allFaults: readonly FaultKind[] = /* @__PURE__ */ faultNames.filter
 const risky: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'join', 'leave', 'replace']
 
 /**
- * The faults that a scenario has if it names none: all but those that change the members, and those after which a node has
- * forgotten what it promised (`rollback`, `amnesia-new-id`, `amnesia-same-id`), which no fixed quorum survives.
+ * The default faults of a scenario: all except membership changes and the loss of persisted data, which no fixed quorum survives.
+ *
+ * @example
+ * ```ts
+ * import { usualFaults } from 'meldkit/simulate'
+ *
+ * const faults = usualFaults.filter(kind => kind !== 'crash')
+ * faults.includes('partition') // => true
+ * ```
  */
 export const usualFaults: readonly FaultKind[] = /* @__PURE__ */ allFaults.filter(kind => !risky.includes(kind))

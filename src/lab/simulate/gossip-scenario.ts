@@ -25,15 +25,18 @@ import {
 } from './gossip-state'
 import type { Cluster, Scenario } from './scenario'
 
-/** A data type with edits to try it by. */
+/** A data type to simulate, with its edits. */
 export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions<T, Op>, 'apply' | 'plain'> {
   readonly name: string
   readonly type: T
-  /** The edits as plain JSON, of which each is drawn; few, so that they meet. Or a function that draws the edit of a number. */
+  /** A short list of JSON edits to pick from at random, or a function that generates the edit for an operation number. */
   readonly edits: readonly Op[] | ((random: Random, number: number) => Draw<Op>)
 }
 
-/** What is tried. All faults if left out; the rest as in {@link Scenario} and {@link GossipOptions}. */
+/**
+ * Options of {@link gossipScenario}, as in {@link Scenario}, {@link Workload} and {@link GossipOptions}. Here `faults` defaults to
+ * `allFaults`.
+ */
 export interface GossipScenarioOptions
   extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
     Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps'>> {
@@ -41,7 +44,7 @@ export interface GossipScenarioOptions
   readonly operations?: number
 }
 
-/** What {@link gossipScenario} makes. */
+/** The scenario that {@link gossipScenario} returns. */
 export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
   GossipState<T>,
   GossipMessage,
@@ -56,27 +59,22 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
 const forging: readonly FaultKind[] = dataLossFaults
 
 /**
- * A scenario in which a data type must converge under every fault.
+ * Creates a scenario that checks that a data type converges under faults, with random edits and reads on the {@link gossip}
+ * protocol.
  *
- * After every step: nodes that have seen the same dots hold the same canonical bytes and the same view, now and at any time
- * before. Of the answers: reads that rest on the same dots show the same, and no two edits took one dot. When the faults
- * have stopped: all nodes hold the same, and, where the scenario has no fault that takes a disk or a node for good, every
- * acknowledged edit. With kept incarnations and faults by which a node forgets what it wrote, nothing is checked on the way,
- * and nodes that found the fork need not agree any more.
+ * With `incarnation: 'kept'` and one of `dataLossFaults`, there is no check after each step, and nodes need not converge once a fork
+ * is detected.
  *
  * @example
  * ```ts
- * import { addWinsSet } from 'meldkit'
- * import { gossipScenario } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, simulate } from 'meldkit/simulate'
  *
- * const tags = {
- *   name: 'tags',
- *   type: addWinsSet<string>(),
- *   edits: [{ add: 'a' }, { add: 'b' }, { remove: 'a' }],
- *   apply: (edit, { add, remove }) => (add === undefined ? edit.remove(remove) : edit.add(add)),
- * }
- * gossipScenario(tags, { faults: ['loss', 'crash'] }).name // => 'tags'
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * simulate(likes, { seeds: 10 }).failure // => undefined
  * ```
+ *
+ * @see docs/simulate.md
  */
 export function gossipScenario<T extends AnyCrdt, Op>(
   subject: GossipSubject<T, Op>,

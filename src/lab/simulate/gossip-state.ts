@@ -7,60 +7,60 @@ import { decode, encode } from '../../replica/encode'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 
-/** What nodes send each other: all that one has on its disk, as canonical bytes. */
+/** A gossip message: the sender's persisted replica as canonical bytes. */
 export interface GossipMessage {
   readonly kind: 'state'
   readonly bytes: Uint8Array
 }
 
-/** What clients ask. */
+/** A client request to a gossip node: an edit or a read. */
 export type GossipRequest<Op> = { readonly kind: 'edit'; readonly op: Op } | { readonly kind: 'read' }
 
-/** What clients are told. */
+/** The reply of a gossip node. */
 export interface GossipAnswer {
-  /** Of a read: the view as plain data. */
+  /** For a read: the view as plain data. */
   readonly view?: unknown
-  /** Of an edit: the last dot that it took. Absent when it did nothing. */
+  /** For an edit: the last dot that it used. Absent for a no-op. */
   readonly dot?: readonly [replica: string, counter: number]
-  /** The version vector of what is shown; of an edit, of what its writer had seen before it. */
+  /** The version vector that a read observed, or that the writer had seen before an edit. */
   readonly seen: Readonly<Record<string, number>>
 }
 
-/** What a node writes to its disk, alternately under two keys, so that a torn write leaves the one before. */
+/** The record that a gossip node persists. Two keys alternate, so a torn write leaves the previous record intact. */
 export interface GossipRecord {
-  /** Which write this is; the larger number is the newer record. */
+  /** The sequence number of the write. The larger number is newer. */
   readonly number: number
-  /** The replica id under which the node wrote. */
+  /** The replica id of the node at the time of the write. */
   readonly writer: string
   readonly bytes: Uint8Array
-  /** The edits made here with their answers, so that a retry is answered and not done again. */
+  /** The replies to this node's edits, so that a retry is not applied twice. */
   readonly answers: ReadonlyMap<OperationId, GossipAnswer>
   readonly forked: readonly string[]
 }
 
-/** What a node remembers. */
+/** The in-memory state of a gossip node. */
 export interface GossipState<T extends AnyCrdt> {
   readonly members: readonly string[]
   readonly epoch: number
-  /** The newest version. */
+  /** The newest version, which may not be persisted yet. */
   readonly replica: Replica<T>
-  /** What the disk holds. Only this is sent and read, so that nobody knows what a crash can take back. */
+  /** The persisted version. Only this version is sent and read, so a crash never undoes visible data. */
   readonly durable: Replica<T>
   readonly answers: ReadonlyMap<OperationId, GossipAnswer>
-  /** The edits that are to be answered after the next write. */
+  /** The edits to acknowledge after the next write. */
   readonly waiting: readonly OperationId[]
-  /** The write in progress; there is one at a time. */
+  /** The write in progress, at most one at a time. */
   readonly writing?: GossipWriting<T>
-  /** How many writes there were. */
+  /** The number of writes started. */
   readonly written: number
-  /** The writers of which two histories were found. What is new of them is refused. */
+  /** The writers with two conflicting histories. Their new changes are rejected. */
   readonly forked: readonly string[]
 }
 
-/** A write in progress. */
+/** A disk write in progress on a gossip node. */
 export interface GossipWriting<T extends AnyCrdt> {
   readonly replica: Replica<T>
-  /** The edits that are answered when it is done. */
+  /** The edits to acknowledge when the write completes. */
   readonly operations: readonly OperationId[]
 }
 

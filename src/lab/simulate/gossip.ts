@@ -34,24 +34,24 @@ import {
   type GossipState,
 } from './gossip-state'
 
-/** How nodes gossip. */
+/** Options of {@link gossip}. */
 export interface GossipOptions<T extends AnyCrdt, Op> {
-  /** Makes an edit through the mutators of the type. */
+  /** Applies one edit through the type's mutators. */
   readonly apply: (edit: Edit<T>, op: Op) => unknown
-  /** How long a node waits between two sendings; 50 ms if left out. */
+  /** The interval between two sends, in milliseconds. Default: 50. */
   readonly everyMs?: number
-  /** Whether it sends to one peer, drawn by lot, or to all; one if left out. */
+  /** Send to one random peer or to all peers. Default: `one`. */
   readonly to?: 'one' | 'all'
   /**
-   * Whether each start takes a new incarnation of the node's name, or goes on under the old replica id when no record is
-   * damaged; `fresh` if left out. Kept ids are safe as long as no disk forgets anything; they are here to show what then happens.
+   * `fresh` uses a new replica id at every start. `kept` reuses the id unless a record is damaged, which is unsafe if a disk loses
+   * data. Default: `fresh`.
    */
   readonly incarnation?: 'fresh' | 'kept'
-  /** A view as plain data; `plainOf` if left out. */
+  /** Converts a view to plain data. Default: `plainOf`. */
   readonly plain?: (view: Value<T>) => unknown
 }
 
-/** A gossiping node's machine, as the simulator and a shell of your own run it. */
+/** The protocol that {@link gossip} returns, for the simulator or your own runtime. */
 export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
   GossipState<T>,
   GossipMessage,
@@ -60,37 +60,26 @@ export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
   GossipRecord
 >
 
+// Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3. We merge states instead of
+// comparing them, so versions need no order.
 /**
- * The protocol in which every node sends its whole replica to a peer every few milliseconds. For any data type.
+ * Creates an anti-entropy protocol for any data type, in which each node periodically sends its whole replica to a peer.
  *
- * An acknowledged edit is on the disk of the node that answered, and on its way to the others: it outlives crashes, and a
- * loss of that disk only if it was sent before. A retry with the same operation id does nothing again at the same node;
- * another node does not know the id, so there the edit is made a second time. An edit that the type refuses has failed as far
- * as that node goes; where a client has asked others before, it may have been made there.
+ * An acknowledged edit is on one node's disk. Retries are deduplicated per node only: another node applies the edit again. Likewise,
+ * an edit that fails on one node may already have succeeded on another.
  *
- * @throws InvariantError `replica-id` when a node's name, an incarnation apart, is not a replica id.
+ * @throws InvariantError `replica-id` if a node's name is not a valid replica id.
  *
  * @example
  * ```ts
- * import { operationId, pnCounter, view } from 'meldkit'
- * import { runMachine } from 'meldkit/quorum'
- * import { gossip } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossip, simulate } from 'meldkit/simulate'
  *
- * const Likes = pnCounter()
- * const protocol = gossip(Likes, { apply: (likes, by: number) => likes.increment(by) })
- * const moment = { wallMs: 1000, monotonicMs: 0, random: 7 }
- * const { state, effects } = runMachine(protocol({ id: 'n1' }), [
- *   { ...moment, kind: 'start', members: ['n1', 'n2'], epoch: 0, records: new Map(), damaged: [] },
- *   { ...moment, kind: 'request', operation: operationId('client', 1), request: { kind: 'edit', op: 5 } },
- *   { ...moment, kind: 'persisted', token: 1 },
- *   { ...moment, kind: 'timer', timer: 'gossip' },
- * ])
- * view(Likes, state.durable) // => 5
- * effects.map(effect => effect.kind) // => ['timer', 'persist', 'reply', 'timer', 'send']
+ * const protocol = gossip(pnCounter(), { apply: (likes, by: number) => likes.increment(by) })
+ * simulate({ name: 'likes', protocol }, { seeds: 5 }).failure // => undefined
  * ```
  *
- * @see Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3. We differ: what is
- *   sent is merged and never compared, so no order of versions is needed.
+ * @see docs/simulate.md
  */
 export function gossip<T extends AnyCrdt, Op>(type: T, options: GossipOptions<T, Op>): GossipProtocol<T, Op> {
   const { everyMs = 50, to = 'one', incarnation = 'fresh', apply, plain = plainOf } = options
@@ -143,7 +132,7 @@ function joined<T extends AnyCrdt>(state: GossipState<T>, members: readonly stri
 
 type Effect = ProtocolEffect<GossipMessage, GossipAnswer, GossipRecord>
 
-/** What happens to a node. */
+/** An event for a gossip node. */
 export type Event<Op> = ProtocolEvent<GossipMessage, GossipRequest<Op>, GossipRecord>
 /** What comes of it. */
 export type Next<T extends AnyCrdt> = Step<GossipState<T>, Effect>

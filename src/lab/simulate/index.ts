@@ -1,5 +1,5 @@
 /**
- * A deterministic world in which protocols run under faults: every run repeats from its seed, every failure shrinks.
+ * A deterministic simulator that runs protocols under faults. Every run is reproducible from its seed, and failures are shrunk.
  *
  * @packageDocumentation
  */

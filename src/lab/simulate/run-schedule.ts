@@ -26,38 +26,26 @@ import {
   type World,
 } from './world'
 
-/** What is kept of a run. */
+/** Options of {@link runSchedule}. */
 export interface RunOptions {
-  /** Whether every step is kept, with a hash; false if left out. The run itself is the same. */
+  /** Records every step and a hash of the trace, without affecting the run. Default: false. */
   readonly trace?: boolean
 }
 
+// O(s log q) for s steps and q queued events, plus the steps themselves and the scenario's checks.
 /**
- * Runs a schedule of a scenario. The same schedule gives the same run, on every engine.
- *
- * Cost: O(s log q) for s steps and q things that are still to happen, plus the steps themselves and the scenario's checks.
+ * Runs one schedule of a scenario. The same schedule produces the same run on every JavaScript engine.
  *
  * @example
  * ```ts
- * import { runSchedule, type Scenario, scheduleOf } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'
  *
- * // Each node greets the others when it starts, and counts the greetings that it gets.
- * const greeting: Scenario<number, 'hello'> = {
- *   name: 'greeting',
- *   protocol: () => ({
- *     initial: 0,
- *     step: (greetings, event) => ({
- *       state: event.kind === 'message' ? greetings + 1 : greetings,
- *       effects:
- *         event.kind === 'start' ? event.members.map(to => ({ kind: 'send', to, message: 'hello' as const })) : [],
- *     }),
- *   }),
- * }
- * const schedule = scheduleOf(greeting, 1)
- * const { messages, hash } = runSchedule(greeting, schedule, { trace: true })
- * messages >= 9 // => true
- * hash === runSchedule(greeting, schedule, { trace: true }).hash // => true
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * runSchedule(likes, scheduleOf(likes, 7)).problem // => undefined
  * ```
+ *
+ * @see docs/simulate.md
  */
 export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace = false }: RunOptions = {}): Run {
   return runOf(played(emptyWorld(scenario, schedule, trace, false)))

@@ -12,34 +12,21 @@ import { operationsOf } from './timeline-operations'
 const linesAtStart = 60
 const linesAtEnd = 140
 
+// O(n log n) in the number of trace entries.
 /**
- * A run as text: time downwards, one line for each moment, with what each node took and sent.
+ * Formats a run as a text timeline, with one column per client and node. Needs a run with `{ trace: true }`; otherwise returns only
+ * the summary.
  *
- * `→ n2 n3: query` is a sending, `n1: query` what arrived from there, `✗` a message that does not arrive; `[1]` marks the
- * first operation of a violation. Of a long run the middle is left out, with a line that says so, and long texts are cut.
- * Without a trace there is only the head. Cost: O(n log n) of the number of entries.
+ * `→ n2: query` is a sent message, `n1: query` a received one, and `✗` a lost one. `[1]` marks the first operation of a violation.
+ * Long runs and long texts are abbreviated.
  *
  * @example
  * ```ts
- * import { type Run, runText } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, runSchedule, runText, scheduleOf } from 'meldkit/simulate'
  *
- * const rates = { loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0, retry: 0 }
- * const run: Run = {
- *   scenario: 'ping',
- *   schedule: { seed: 7, nodes: 2, durationUs: 450, actions: [], rates: { ...rates, networkUs: [100, 900], diskUs: [100, 900] } },
- *   history: [],
- *   steps: 2,
- *   messages: 1,
- *   endUs: 450,
- *   faults: {},
- *   notes: {},
- *   trace: [
- *     { step: 1, atUs: 1, node: 'n1', kind: 'send', to: 'n2', message: 1, text: 'ping' },
- *     { step: 2, atUs: 450, node: 'n2', kind: 'deliver', from: 'n1', message: 1, text: 'ping' },
- *   ],
- *   hash: 0,
- * }
- * runText(run).split('\n').slice(2) // => ['          n1          n2', ' 0.00 ms  → n2: ping', ' 0.45 ms  ·           n1: ping']
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * runText(runSchedule(likes, scheduleOf(likes, 7), { trace: true })).startsWith('likes, seed 7') // => true
  * ```
  */
 export function runText(run: Run): string {

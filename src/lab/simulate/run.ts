@@ -1,67 +1,70 @@
-/**
- * What came of one schedule: what the clients saw, what was counted, what went wrong, and, when asked for, every step.
- */
+/** The result of one schedule: its history, counts, problem and optional trace. */
 import type { History } from '../check/history'
 import type { Verdict } from '../check/verdict'
 import type { FaultKind } from './fault'
 import type { Schedule } from './schedule'
 
-/** One run of a scenario. */
+/** The result of running one schedule. */
 export interface Run {
   readonly scenario: string
   readonly schedule: Schedule
   readonly history: History
-  /** How many events nodes have taken. */
+  /** The number of events that nodes handled. */
   readonly steps: number
-  /** How many messages were sent. */
+  /** The number of messages sent. */
   readonly messages: number
-  /** Virtual microseconds from start to end. */
+  /** The duration of the run, in virtual microseconds. */
   readonly endUs: number
-  /** How often each kind of fault took effect. */
+  /** The number of times that each kind of fault took effect. */
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>
-  /** How often each note was made. */
+  /** The number of times that the protocol emitted each `note` effect. */
   readonly notes: Readonly<Record<string, number>>
-  /** What went wrong, if anything did. */
+  /** The problem found, if any. */
   readonly problem?: Problem
-  /** Every step, when asked for; else empty. */
+  /** Every step of the run. Empty without `{ trace: true }`. */
   readonly trace: readonly TraceEntry[]
-  /** A hash of the trace, 53 bits, when asked for; else 0. */
+  /** A 53-bit hash of the trace, or 0 without `{ trace: true }`. */
   readonly hash: number
 }
 
-/** What went wrong in a run. */
+/** A failure in a run. */
 export interface Problem {
   /**
-   * `check`: the verdict on the history is a violation. `always`: an invariant broke. `settle`: when the faults had stopped,
-   * the nodes did not settle or an operation was not answered in time. `throw`: a step threw. `corruption`: damaged bytes
-   * were taken for a message. `unknown`: the check gave up.
+   * The kind of failure:
+   *
+   * - `check`: the history violates the guarantee.
+   * - `always`: an invariant was broken.
+   * - `settle`: after the faults stopped, the nodes did not settle or did not reply in time.
+   * - `throw`: a step threw.
+   * - `corruption`: `wire.decode` accepted corrupted bytes.
+   * - `unknown`: the checker reached its limit.
    */
   readonly kind: 'check' | 'always' | 'settle' | 'throw' | 'corruption' | 'unknown'
-  /** What is wrong, in sentences. */
+  /** A readable description. */
   readonly text: string
-  /** The step after which it was seen. */
+  /** The step after which the problem was detected. */
   readonly step: number
   readonly verdict?: Verdict
 }
 
-/** One thing that happened in a run. `node` is where; absent for what concerns the network or the clients alone. */
+/** One event in a trace. `node` is absent for events that concern only the network or the clients. */
 export type TraceEntry = {
   readonly step: number
   readonly atUs: number
   readonly node?: string
-} /** `message` numbers the messages of the run from 1, so that a delivery can be told from which sending it comes. */ & (
+} /** `message` numbers the messages of the run from 1, to match deliveries with sends. */ & (
   | { readonly kind: 'send'; readonly to: string; readonly message: number; readonly text: string }
   | { readonly kind: 'deliver'; readonly from: string; readonly message: number; readonly text: string }
-  /** The message, or a copy of it, does not arrive. */
+  /** A message, or one copy of it, was dropped. */
   | { readonly kind: 'drop'; readonly from: string; readonly message: number; readonly why: string }
   | { readonly kind: 'timer'; readonly timer: string }
-  /** A client asks, for the first time or again; `asked`: the request reaches its node; `answer`: the node answers. */
+  /** A client sends or retries a request. `asked` marks its arrival at the node, and `answer` the node's reply. */
   | { readonly kind: 'request'; readonly client: string; readonly to: string; readonly operation: string; readonly text: string } // biome-ignore format: one line
   | { readonly kind: 'asked' | 'answer'; readonly operation: string }
-  /** The answer reaches its client. */
+  /** The reply reaches the client. */
   | { readonly kind: 'reply'; readonly client: string; readonly operation: string; readonly text: string }
   | { readonly kind: 'persist' | 'persisted'; readonly token: number; readonly text: string }
-  /** A fault begins; `untilUs` when it lasts. `nodes` are those it concerns. */
+  /** A fault starts on `nodes`. `untilUs` is its end, if it has a duration. */
   | { readonly kind: 'fault'; readonly fault: FaultKind; readonly text: string; readonly nodes: readonly string[]; readonly untilUs?: number } // biome-ignore format: one line
   | { readonly kind: 'start'; readonly text: string }
   | { readonly kind: 'stop'; readonly text: string }

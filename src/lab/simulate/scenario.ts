@@ -1,70 +1,75 @@
-/**
- * What is simulated: a protocol, what its clients ask, which faults may happen, and what must hold.
- */
+/** The input of the simulator: a protocol, a workload, faults and checks. */
 import type { Protocol } from '../../core/base/protocol'
 import type { Draw, Random } from '../../core/base/random'
 import type { History, Operation } from '../check/history'
 import type { Verdict } from '../check/verdict'
 import type { FaultKind } from './fault'
 
-/** A protocol with what is needed to try it. Only `name` and `protocol` are required. */
+/**
+ * A protocol to simulate, with its workload, faults and checks. Only `name` and `protocol` are required.
+ *
+ * @see docs/simulate.md
+ */
 export interface Scenario<State, Message = unknown, Request = unknown, Reply = unknown, Stored = unknown> {
   readonly name: string
   readonly protocol: Protocol<State, Message, Request, Reply, Stored>
-  /** How many nodes start: `n1`, `n2` …; 3 if left out. Later members get the next numbers. */
+  /** The number of initial nodes, from 1 to 16, named `n1`, `n2` and so on. Nodes that join get the next numbers. Default: 3. */
   readonly nodes?: number
   readonly workload?: Workload<Request, Reply>
-  /** The faults that may be drawn; `usualFaults` if left out. */
+  /** The kinds of faults that may occur. Default: `usualFaults`. */
   readonly faults?: readonly FaultKind[]
-  /** How many nodes may lose data by `dataLossFaults`: the first ones. All if left out. */
+  /** Limits `dataLossFaults` to this many nodes, starting with `n1`. Default: all nodes. */
   readonly forgetfulNodes?: number
-  /** How long faults and clients go on, in virtual milliseconds; 2,000 if left out. */
+  /** The duration of faults and client requests, in virtual milliseconds. Default: 2,000. */
   readonly durationMs?: number
-  /** Messages as bytes. Needed for corruption: a flipped bit must be refused by `decode`. */
+  /** The message codec. Required for the `corruption` fault, in which `decode` must reject a flipped bit. */
   readonly wire?: Wire<Message>
-  /** Checked after every step of a node, with the time that no node knows, in microseconds; what is wrong, or undefined. */
+  /**
+   * An invariant, checked after every step of a node. Returns an error message, or undefined if it holds. `atUs` is the true time in
+   * microseconds.
+   */
   readonly always?: (cluster: Cluster<State>, stepped: string, atUs: number) => string | undefined
-  /** The verdict on what the clients saw. */
+  /** Checks the clients' history at the end of a run, typically with a checker from `meldkit/check`. */
   readonly check?: (history: History) => Verdict
-  /** Checked when the faults have stopped: what is still lacking, also of what clients were told; undefined when all is well. */
+  /** A condition that must eventually hold after the faults stop. Returns an error message, or undefined once it holds. */
   readonly settled?: (cluster: Cluster<State>, history: History) => string | undefined
-  /** How many nodes, if they can reach each other, must be able to answer everything; a majority if left out. */
+  /** The number of connected nodes that must be enough to answer every request. Default: a majority. */
   readonly coreNodes?: number
-  /** Whether an answer may be unknown also to what was asked when no fault was left; false if left out. */
+  /** Allows `unknown` replies to requests sent after the faults have stopped. Default: false. */
   readonly mayBeUnknown?: boolean
-  /** In how many steps after the last fault everything must be settled and answered; 20,000 if left out. */
+  /** The number of steps after the faults stop within which all requests must be answered and `settled` must hold. Default: 20,000. */
   readonly settleSteps?: number
 }
 
-/** What clients do. */
+/** The requests that simulated clients send. */
 export interface Workload<Request, Reply> {
-  /** How many clients there are at a time; 3 if left out. One that must give up is followed by another. */
+  /** The number of concurrent clients. A client that abandons a request continues under a new name. Default: 3. */
   readonly clients?: number
-  /** How many operations a schedule has in all; 8 if left out. */
+  /** The number of requests during the faults. Two more follow after the faults stop. Default: 8. */
   readonly operations?: number
-  /** How long a client waits for an answer before it retries or gives up; 200 ms if left out. */
+  /** The time that a client waits before it retries or abandons a request, in milliseconds. Default: 200. */
   readonly timeoutMs?: number
-  /** Draws the request of operation `number`, counted from 0. Plain JSON, so that a schedule can be stored. */
+  /** Generates request `number`, counted from 0. Requests must be plain JSON, so that schedules can be saved. */
   readonly request: (random: Random, number: number) => Draw<Request>
-  /** How a request stands in the history. */
+  /** Describes a request as an operation of the history. */
   readonly operation: (
     request: Request,
     number: number,
   ) => Pick<Operation, 'name'> & Partial<Pick<Operation, 'key' | 'input'>>
-  /** What its answer adds to the history; the reply as `output` if left out. */
+  /** Converts a reply to fields of the operation. Default: the reply becomes `output`. */
   readonly answer?: (reply: Reply, request: Request) => Partial<Pick<Operation, 'output' | 'seen' | 'dot' | 'version'>>
 }
 
-/** Messages as bytes and back. */
+/** A codec for the messages of a protocol. */
 export interface Wire<Message> {
   readonly encode: (message: Message) => Uint8Array
-  /** Throws for bytes that were damaged. */
+  /** Decodes a message. Must throw for corrupted bytes. */
   readonly decode: (bytes: Uint8Array) => Message
 }
 
-/** The nodes that run, by name, with their states. A node that is down or has left is not among them. */
+/** The states of the running nodes, by name. Nodes that are down or have left are absent. */
 export type Cluster<State> = ReadonlyMap<string, State>
 
-/** A scenario whose parts are not known here. */
+/** A {@link Scenario} of any protocol. */
 // biome-ignore lint/suspicious/noExplicitAny: states and messages of all kinds come together here; nobody looks inside.
 export type AnyScenario = Scenario<any, any, any, any, any>

@@ -1,26 +1,23 @@
 /**
- * A schedule: all that happens to a scenario from outside, as plain JSON. Run again it gives the same run, to the byte.
- *
- * What befalls single messages and writes is not in it one by one: it follows from the seed, the path and the number of the
- * message on that path. So taking one action away changes nothing about the messages that are sent all the same, and a
- * failing schedule can be shrunk. A shrunk schedule names the few fates that matter; all other messages are unhurt.
+ * Schedules as plain JSON. The fate of a message follows from the seed, its path and its number on that path, so removing an action
+ * does not affect unrelated messages. This makes schedules shrinkable.
  */
 import type { FaultKind } from './fault'
 
-/** What happens from outside, and when. Times are whole microseconds of virtual time. */
+/** The faults and requests of one run, as plain JSON. Times are integer microseconds of virtual time. */
 export interface Schedule {
   readonly seed: number
   readonly nodes: number
-  /** When all faults stop. Requests of later times must be answered. */
+  /** The time at which all faults stop. Later requests must be answered. */
   readonly durationUs: number
-  /** Ascending by time. */
+  /** The actions, sorted by time. */
   readonly actions: readonly Action[]
   readonly rates: Rates
-  /** Fates of single messages and writes by name, as `n1>n2#5`; if given, all others are unhurt. */
+  /** The fates of individual messages, by names such as `n1>n2#5`. If present, all other messages are delivered normally. */
   readonly fates?: Readonly<Record<string, Fate>>
 }
 
-/** How often single messages and writes are hurt, each out of 65,536, and how long they take unhurt. */
+/** The probability of each message fault, out of 65,536, and the normal latencies. */
 export interface Rates {
   readonly loss: number
   readonly duplication: number
@@ -28,32 +25,32 @@ export interface Rates {
   readonly delay: number
   readonly corruption: number
   readonly replay: number
-  /** The least and the most that a message takes. */
+  /** The minimum and maximum latency of a message. */
   readonly networkUs: readonly [number, number]
-  /** The least and the most that a write takes. */
+  /** The minimum and maximum duration of a disk write. */
   readonly diskUs: readonly [number, number]
 }
 
-/** What becomes of one message: when its copies arrive, if any do. */
+/** The fate of one message: when its copies arrive, if at all. */
 export interface Fate {
-  /** How long each copy takes; none when it is lost. */
+  /** The delay of each copy. Empty if the message is lost. */
   readonly delaysUs: readonly number[]
-  /** The bit that flips, counted over the bytes and taken modulo their number; none if left out. */
+  /** The index of a bit to flip, modulo the number of bits in the message. Default: none. */
   readonly flip?: number
-  /** Whether a copy arrives again after days. */
+  /** True if a copy arrives again days later. */
   readonly replay?: true
 }
 
-/** One thing that is done to the cluster. `forUs`: how long it lasts. */
+/** A request or a fault in a schedule. `forUs` is its duration. */
 export type Action = { readonly atUs: number } & (
   | {
       readonly kind: 'request'
       readonly client: number
       readonly to: string
       readonly request: unknown
-      /** How often the client asks again before it gives up. */
+      /** The number of retries before the client abandons the request. */
       readonly retries: number
-      /** How long it waits each time. */
+      /** The timeout of each attempt. */
       readonly patienceUs: number
     }
   | { readonly kind: 'clog'; readonly from: string; readonly to: string; readonly forUs: number }
@@ -69,9 +66,9 @@ export type Action = { readonly atUs: number } & (
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number }
   | { readonly kind: 'join' }
   | { readonly kind: 'leave' | 'replace'; readonly node: string }
-  /** Days pass in which nothing happens; then old messages arrive again. */
+  /** Advances time by days, then delivers old messages again. */
   | { readonly kind: 'replay'; readonly days: number }
 )
 
-/** The kinds of faults that are actions of their own; the others are rates. */
+/** The kinds of faults that a schedule lists as actions. The remaining kinds are rates. */
 export type ActionKind = Exclude<Action['kind'], 'request'> & FaultKind

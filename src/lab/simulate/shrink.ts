@@ -1,8 +1,8 @@
 /**
- * Makes a failing schedule short: fewer actions, weaker networks, and in the end only the few messages that had to be hurt.
+ * Shrinks a failing schedule to the few actions and message faults that matter.
  *
- * @see Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (IEEE TSE 2002). We differ: halves, then
- *   quarters and so on down to single items are taken away, complements are not tried, and the number of tries is bounded.
+ * @see Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (IEEE TSE 2002). We remove halves, then quarters,
+ * down to single items, skip complements, and bound the number of tries.
  */
 
 import type { Problem } from './run'
@@ -10,9 +10,9 @@ import { runSchedule, runWithFates } from './run-schedule'
 import type { AnyScenario } from './scenario'
 import type { Fate, Rates, Schedule } from './schedule'
 
-/** How hard to try. */
+/** Options of {@link shrinkSchedule}. */
 export interface ShrinkOptions {
-  /** The most runs; 1,000 if left out. */
+  /** The maximum number of runs. Default: 1,000. */
   readonly triesMax?: number
 }
 
@@ -25,29 +25,15 @@ interface Shrinking {
 }
 
 /**
- * The shortest schedule found that still has a problem of the same kind; the same schedule when it has none.
- *
- * Cost: up to `triesMax` runs. The result is a schedule like any other and runs by itself.
+ * Returns the shortest schedule found that fails with the same kind of problem. Returns a passing schedule unchanged.
  *
  * @example
  * ```ts
- * import { runSchedule, type Scenario, scheduleOf, shrinkSchedule } from 'meldkit/simulate'
+ * import { type Scenario, scheduleOf, shrinkSchedule } from 'meldkit/simulate'
  *
- * // A node that cannot bear to start twice.
- * const frail: Scenario<null> = {
- *   name: 'frail',
- *   faults: ['crash', 'pause', 'partition'],
- *   protocol: () => ({
- *     initial: null,
- *     step: (state, event) => {
- *       if (event.kind === 'start' && event.records.size > 0) throw new Error('Again?')
- *       return { state, effects: [{ kind: 'persist', token: 1, key: 'started', value: true }] }
- *     },
- *   }),
- * }
- * const seed = [1, 2, 3, 4, 5, 6, 7, 8].find(each => runSchedule(frail, scheduleOf(frail, each)).problem)
- * const short = shrinkSchedule(frail, scheduleOf(frail, seed ?? 0))
- * short.actions.map(({ kind }) => kind) // => ['crash']
+ * const protocol = () => ({ initial: null, step: () => ({ state: null, effects: [] }) })
+ * const broken: Scenario<null> = { name: 'broken', protocol, always: () => 'Fails without any fault.' }
+ * shrinkSchedule(broken, scheduleOf(broken, 1)).actions // => []
  * ```
  */
 export function shrinkSchedule(

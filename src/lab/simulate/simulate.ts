@@ -10,67 +10,60 @@ import { runText } from './run-text'
 import type { AnyScenario } from './scenario'
 import { shrinkSchedule } from './shrink'
 
-/** Which seeds are run. */
+/** Options of {@link simulate} and {@link assertScenario}. */
 export interface SimulateOptions {
-  /** How many seeds; 1,000 if left out. */
+  /** The number of seeds to run. Default: 1,000. */
   readonly seeds?: number
-  /** The first seed; 1 if left out. */
+  /** The first seed. Default: 1. */
   readonly from?: number
-  /** Whether a failing schedule is made short; true if left out. */
+  /** Set to false to report a failing schedule without shrinking it. Default: true. */
   readonly shrink?: boolean
-  /** The most runs that shrinking may take; 1,000 if left out. */
+  /** The maximum number of runs for shrinking. Default: 1,000. */
   readonly triesMax?: number
 }
 
-/** What came of running many seeds. */
+/** The result of {@link simulate}: totals over all seeds, and the first failure. */
 export interface SimulationReport {
   readonly scenario: string
   /** The first seed. */
   readonly from: number
-  /** How many schedules were run, the failing one included. */
+  /** The number of schedules that ran, including the failing one. */
   readonly schedules: number
   readonly steps: number
   readonly messages: number
   readonly operations: number
-  /** How often each kind of fault took effect. */
+  /** The number of times that each kind of fault took effect. */
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>
   readonly notes: Readonly<Record<string, number>>
-  /** How many checks gave up. */
+  /** The number of runs whose `check` was undecided. */
   readonly undecided: number
   readonly failure?: SimulationFailure
 }
 
-/** A seed with a problem. */
+/** A failing seed. */
 export interface SimulationFailure {
   readonly seed: number
   readonly problem: Problem
-  /** The shortest run that shows the problem, with its trace. Its `schedule` repeats it. */
+  /** The shortest failing run found, with its trace. Pass its `schedule` to {@link runSchedule} to replay it. */
   readonly run: Run
 }
 
+// A small protocol runs a few thousand seeds per second. Only totals are kept, not the runs.
 /**
- * Runs seeds one after another until one shows a problem. Never throws for a problem.
- *
- * Cost: the runs; some thousands a second for a small protocol. What a run takes is not kept.
+ * Runs a scenario with many seeds, stops at the first failure and shrinks it. Returns a report instead of throwing.
  *
  * @example
  * ```ts
- * import { type Scenario, simulate } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, simulate } from 'meldkit/simulate'
  *
- * // A counter that every node keeps, and that each adds to when it hears of another's: so nothing is counted once.
- * const echo: Scenario<number, number> = {
- *   name: 'echo',
- *   protocol: () => ({
- *     initial: 0,
- *     step: (count, event) => ({
- *       state: event.kind === 'message' ? count + event.message : count,
- *       effects: event.kind === 'start' ? event.members.map(to => ({ kind: 'send', to, message: 1 })) : [],
- *     }),
- *   }),
- *   always: nodes => ([...nodes.values()].some(count => count > 3) ? 'More than three greetings came from three nodes.' : undefined),
- * }
- * simulate(echo, { seeds: 200 }).failure?.problem.kind // => 'always'
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const { schedules, failure } = simulate(likes, { seeds: 10 })
+ * schedules // => 10
+ * failure // => undefined
  * ```
+ *
+ * @see docs/simulate.md
  */
 export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): SimulationReport {
   const { seeds = 1000, from = 1, shrink = true, triesMax = 1000 } = options
@@ -98,19 +91,21 @@ export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): 
 }
 
 /**
- * Throws unless all seeds are without a problem.
+ * Runs a scenario like {@link simulate}, but throws if a seed fails. Use it in tests.
  *
- * @throws InvariantError `simulation` when one has a problem; the message has what is wrong, the shortest run found as text
- *   and how to repeat it, and `detail` the whole report.
+ * @throws InvariantError `simulation` with the problem, the shortest timeline and the seed in the message, and the report in
+ * `detail`.
  *
  * @example
  * ```ts
- * import { assertScenario, type Scenario } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { assertScenario, gossipScenario } from 'meldkit/simulate'
  *
- * const idle: Scenario<null> = { name: 'idle', protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }) }
- * assertScenario(idle, { seeds: 50 }).schedules // => 50
- * assertScenario({ ...idle, settled: () => 'nobody works' }, { seeds: 50 }) // => throws InvariantError
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * assertScenario(likes, { seeds: 10 }).schedules // => 10
  * ```
+ *
+ * @see docs/testing.md
  */
 export function assertScenario(scenario: AnyScenario, options: SimulateOptions = {}): SimulationReport {
   const report = simulate(scenario, options)
@@ -122,7 +117,17 @@ export function assertScenario(scenario: AnyScenario, options: SimulateOptions =
   throw new InvariantError('simulation', `${text}\n\n${runText(run)}\n\n${repeat}`, report)
 }
 
-/** The sum of the reports of two rows of seeds, the second of which comes after the first. */
+/**
+ * Combines the reports of two consecutive ranges of seeds.
+ *
+ * @example
+ * ```ts
+ * import { addReports, type Scenario, simulate } from 'meldkit/simulate'
+ *
+ * const idle: Scenario<null> = { name: 'idle', protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }) }
+ * addReports(simulate(idle, { seeds: 10 }), simulate(idle, { from: 11, seeds: 5 })).schedules // => 15
+ * ```
+ */
 export function addReports(a: SimulationReport, b: SimulationReport): SimulationReport {
   const faults: Partial<Record<FaultKind, number>> = { ...a.faults }
   const notes = { ...a.notes }
@@ -143,7 +148,16 @@ export function addReports(a: SimulationReport, b: SimulationReport): Simulation
   }
 }
 
-/** The kinds of faults that took effect, as text: `loss 12, crash 3`. */
+/**
+ * Formats the fault counts of a report or a run as text.
+ *
+ * @example
+ * ```ts
+ * import { faultsText } from 'meldkit/simulate'
+ *
+ * faultsText({ loss: 12, crash: 3 }) // => 'loss 12, crash 3'
+ * ```
+ */
 export function faultsText(faults: SimulationReport['faults']): string {
   const named = faultNames.flatMap(kind => (faults[kind] === undefined ? [] : [`${kind} ${faults[kind]}`]))
   return named.length === 0 ? 'none' : named.join(', ')

@@ -1,6 +1,4 @@
-/**
- * A run as one HTML page: what went wrong in words, how to repeat it, and the picture of every step.
- */
+/** Renders a run as an HTML page with its problem, its schedule and a timeline. */
 
 import { operationText } from '../check/history'
 import { historyStyle, historySvg, scrollScript, verdictHtml, verdictTitle } from '../check/history-html'
@@ -15,36 +13,20 @@ import { type MessagePath, messagesOf } from './timeline-messages'
 import { type ClientOperation, operationsOf } from './timeline-operations'
 import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
 
+// O(n log n) in the number of entries; about 150 bytes per entry. The output is deterministic and follows the reader's color scheme.
 /**
- * A page that shows a run: self-contained, light or dark as its reader has it, the same text for the same run.
+ * Renders a run as a self-contained HTML timeline, with clients and nodes as columns and messages as arrows.
  *
- * Time runs downwards, one row for each moment at which something happened; clients and nodes are columns, messages arrows.
- * What went wrong stands on top, and the operations of a violation are marked where they happened. A click on a step veils
- * all that it could not know of. The run needs its trace (`{ trace: true }`); without one the page has only what the clients
- * saw. Of a trace of more than 12,000 entries the part around the problem is drawn.
- * Cost: O(n log n) of the number of entries; the page has some 150 bytes for each.
+ * Needs a run with `{ trace: true }`; otherwise the page shows only the clients' history. Above 12,000 trace entries, it shows the
+ * part around the problem.
  *
  * @example
  * ```ts
- * import { type Run, timelineHtml } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, runSchedule, scheduleOf, timelineHtml } from 'meldkit/simulate'
  *
- * const rates = { loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0, retry: 0 }
- * const run: Run = {
- *   scenario: 'ping',
- *   schedule: { seed: 7, nodes: 2, durationUs: 450, actions: [], rates: { ...rates, networkUs: [100, 900], diskUs: [100, 900] } },
- *   history: [],
- *   steps: 2,
- *   messages: 1,
- *   endUs: 450,
- *   faults: {},
- *   notes: {},
- *   trace: [
- *     { step: 1, atUs: 1, node: 'n1', kind: 'send', to: 'n2', message: 1, text: 'ping' },
- *     { step: 2, atUs: 450, node: 'n2', kind: 'deliver', from: 'n1', message: 1, text: 'ping' },
- *   ],
- *   hash: 0,
- * }
- * timelineHtml(run).includes('#1 n1 → n2: ping') // => true
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * timelineHtml(runSchedule(likes, scheduleOf(likes, 7), { trace: true })).startsWith('<!doctype html>') // => true
  * ```
  */
 export function timelineHtml(run: Run): string {
