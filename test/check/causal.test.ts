@@ -152,7 +152,7 @@ describe('what a violation tells', () => {
     const verdict = checkCausal(registerHistory('wx1 wx2 wy1 wz1 | ry1 rx1 rz0'), 'CC')
     expect(verdict).toMatchObject({ anomaly: 'WriteCORead' })
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'bob: read x → 1 (11 to 16) returned a value that was overwritten before, by alice: write x 2 (10 to 15): alice: write x 1 (0 to 5), then alice: write x 2 (10 to 15); alice: write x 2 (10 to 15), then alice: write y 1 (20 to 25), seen by bob: read y → 1 (1 to 6), then bob: read x → 1 (11 to 16).',
+      'bob: read x → 1 (11 to 16) returned a value that had been overwritten by alice: write x 2 (10 to 15): alice: write x 1 (0 to 5), then alice: write x 2 (10 to 15); alice: write x 2 (10 to 15), then alice: write y 1 (20 to 25), seen by bob: read y → 1 (1 to 6), then bob: read x → 1 (11 to 16).',
     )
     expect(verdict.kind === 'violation' && verdict.operations).toHaveLength(5)
   })
@@ -160,7 +160,7 @@ describe('what a violation tells', () => {
   test('writes without an order are told with the reads that force it', () => {
     const verdict = checkCausal(registerHistory('wx1 rx2 | wx2 rx1'), 'CCv')
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'alice: write x 1 (0 to 5) comes before bob: write x 2 (1 to 6), since alice: read x → 2 (10 to 15) returned the latter and knew of the former: alice: write x 1 (0 to 5), then alice: read x → 2 (10 to 15). bob: write x 2 (1 to 6) comes before alice: write x 1 (0 to 5), since bob: read x → 1 (11 to 16) returned the latter and knew of the former: bob: write x 2 (1 to 6), then bob: read x → 1 (11 to 16). So no order of all writes fits: alice: write x 1 (0 to 5), hence before bob: write x 2 (1 to 6), hence before alice: write x 1 (0 to 5).',
+      'alice: write x 1 (0 to 5) comes before bob: write x 2 (1 to 6), since alice: read x → 2 (10 to 15) returned the latter and had seen the former: alice: write x 1 (0 to 5), then alice: read x → 2 (10 to 15). bob: write x 2 (1 to 6) comes before alice: write x 1 (0 to 5), since bob: read x → 1 (11 to 16) returned the latter and had seen the former: bob: write x 2 (1 to 6), then bob: read x → 1 (11 to 16). So no order of the writes is valid: alice: write x 1 (0 to 5), hence before bob: write x 2 (1 to 6), hence before alice: write x 1 (0 to 5).',
     )
   })
 })
@@ -238,7 +238,7 @@ describe('outcomes', () => {
       anomaly: 'ThinAirRead',
       operations: [read],
       explanation:
-        'bob: read x → 1 (2 to 3) returned a value that nobody wrote but alice: write x 1 → failed (0 to 1), which had no effect.',
+        'bob: read x → 1 (2 to 3) returned a value that was never written, except by alice: write x 1 → failed (0 to 1), which had no effect.',
     })
   })
 

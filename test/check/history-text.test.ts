@@ -89,17 +89,21 @@ describe('operations', () => {
     ['a list of numbers', '[1]', 'line 1: expected a JSON object, got 1'],
     ['a fault in an array', `[\n${line({})},\n  ${line({ outcome: 'done' })}\n]`, 'line 3: expected the outcome ok, failed or unknown, got "done"'], // biome-ignore format: one line
     ['an array that was cut off', `[${line({})},\n${line({})}\n`, 'line 3: expected the end of the array, "]", got "the end of the text"'], // biome-ignore format: one line
-    ['a comma before the end', `${line({}).slice(0, -1)},}`, 'which has no comma before its end'],
-    ['NaN', line({}).replace('"call":1', '"call":NaN'), 'which has null in place of NaN and Infinity'],
+    ['a comma before the end', `${line({}).slice(0, -1)},}`, 'without a trailing comma'],
+    ['NaN', line({}).replace('"call":1', '"call":NaN'), 'with null instead of NaN and Infinity'],
     ['a number', '7', 'line 1: expected a JSON object'],
     ['a field that is misspelt', line({ retrun: 3 }), 'line 1: expected the field return, got "retrun"'],
     ['a field in capital letters', line({ Output: 3 }), 'line 1: expected the field output, got "Output"'],
     ['no outcome', '{"process":"a","name":"read","call":1}', 'the outcome ok, failed or unknown, got undefined'],
     ['an outcome called constructor', line({ outcome: 'constructor' }), 'got "constructor"'],
-    ['a process that is a number', line({ process: 3 }), 'a text as process, got 3'],
-    ['a key that is null', line({ key: null }), 'a text as key, got null'],
-    ['a name that is a list', line({ name: [] }), 'a text as name'],
-    ['no call', line({ call: undefined }), 'as call; count from the start, or coarser, got undefined'],
+    ['a process that is a number', line({ process: 3 }), 'a string as process, got 3'],
+    ['a key that is null', line({ key: null }), 'a string as key, got null'],
+    ['a name that is a list', line({ name: [] }), 'a string as name'],
+    [
+      'no call',
+      line({ call: undefined }),
+      'as call (count from the start of the test, or use a coarser unit), got undefined',
+    ],
     ['a call that is a text', line({ call: '1' }), 'got "1"'],
     ['a call beyond all numbers', line({}).replace('"call":1', '"call":1e999'), 'got Infinity'],
     ['a return that has lost digits', line({ return: 1700000000000000000 }), 'within ±(2^53 - 1) as return'],
@@ -166,15 +170,15 @@ describe('events', () => {
     ['a type that is none', '{"type":"invoked","process":"a","name":"read"}', 'line 1: expected the type invoke, ok, fail or info, got "invoked"'], // biome-ignore format: one line
     ['a type called __proto__', '{"type":"__proto__","process":"a"}', 'got "__proto__"'],
     ['a type called toString', '{"type":"toString","process":"a"}', 'got "toString"'],
-    ['an answer without a call', '{"type":"ok","process":"a"}', 'an invoke of the process before'],
+    ['an answer without a call', '{"type":"ok","process":"a"}', 'an earlier invoke by this process'],
     [
       'a call while another is open',
       `${invoke}\n${invoke}`,
-      'line 2: expected an end of what the process called before',
+      'line 2: expected the outcome of the previous call of this process',
     ],
     ['a call after nobody knew', `${invoke}\n{"type":"info","process":"a"}\n${invoke}`, 'line 3: expected another process, as this one had an info on line 2, got "a"'], // biome-ignore format: one line
-    ['a process that is none', '{"type":"invoke","process":1.5,"name":"read"}', 'a text or a whole number as process'],
-    ['no name', '{"type":"invoke","process":"a"}', 'a text as name or f'],
+    ['a process that is none', '{"type":"invoke","process":1.5,"name":"read"}', 'a string or an integer as process'],
+    ['no name', '{"type":"invoke","process":"a"}', 'a string as name or f'],
     ['a time where there was none', `${invoke}\n{"type":"ok","process":"a","time":3}`, 'line 2: expected no time'],
     ['no time where there was one', '{"type":"invoke","process":"a","name":"read","time":1}\n{"type":"ok","process":"a"}', 'line 2: expected a number'], // biome-ignore format: one line
     ['an end before the call', '{"type":"invoke","process":"a","name":"read","time":4}\n{"type":"ok","process":"a","time":3}', 'a time of 4 or later'], // biome-ignore format: one line
@@ -249,7 +253,7 @@ describe('a recorder', () => {
     const call = recorder.invoke('a', { name: 'read' })
     expect(() => recorder.invoke('a', { name: 'read' })).toThrow(InvariantError)
     recorder.ok(call)
-    expect(() => recorder.ok(call)).toThrow('must be one that is pending here')
+    expect(() => recorder.ok(call)).toThrow('is not pending')
     expect(() => recorder.unknown({ process: 'a' })).toThrow(InvariantError)
     expect(recorder.history().length).toBe(1)
   })

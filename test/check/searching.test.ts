@@ -40,7 +40,7 @@ describe('the smallest illegal part', () => {
     const verdict = checkLinearizable(registerModel(0), [...noise, ...part])
     expect(verdict).toMatchObject({ kind: 'violation', anomaly: 'impossible read', operations: part })
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'There is no moment for "bob: read x → 1 (204 to 205)": with all in place that had returned before it did, in whatever order, the state could only be 2.',
+      'No valid order includes "bob: read x → 1 (204 to 205)": after the operations that returned before it, in any order, the state could only be 2.',
     )
   })
 
@@ -258,12 +258,12 @@ describe('models', () => {
   })
 
   test.each([
-    [registerModel(), 'the model "register" has read and write'],
-    [casRegisterModel(), 'has read, write and cas'],
-    [setModel(), 'has add, remove and read'],
-    [queueModel(), 'has enqueue and dequeue'],
-    [listAppendModel(), 'has append and read'],
-    [keyValueModel(), 'has get, put and append'],
+    [registerModel(), 'the model "register" supports read and write'],
+    [casRegisterModel(), 'supports read, write and cas'],
+    [setModel(), 'supports add, remove and read'],
+    [queueModel(), 'supports enqueue and dequeue'],
+    [listAppendModel(), 'supports append and read'],
+    [keyValueModel(), 'supports get, put and append'],
   ])('a model refuses operations of others (%#)', (model, message) => {
     const check = () => checkLinearizable<never>(model as never, [did('alice', 'increment', 1, 0, 1)])
     expect(check).toThrow(new RegExp(message, 'i'))

@@ -103,7 +103,7 @@ describe('from vectors', () => {
       steps: 3,
       operations: history,
       explanation:
-        '1@n1 is missing at bob: read x → 2 (4 to 5), which had seen alice: write x 2 (2 to 3), although alice: write x 1 (0 to 1) took it before.',
+        '1@n1 is missing at bob: read x → 2 (4 to 5), which had seen alice: write x 2 (2 to 3), although alice: write x 1 (0 to 1) wrote it before.',
     })
     expect(checkSessions(history, ['monotonic reads']).kind).toBe('ok')
   })
@@ -162,7 +162,7 @@ describe('from versions', () => {
       guarantee: 'monotonic reads, monotonic writes',
       operations: history,
       explanation:
-        'bob: read x (6 to 7) returned nothing where version 1@n1 or newer had to be there: alice: write x 1 (0 to 1), then alice: write y 2 (2 to 3), then bob: read y → 2 (4 to 5), then bob: read x (6 to 7).',
+        'bob: read x (6 to 7) returned nothing where version 1@n1 or newer had to be visible: alice: write x 1 (0 to 1), then alice: write y 2 (2 to 3), then bob: read y → 2 (4 to 5), then bob: read x (6 to 7).',
     })
     expect(checkSessionVersions(history, ['monotonic reads', 'read your writes']).kind).toBe('ok')
   })

@@ -60,7 +60,7 @@ describe('the explanation', () => {
 
   test('says of each pair why it is in this order', () => {
     expect(textOf(['a: x[] y+1', 'b: y[] x+1'], 'serializable')).toBe(
-      'serializable: violated (G2). No order fits: a (0 to 9) comes before b (0 to 9), whose 1 in "x" it did not see; b (0 to 9) comes before a (0 to 9), whose 1 in "y" it did not see.',
+      'serializable: violated (G2). No valid order exists: a (0 to 9) comes before b (0 to 9), whose 1 in "x" it did not see; b (0 to 9) comes before a (0 to 9), whose 1 in "y" it did not see.',
     )
   })
 

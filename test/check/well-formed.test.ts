@@ -23,10 +23,10 @@ test.each([
   ['an answer that never returned', [{ return: undefined }], 'got no return'],
   ['a failure at infinity', [{ outcome: 'failed', return: Number.POSITIVE_INFINITY }], 'or later, got the return'],
   ['another outcome', [{ outcome: 'info' }], 'an outcome must be ok, failed or unknown, got "info"'],
-  ['a process that is a number', [{ process: 3 }], 'must be texts'],
+  ['a process that is a number', [{ process: 3 }], 'must be strings'],
   ['two operations of a process at once', [{ return: 9 }, { call: 3, return: 4 }], 'must call after its last return'],
   ['a call at the time of the last return', [{}, { call: 2, return: 3 }], 'must call after its last return'],
-  ['a call after an unknown outcome', [{ outcome: 'unknown' }, { call: 5, return: 6 }], 'under another name'],
+  ['a call after an unknown outcome', [{ outcome: 'unknown' }, { call: 5, return: 6 }], 'under a new process name'],
 ])('%s is refused', (_, changes, message) => {
   expect(refusal(...changes)).toContain(message)
 })

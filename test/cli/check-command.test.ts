@@ -85,7 +85,7 @@ describe('one history', () => {
     const { code, out, written } = await meldkit('check stale.jsonl --out pages')
     expect(code).toBe(1)
     expect(out).toContain('linearizability: violated')
-    expect(out).toContain('The smallest illegal part found, 2 operations:\n  alice: write x 1 (0 to 5)\n')
+    expect(out).toContain('Smallest violation found, 2 operations:\n  alice: write x 1 (0 to 5)\n')
     const [page] = [...written.keys()]
     expect(page).toMatch(/^pages.stale\.jsonl\.html$/)
     expect(out).toContain(`Wrote ${page}`)
@@ -103,7 +103,7 @@ describe('one history', () => {
   ])('without operations is undecided: %s', async (_, text) => {
     const { code, out } = await meldkit('check some.json', { 'some.json': text })
     expect(code).toBe(3)
-    expect(out).toBe('some.json: There is nothing to check: the history holds no operation.\n')
+    expect(out).toBe('some.json: There is nothing to check: the history has no operations.\n')
     const several = await meldkit('check good.jsonl some.json', { 'some.json': text })
     expect([several.code, several.out]).toEqual([3, expect.stringContaining('some.json: There is nothing to check')])
   })
@@ -228,7 +228,9 @@ describe('transactions', () => {
   test('are checked for the strongest level when nobody says which', async () => {
     const { code, out } = await meldkit('check skew.edn')
     expect(code).toBe(1)
-    expect(out).toContain('strict serializable: violated (G2). No order fits: 0 (0 to 2) comes before 1 (1 to 3)')
+    expect(out).toContain(
+      'strict serializable: violated (G2). No valid order exists: 0 (0 to 2) comes before 1 (1 to 3)',
+    )
     expect(JSON.parse((await meldkit('check skew.edn --json')).out).guarantee).toBe('strict-serializable')
     expect(JSON.parse((await meldkit('check skew.edn good.jsonl --json')).out).guarantee).toBeUndefined()
   })
@@ -280,14 +282,14 @@ describe('wrong use is code 2 and one line that says what to do', () => {
     ['check malformed.jsonl', 'line 2'],
     ['check twice.jsonl', 'a process must call after its last return'],
     ['check odd.jsonl', 'no model has the operations jump together'],
-    ['check good.jsonl --model queue', 'has enqueue and dequeue'],
-    ['check numbers.jsonl', 'the model kv holds texts'],
+    ['check good.jsonl --model queue', 'supports enqueue and dequeue'],
+    ['check numbers.jsonl', 'the model kv holds strings'],
     ['check kv.txt --initial 3', '--initial is for registers'],
     ['check kv.txt --guarantee causal', 'kv.txt: '],
-    ['check good.jsonl --guarantee sessions', 'needs operations that tell dot or seen or version'],
-    ['check prose.txt', 'cannot tell the format'],
-    ['check prose.txt --format jepsen', 'holds no operation in the format jepsen'],
-    ['check end.log', 'end.log:1: process 0 has an outcome of write, which it has not begun'],
+    ['check good.jsonl --guarantee sessions', 'needs operations with dot or seen or version'],
+    ['check prose.txt', 'cannot detect the format'],
+    ['check prose.txt --format jepsen', 'has no operations in the format jepsen'],
+    ['check end.log', 'end.log:1: process 0 has an outcome of write, which it did not invoke'],
     ['check broken.txt', 'broken.txt:2: expected a map such as'],
     ['check good.jsonl --format xml', '--format needs one of auto, jsonl, jepsen, porcupine, got "xml"'],
     ['check good.jsonl --guarantee hope', '--guarantee needs one of linearizable, '],

@@ -61,9 +61,9 @@ describe('explain', () => {
     ],
     ['explain --members 65', '--members needs 1 to 64 members'],
     ['explain --up 2', 'must be a number from 0 to 1, got 2'],
-    ['explain --topology t.json --up 0.9', '--up has no meaning beside it'],
-    ['explain --topology bad.json', 'bad.json is no JSON'],
-    ['explain --topology odd.json', 'odd.json holds no topology'],
+    ['explain --topology t.json --up 0.9', 'cannot be combined with --up'],
+    ['explain --topology bad.json', 'bad.json is not valid JSON'],
+    ['explain --topology odd.json', 'odd.json is not a topology'],
     ['explain a.ts b.ts', 'needs one module, got 2 arguments'],
     ['explain --readers fra,,ams', 'each name of readers'],
   ])('%s is refused', async (line, text) => {
@@ -106,7 +106,7 @@ describe('recommend', () => {
       exact: 'no',
     })
     expect([code, advice.declaration]).toEqual([0, 'causal(addWinsSet<string>())'])
-    expect(err).toContain('One of value, flag,')
+    expect(err).toContain('Enter one of value, flag,')
   })
 
   test('a terminal that is closed ends it', async () => {
@@ -114,7 +114,7 @@ describe('recommend', () => {
   })
 
   test.each([
-    ['recommend', 'Without a terminal there is nobody to ask.'],
+    ['recommend', 'Cannot ask questions without a terminal.'],
     ['recommend a.ts', 'takes no files'],
     ['recommend --answers kind=set', 'lost, offline, both, moves, order, age, exact are missing; lost=yes|no.'],
     ['recommend --answers colour=red', 'there is no question "colour"'],

@@ -24,7 +24,7 @@ describe('a scenario that goes well', () => {
   test('gives code 0 and a summary of what took effect, and what never did', async () => {
     const { code, out, err, written } = await meldkit(`${only('echo')} --seeds 20`)
     expect(code).toBe(0)
-    expect(out).toMatch(/^echo: 20 schedules \(seeds 1 to 20\) in .* 200 operations: all well\.\n/)
+    expect(out).toMatch(/^echo: 20 schedules \(seeds 1 to 20\) in .* 200 operations: no problems found\.\n/)
     expect(out).toMatch(/crash +\d+ +\d+\n/)
     expect(out).toMatch(/never took effect: .*rollback/)
     expect(out).toMatch(/answered +\d+ +20\n/)
@@ -52,7 +52,7 @@ describe('a scenario that goes wrong', () => {
     expect(code).toBe(1)
     expect(out).toMatch(/: a problem at seed \d+\./)
     expect(out).toContain('n2 has not heard the news')
-    expect(err).toContain('smaller')
+    expect(err).toContain('Shrinking')
     const [html, json] = [...written.keys()].sort()
     expect(json).toMatch(/^some.where.forgetful-news-seed-\d+\.json$/)
     expect(out).toContain(`Wrote ${html} (open it in a browser) and ${json}.`)
@@ -85,7 +85,7 @@ describe('a scenario that goes wrong', () => {
     }
     const { code, err, written } = await meldkit('simulate moody.mjs', { modules: { 'moody.mjs': { moody } } })
     expect(code).toBe(2)
-    expect(err).toContain('moody: seed 3 went wrong, but not the same way')
+    expect(err).toContain('moody: seed 3 failed, but a second run had a different result')
     expect(written.size).toBe(0)
   })
 })
@@ -101,7 +101,7 @@ describe('Ctrl-C', () => {
     const onBreathe = ({ interrupt }: { interrupt: () => boolean }) => expect(interrupt()).toBe(true)
     const { code, out, shell } = await meldkit(`${only('echo')} --seeds 1000`, { tickMs: 30, onBreathe })
     expect(code).toBe(130)
-    expect(out).toMatch(/^echo: \d schedules .* all well; stopped early\./)
+    expect(out).toMatch(/^echo: \d schedules .* no problems found; stopped early\./)
     expect(shell.interrupt()).toBe(false)
   })
 })
@@ -145,14 +145,14 @@ describe('wrong use is code 2 and one line that says what to do', () => {
     ['simulate m.mjs --seeds', "'--seeds <value>' argument missing."],
     ['simulate m.mjs --minutes 0', '--minutes needs a number above 0, got "0"'],
     ['simulate m.mjs --faults loss,rain', '--faults needs one of loss, duplication'],
-    ['simulate m.mjs --seed 3 --seeds 4', '--seed runs one schedule, so --seeds has no meaning'],
-    ['simulate m.mjs --text', 'say which by --seed or --schedule'],
-    ['simulate m.mjs --schedule bad.json', 'bad.json is no schedule: it must be a JSON object'],
+    ['simulate m.mjs --seed 3 --seeds 4', '--seed runs one schedule and cannot be combined with --seeds'],
+    ['simulate m.mjs --text', 'Choose it with --seed or --schedule'],
+    ['simulate m.mjs --schedule bad.json', 'bad.json is not a schedule: it must be a JSON object'],
     ['simulate m.mjs --schedule list.json', 'it must be a JSON object'],
     ['simulate m.mjs --schedule odd.json', '`actions` must be a list'],
     ['simulate m.mjs --schedule other.json', 'is for the scenario other; m.mjs has echo, forgetful news, unsure'],
-    ['simulate m.mjs --schedule bare.json', 'fits several scenarios'],
-    ['simulate m.mjs --schedule bare.json --faults loss', '--faults has no meaning beside it'],
+    ['simulate m.mjs --schedule bare.json', 'matches several scenarios'],
+    ['simulate m.mjs --schedule bare.json --faults loss', 'cannot be combined with --faults'],
     ['imitate m.mjs', 'There is no command imitate'],
   ])('%s', async (line, message) => {
     const { code, out, err } = await meldkit(line, { files, modules })
@@ -175,7 +175,7 @@ describe('wrong use is code 2 and one line that says what to do', () => {
     const broken = { ...scenarios.echo, workload: { ...scenarios.echo.workload, request } }
     const modules = { 'm.mjs': { broken } }
     const short = await meldkit('simulate m.mjs', { modules })
-    expect(short.err).toMatch(/^meldkit: TypeError: .* \(--debug shows where\.\)\n$/)
+    expect(short.err).toMatch(/^meldkit: TypeError: .* \(Use --debug for the stack trace\.\)\n$/)
     const long = await meldkit('simulate m.mjs --debug', { modules })
     expect(long.err).toMatch(/\n +at /)
     expect([short.code, long.code]).toEqual([2, 2])

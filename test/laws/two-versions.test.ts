@@ -77,6 +77,6 @@ test.each([
       { laws, histories, seed, shrink: false },
     )
   const report = found(join, 500)
-  expect(report.issues[0]?.detail).toContain('has other bytes than a replica that always had the field')
+  expect(report.issues[0]?.detail).toContain('has different bytes than a replica that always had the field')
   expect(found(right, 5).issues).toEqual([])
 })

@@ -247,7 +247,7 @@ describe('the text', () => {
   test('of a long run leaves out the middle and says so', () => {
     const lines = runText(longRun(3000)).split('\n')
     expect(lines.length).toBeLessThan(220)
-    expect(lines.filter(line => /… [\d,]+ lines left out …/.test(line)).length).toBe(1)
+    expect(lines.filter(line => /… [\d,]+ lines omitted …/.test(line)).length).toBe(1)
     expect(Math.max(...lines.map(line => line.length))).toBeLessThan(260)
   })
 

@@ -127,9 +127,7 @@ describe('when faults stop', () => {
       { seeds: 100, shrink: false },
     )
     expect(failure?.problem.kind).toBe('settle')
-    expect(failure?.problem.text).toMatch(
-      /asked of n[23] after all faults had stopped, was not answered within 2000 ms/,
-    )
+    expect(failure?.problem.text).toMatch(/sent to n[23] after all faults had stopped, was not answered within 2000 ms/)
   })
 
   test('only the core is reachable until it has answered, then all are', () => {
@@ -197,7 +195,7 @@ describe('problems', () => {
         step: state => ({ state, effects: [{ kind: 'send', to: id, message: 'again' }] }),
       }),
     }
-    expect(runSchedule(storm, quiet).problem).toMatchObject({ kind: 'settle', text: expect.stringContaining('no end of it') }) // biome-ignore format: one line
+    expect(runSchedule(storm, quiet).problem).toMatchObject({ kind: 'settle', text: expect.stringContaining('events before the faults stopped') }) // biome-ignore format: one line
   })
 
   test('a check that gives up is counted, and is neither a problem nor a success', () => {
