@@ -1,98 +1,68 @@
-// Recording what processes saw of a system, and asking whether it kept what it promises.
+// The code of docs/check.md: recording operations and checking them against a guarantee.
+
+// #region record
+import { checkRegister, historyRecorder, verdictText } from 'meldkit/check'
+
+const recorder = historyRecorder()
+const write = recorder.invoke('alice', { name: 'write', key: 'price', input: 12 })
+recorder.ok(write)
+const read = recorder.invoke('bob', { name: 'read', key: 'price' })
+recorder.ok(read, { output: 0 }) // from an outdated cache
+
+const verdict = checkRegister(recorder.history(), { initial: 0 })
+console.log(verdictText(verdict)) // linearizability: violated (stale read). …
+
+// #endregion
 
 import assert from 'node:assert/strict'
 import {
   checkCausal,
   checkLinearizable,
-  checkRegister,
   checkTransactions,
-  historyRecorder,
   historyText,
   illegal,
   isolationReport,
   type Model,
   parseHistory,
   timeStaleness,
-  verdictText,
 } from 'meldkit/check'
 
-// #region record
-// A price behind a cache that is told of new prices a little late.
-const store = { price: 0 }
-let cached = 0
+assert.match(verdictText(verdict), /^linearizability: violated \(stale read\)/)
 
-const recorder = historyRecorder()
-
-async function write(who: string, price: number) {
-  const call = recorder.invoke(who, { name: 'write', key: 'price', input: price })
-  store.price = price
-  setTimeout(() => {
-    cached = price
-  }, 5)
-  recorder.ok(call)
-}
-
-async function read(who: string) {
-  const call = recorder.invoke(who, { name: 'read', key: 'price' })
-  recorder.ok(call, { output: cached })
-}
-
-await write('alice', 12)
-await read('bob')
-await new Promise(resolve => setTimeout(resolve, 20))
-await read('bob')
-// #endregion
-
-// #region judge
+// The same history satisfies weaker guarantees. Times are event numbers here, so the lag is one event.
 const history = recorder.history()
-const verdict = checkRegister(history, { initial: 0 })
-verdict.kind // => 'violation'
-console.log(verdictText(verdict))
-// #endregion
-assert.match(verdictText(verdict), /stale read/)
-
-// #region weaker
 checkCausal(history, 'CCv', { initial: 0 }).kind // => 'ok'
-// Times here are numbers of events, so the lag is one event.
 timeStaleness(history, { initial: 0 }).lag // => 1
-// #endregion
 
-// #region text
 const lines = historyText(history)
 lines.split('\n')[0] // => '{"process":"alice","key":"price","name":"write","input":12,"outcome":"ok","call":1,"return":2}'
 checkRegister(parseHistory(lines), { initial: 0 }).kind // => 'violation'
-// #endregion
 
 // #region model
-// Seats that are sold once: the state is who has each seat.
-const seats: Model<Readonly<Record<string, string>>> = {
-  name: 'seats',
-  initial: {},
-  isRead: operation => operation.name === 'look',
-  step(sold, { process: who, name, input, output, outcome }) {
-    const seat = input as string
-    const owner = sold[seat] ?? null
-    if (name === 'look') return outcome === 'ok' && output !== owner ? illegal : sold
-    // A sale that was not answered had its effect if the seat was free.
-    if (outcome === 'ok' && output !== (owner === null)) return illegal
-    return owner === null ? { ...sold, [seat]: who } : sold
-  },
+// The state is true once the seat is sold. Only the first purchase returns true.
+const seat: Model<boolean> = {
+  name: 'seat',
+  initial: false,
+  isRead: ({ output }) => output === false,
+  step: (isSold, { outcome, output }) => (outcome === 'ok' && output === isSold ? illegal : true),
 }
 // #endregion
 
-// #region sold-twice
-const box = historyRecorder()
-const [first, second] = ['till-1', 'till-2'].map(till => box.invoke(till, { name: 'buy', key: 'A7', input: 'A7' }))
-box.ok(first!, { output: true })
-box.ok(second!, { output: true })
-const sale = checkLinearizable(seats, box.history())
-sale.kind // => 'violation'
-// #endregion
+for (const [output, kind] of [
+  [true, 'violation'],
+  [false, 'ok'],
+] as const) {
+  const sales = historyRecorder()
+  const [first, second] = ['till-1', 'till-2'].map(till => sales.invoke(till, { name: 'buy', key: 'A7' }))
+  sales.ok(first!, { output: true })
+  sales.ok(second!, { output })
+  assert.equal(checkLinearizable(seat, sales.history()).kind, kind)
+}
 
 // #region transactions
-// Two doctors are on call. Each may leave when the other stays, looks, and leaves; both at once.
+// Write skew: two doctors are on call. Each sees that the other has not left, and leaves.
 const ward = historyRecorder()
-const [ann, ben] = ['ann', 'ben'].map(who => ward.invoke(who, { name: 'txn' }))
+const [ann, ben] = ['ann', 'ben'].map(name => ward.invoke(name, { name: 'txn' }))
 ward.ok(ann!, {
   output: [
     ['r', 'ben left', []],
@@ -105,12 +75,9 @@ ward.ok(ben!, {
     ['append', 'ben left', 1],
   ],
 })
-
-const shift = checkTransactions(ward.history(), 'serializable')
-console.log(verdictText(shift))
 isolationReport(ward.history()) // => { holds: ['read committed', 'snapshot isolation'], anomalies: ['G2'] }
 // #endregion
 assert.match(
-  verdictText(shift),
-  /^serializable: violated \(G2\). No order fits: ann \(1 to 3\) comes before ben \(2 to 4\), whose 1/,
+  verdictText(checkTransactions(ward.history(), 'serializable')),
+  /^serializable: violated \(G2\). No valid order exists: ann \(1 to 3\) comes before ben \(2 to 4\), whose 1/,
 )

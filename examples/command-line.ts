@@ -1,7 +1,6 @@
-// A scenario for `npx meldkit simulate`: a register of which every node has a copy. A write goes to all, a read is answered
-// from the copy at hand, which may be old.
+// A scenario for `npx meldkit simulate`: every node has a copy of a register. A write is sent to all nodes, and a read
+// returns the local copy, which may be stale.
 
-// #region scenario
 import { ok } from 'meldkit'
 import { checkLinearizable, registerModel } from 'meldkit/check'
 import { type Draw, type Random, randomInt } from 'meldkit/quorum'
@@ -39,4 +38,3 @@ export const copies: Scenario<Copy, number, Request, number | null> = {
   },
   check: history => checkLinearizable(registerModel(0), history),
 }
-// #endregion

@@ -1,12 +1,11 @@
-// Trying a data type of your own by the laws of replicated data, with fast-check as a development dependency.
+// The code of docs/laws.md: testing a custom data type against the laws. Needs fast-check.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { assertLaws, assertReplicas, checkLaws, exhaustive, issueText, twoVersions, type Write } from 'meldkit/laws'
 import { dotEntry, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
-// #region type
-// A register that shows the longest word written; a word replaces those that its author had seen.
+// A register whose value is the longest word written. A write replaces the words that its author had seen.
 interface LongestEdit {
   write(word: string): void
 }
@@ -23,30 +22,24 @@ const words = dotFunType<string, string, LongestEdit>({
   readValue: reader => reader.value() as string,
 })
 const Longest = { ...words, facets: dotFunFacets(words, { assign: (edit, next) => edit.write(next as string) }) }
-// #endregion
 
 // #region subject
 const subject = {
   name: 'longest word',
   type: Longest,
-  // Edits are plain data, and few: faults need edits that meet.
   edits: fc.constantFrom('a', 'bb', 'ccc'),
   apply: (edit: LongestEdit, word: string) => edit.write(word),
   show: (word: string) => `write ${word}`,
-  // What must be seen, from the list of all edits and who had seen which: those that nobody has replaced.
   oracle: (writes: readonly Write<string>[]) =>
     longest(writes.filter(write => !writes.some(other => other.saw.has(write.number))).map(({ op }) => op)),
 }
+assertLaws(subject, { histories: 100 })
 // #endregion
 
-// #region check
-assertLaws(subject, { histories: 100 })
 const { executions } = exhaustive(subject, ['a', 'bb'])
 assert.ok(executions > 100)
-// #endregion
 
-// #region broken
-// The same type with a fault: a write does not name what it replaces.
+// The same type with a bug: a write does not remove the words that it replaces.
 const forgetful = {
   ...Longest,
   edit: (scope: Parameters<typeof Longest.edit>[0]): LongestEdit => ({
@@ -57,15 +50,10 @@ const report = checkLaws({ ...subject, type: forgetful })
 const issue = report.issues.find(({ law }) => law === 'oracle')
 assert.ok(issue)
 console.log(issueText(report, issue))
-// #endregion
 
-// #region replicas
 assertReplicas(subject, { runs: 50 })
 
-// The same fault, found by partitions, crashes and late messages.
+// Longer runs with partitions, crashes and late messages find the same bug.
 assert.throws(() => assertReplicas({ ...subject, type: forgetful }), /shows "bb", expected "a"/)
-// #endregion
 
-// #region versions
 assertLaws(subject, { laws: [twoVersions], histories: 10 })
-// #endregion
