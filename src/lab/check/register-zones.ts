@@ -91,7 +91,7 @@ function reason(before: Zone, after: Zone): string {
   const called = after.called === undefined ? '' : operationText(after.called)
   const values = `${valueText(before)} comes before ${valueText(after)}`
   return before.ended === undefined
-    ? `${values}, since it was there before all`
+    ? `${values}, since it precedes all writes`
     : `${values}, since "${operationText(before.ended)}" had ended before "${called}" was called`
 }
 

@@ -120,7 +120,7 @@ function arrive(world: World, path: number, number: number, message: unknown, de
 export function passes(world: World, entry: Entry): boolean {
   const path = entry.other * world.size + entry.node
   if (isCut(world, path)) {
-    drop(world, fromOf(world, path).id, entry.number, 'the path was cut on the way', world.nodes[entry.node]?.id)
+    drop(world, fromOf(world, path).id, entry.number, 'the path was cut in transit', world.nodes[entry.node]?.id)
     return false
   }
   const until = world.clogUntil[path] as number
