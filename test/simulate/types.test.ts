@@ -128,7 +128,9 @@ describe('a broken type is found', () => {
     const forgetful = broken(setFixture, type => ({
       join: (a, b, seenByA, _, owner) => type.join(a, b, seenByA, emptyContext(), owner),
     }))
-    expect(find(forgetful as unknown as AnySubject)?.text).toMatch(/ has seen the same dots as .*, and (shows|has the same view)/)
+    expect(find(forgetful as unknown as AnySubject)?.text).toMatch(
+      / has seen the same dots as .*, and (shows|has the same view)/,
+    )
   })
 
   test.each(['register joined by last', 'counter joined by sum', 'struct that drops a field'])('%s', name => {
