@@ -37,12 +37,12 @@ export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: Versio
   invariant(
     contextLeq(seen, version.seen),
     'argument',
-    () => 'At: the version vector counts dots that this version has not seen. Give one of its own past.',
+    () => 'at: the version vector includes changes that this version has not seen. Pass the vector of an earlier version.',
   )
   if (type.at === undefined)
     throw new InvariantError(
       'history',
-      `The type ${type.tag} keeps no history. Keep the version itself: it is a value.`,
+      `The type ${type.tag} keeps no history. Keep a reference to the old version instead.`,
     )
   const state = type.at(version.state, seen, false) as State<T>
   const chains = marksWithin(version.chains, version.chains, seen)

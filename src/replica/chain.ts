@@ -47,7 +47,7 @@ export class ForkedReplicaError extends InvariantError {
   ) {
     super(
       'forked-replica',
-      `Replica ${writer} has two histories that differ at or before its dot ${counter}. Two writers, or an old version edited again, used one id: give each writer and each start its own, and use branch() to edit an old version.`,
+      `Replica ${writer} has two histories that differ at or before its dot ${counter}. Two writers shared this id, or an old version was edited again. Use a new id for each writer and each start, and branch() to edit an old version.`,
       { writer, counter },
     )
   }

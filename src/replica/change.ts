@@ -102,7 +102,7 @@ function settle<T extends AnyCrdt>(
   if (typeof (result as { then?: unknown } | undefined)?.then === 'function')
     throw new InvariantError(
       'argument',
-      'The recipe of a change must be synchronous, got one that returns a promise. Await first, then change.',
+      'The recipe of a change must be synchronous, but it returned a promise. Await first, then change.',
     )
   return change.delta === type.bottom ? [replica, emptyDelta(type)] : seal(type, replica, change, scope.stamp)
 }
@@ -199,7 +199,7 @@ function takeDots(this: unknown, count = 1): number {
   if (change.last + count > counterMax)
     throw new InvariantError(
       'counter-exhausted',
-      `Replica ${writer} has used all its 2^50 - 1 dots. Go on under a new incarnation.`,
+      `Replica ${writer} has used all its 2^50 - 1 dots. Use a new incarnation.`,
     )
   const first = change.last + 1
   change.last += count
@@ -254,6 +254,6 @@ function seal<T extends AnyCrdt>(
 function closed(): InvariantError {
   return new InvariantError(
     'edit-outside-change',
-    'These mutators belong to a change that is over. Use them inside its recipe only.',
+    'A mutator was called after its change ended. Use mutators only inside the recipe.',
   )
 }

@@ -58,7 +58,7 @@ export function compact<T extends AnyCrdt>(
       counter <= prefix,
       'argument',
       () =>
-        `Compaction: dot ${counter} of ${id} cannot be stable, this replica has seen ${prefix} without gaps. Give what all members have seen, this one included.`,
+        `Compaction: dot ${counter} of ${id} cannot be stable, because this replica has seen ${prefix} without gaps. Pass only dots that every member has seen, including this one.`,
     )
   })
   const drop = (scope: Scope<State<T>>): void => {

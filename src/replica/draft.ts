@@ -108,7 +108,7 @@ export function draftView(
     if (typeof result?.then === 'function')
       throw new InvariantError(
         'argument',
-        'The recipe of a draft must be synchronous, got one that returns a promise. Await first, then draft.',
+        'The recipe of a draft must be synchronous, but it returned a promise. Await first, then draft.',
       )
     if (result === undefined || result === part) {
       findCopied(part, base, [], copied)

@@ -105,7 +105,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     if (chains[i]?.at(-1)?.counter !== end)
       throw new InvariantError(
         'argument',
-        `This version ends at dot ${end} of ${id}, inside a change or where its chain is not known, as versions from at() may. Look at it and compare it; send the version it came from.`,
+        `Cannot encode this version: no change of ${id} is known to end at dot ${end}. If it came from at(), encode the original version.`,
       )
   })
   const past: ReplicaMap<Past> = {
@@ -135,7 +135,7 @@ export function readDelta<T extends AnyCrdt>(
   reader: Reader & Ahead & { expect(seen: CausalContext, names: boolean): void },
 ): Delta<T> {
   const names = reader.uint()
-  if (names > 1) reader.refuse('0 for a state or 1 for what names all its dots', names)
+  if (names > 1) reader.refuse('0 for a state or 1 for a delta that names all its dots', names)
   const past = readReplicaMap(reader, id => readPast(reader, id))
   const seen = mapReplicas(past, ({ runs }) => runs)
   const chains = mapReplicas(past, ({ marks }) => marks)
@@ -172,7 +172,7 @@ function readPast(reader: Reader, id: ReplicaId): Past {
   if (runs.length === 2 && marks.length === 1 && last.counter === runs[1]) return { runs, marks }
   const ends = new Set(marks.map(mark => mark.counter))
   if (retain(id, marks, runs).length !== marks.length || runs.some((to, i) => i % 2 === 1 && !ends.has(to))) {
-    reader.refuse('a mark at the end of each run, and no idle ones', marks.length)
+    reader.refuse('a mark at the end of each run, and no extra marks', marks.length)
   }
   return { runs, marks }
 }

@@ -79,7 +79,7 @@ export function undoHistory<T extends AnyCrdt>(
   invariant(
     Number.isSafeInteger(groupsMax) && groupsMax >= 1,
     'argument',
-    () => `An undo history keeps an integer of at least 1 groups, got ${show(groupsMax)}. Leave it out for 100.`,
+    () => `undoHistory: groupsMax must be an integer of at least 1, got ${show(groupsMax)}.`,
   )
   return makeHistory<T>([], [], groupsMax, noneRestored())
 }
@@ -118,7 +118,7 @@ export function record<T extends AnyCrdt>(
     before.id === after.id && contextLeq(before.seen, after.seen) && ids.every(id => id === after.id),
     'argument',
     () =>
-      `Record takes a replica before and after a change of its own, got ${before.id} and ${after.id} with changes of ${show(ids)} between them. Record after each change; what is merged is not recorded.`,
+      `record: expected one replica before and after a local change, got ${before.id} and ${after.id} with changes of ${show(ids)} between them. Record each change before you merge.`,
   )
   if (ids.length === 0) return history
   const { undos, groupsMax, restored } = history

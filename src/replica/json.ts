@@ -73,7 +73,7 @@ export function fromJson<T extends AnyCrdt>(type: T, json: unknown, limits: Limi
     // Null, or an object whose getters throw: no JSON at all.
     throw error instanceof DecodeError
       ? error
-      : new DecodeError('malformed', '$', 'plain JSON as toJson gives it', String(error))
+      : new DecodeError('malformed', '$', 'plain JSON from toJson', String(error))
   }
 }
 

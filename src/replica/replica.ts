@@ -115,7 +115,7 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
   invariant(
     highestOf(from.seen, writer) === 0,
     'argument',
-    () => `Replica ${writer} has written before in this history. Take a new incarnation: replicaId(name, incarnation).`,
+    () => `Replica ${writer} has already written to this data. Use a new incarnation: replicaId(name, incarnation).`,
   )
   // What a change names of dots of its own is not kept in a state.
   const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state

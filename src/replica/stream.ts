@@ -147,6 +147,6 @@ function readNext<T extends AnyCrdt>(
 ): Delta<T> {
   const id = stream.ids[place]
   const before = id === undefined ? undefined : getOf(stream.marks, id)
-  if (id === undefined || before === undefined) return reader.refuse('a writer whose changes went through', place)
+  if (id === undefined || before === undefined) return reader.refuse('a writer already seen on this stream', place)
   return readNextChange(type, reader, id, before)
 }

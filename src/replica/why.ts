@@ -49,10 +49,10 @@ function lost(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
       ? `It has the fields ${names.join(', ')}`
       : reasonsOf(parent).part === undefined
         ? 'It has no parts'
-        : 'It holds nothing there'
+        : 'It has no such entry'
   throw new InvariantError(
     'argument',
-    `No ${show(path[i])} at step ${i + 1} of the path ${show(path)}: what stands there is of the type ${parent.tag}. ${has}.`,
+    `No ${show(path[i])} at step ${i + 1} of the path ${show(path)}: the parent has the type ${parent.tag}. ${has}.`,
     { path, step: i },
   )
 }

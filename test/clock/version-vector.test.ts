@@ -78,7 +78,7 @@ describe('version vectors', () => {
   ])('refuse the counter %s, and say what to do', counter => {
     expect(() => versionVector({ alice: counter })).toThrow(InvariantError)
     expect(() => versionVector({ alice: counter })).toThrow(
-      /"alice" must be an integer from 1 to 2\^50 - 1, got .*Leave out/,
+      /"alice" must be an integer from 1 to 2\^50 - 1, got .*Omit/,
     )
   })
 

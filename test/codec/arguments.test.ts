@@ -215,7 +215,7 @@ describe('constructors refuse', () => {
 
   test.each([0, -1, 2 ** 50, Number.NaN])('the counter %s', counter => {
     expectInvariant(() => dot('a', counter), 'argument', /1 to 2\^50 - 1/, /Counters start at 1/)
-    expectInvariant(() => versionVector({ a: counter }), 'argument', /1 to 2\^50 - 1/, /Leave out/)
+    expectInvariant(() => versionVector({ a: counter }), 'argument', /1 to 2\^50 - 1/, /Omit/)
   })
 
   test.each([Number.NaN, -1, 0.5, Infinity, 2 ** 53, never('1'), never(null)])('the wall time %s', now => {

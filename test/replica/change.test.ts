@@ -111,7 +111,7 @@ describe('a recipe', () => {
         return later
       })
     expect(run).toThrow(/synchronous.*promise/)
-    await expect(later).rejects.toThrow(/change that is over/)
+    await expect(later).rejects.toThrow(/after its change ended/)
     expect(view(Likes, start)).toBe(0)
   })
 
@@ -131,7 +131,7 @@ describe('a recipe', () => {
       () => board.todos.create('x'),
     ]) {
       expect(use).toThrow(InvariantError)
-      expect(use).toThrow(/change that is over.*recipe/)
+      expect(use).toThrow(/after its change ended.*recipe/)
     }
     expect(encode(Board, one)).toEqual(bytes)
   })
@@ -144,7 +144,7 @@ describe('a recipe', () => {
         throw new Error('mine')
       }),
     ).toThrow('mine')
-    expect(() => kept?.increment()).toThrow(/change that is over/)
+    expect(() => kept?.increment()).toThrow(/after its change ended/)
   })
 
   test('may change another replica inside; both changes are whole', () => {

@@ -142,7 +142,7 @@ describe('a writer that comes back', () => {
     const saved = add(replica(Tags, 'till'), 'a')
     for (const again of [() => replica(Tags, 'till', saved), () => branch(Tags, saved, 'till')]) {
       expect(again).toThrow(InvariantError)
-      expect(again).toThrow(/till has written before .*incarnation/)
+      expect(again).toThrow(/till has already written .*incarnation/)
     }
     expect(replica(Tags, replicaId('till', 1), saved).id).toBe('till#1')
   })

@@ -199,7 +199,7 @@ describe('a map', () => {
     const { winners, losers } = why(type, deletes(bob))
     expect(winners).toEqual([{ dot: '1@bob', key: 'milk', value: 'deleted' }])
     expect(losers).toContainEqual(expect.objectContaining({ value: 'milk' }))
-    expect(() => why(type, deletes(bob), ['milk'])).toThrow('It holds nothing there')
+    expect(() => why(type, deletes(bob), ['milk'])).toThrow('It has no such entry')
   })
 
   test('keeps rows through drafts, and live views follow', () => {

@@ -89,25 +89,25 @@ describe('why', () => {
 
   test('refuses a path that leads nowhere, and says what there is', () => {
     expect(messageOf(() => why(Board, both, ['todo']))).toBe(
-      'No "todo" at step 1 of the path ["todo"]: what stands there is of the type struct. It has the fields likes, tags, todos.',
+      'No "todo" at step 1 of the path ["todo"]: the parent has the type struct. It has the fields likes, tags, todos.',
     )
     expect(messageOf(() => why(Board, both, ['todos', 't2', 'title']))).toBe(
-      'No "t2" at step 2 of the path ["todos","t2","title"]: what stands there is of the type orMap. It holds nothing there.',
+      'No "t2" at step 2 of the path ["todos","t2","title"]: the parent has the type orMap. It has no such entry.',
     )
     expect(messageOf(() => why(Board, both, ['likes', 'alice']))).toBe(
-      'No "alice" at step 2 of the path ["likes","alice"]: what stands there is of the type pnCounter. It has no parts.',
+      'No "alice" at step 2 of the path ["likes","alice"]: the parent has the type pnCounter. It has no parts.',
     )
     expect(messageOf(() => why(Title, replica(Title, 'alice'), ['__proto__']))).toMatch(/It has no parts/)
-    expect(messageOf(() => why(struct({}), replica(struct({}), 'alice'), ['x']))).toMatch(/It holds nothing there/)
+    expect(messageOf(() => why(struct({}), replica(struct({}), 'alice'), ['x']))).toMatch(/It has no such entry/)
   })
 
   test('finds nothing under a key that was removed, also where a counter has left its baseline', () => {
     const Votes = orMap(Likes)
     const [voted] = change(Votes, replica(Votes, 'alice'), votes => votes.at('tea').increment())
     const [removed] = change(Votes, voted, votes => votes.remove('tea'))
-    expect(messageOf(() => why(Votes, removed, ['tea']))).toMatch(/It holds nothing there/)
+    expect(messageOf(() => why(Votes, removed, ['tea']))).toMatch(/It has no such entry/)
     const [gone] = change(Tags, change(Tags, replica(Tags, 'a'), tags => tags.add('x'))[0], tags => tags.remove('x'))
-    expect(messageOf(() => why(Tags, gone, ['x']))).toMatch(/It holds nothing there/)
+    expect(messageOf(() => why(Tags, gone, ['x']))).toMatch(/It has no such entry/)
   })
 
   test('asks a type from outside for facets of its own', () => {

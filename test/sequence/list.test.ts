@@ -405,7 +405,7 @@ test('why names the writes of children, and leads to one of them', () => {
   const todos = todosOf('tea', 'jam')
   expect(why(Todos, todos, [1, 'title']).winners).toMatchObject([{ value: 'jam' }])
   expect(why(Todos, todos).winners.map(({ value }) => value)).toEqual(['tea', 'jam'])
-  expect(() => why(Todos, todos, [2])).toThrow('It holds nothing there')
+  expect(() => why(Todos, todos, [2])).toThrow('It has no such entry')
   expect(why(Steps, stepsOf('a')).winners).toEqual([{ dot: '1@alice', value: 'a' }])
 })
 

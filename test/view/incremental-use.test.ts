@@ -163,7 +163,7 @@ describe('inputs', () => {
 
   test('that are no views are refused: a plain Map could change behind what is remembered', () => {
     const total = sum((n: number) => n)
-    expect(() => total(new Map([['a', 1]]))).toThrow(/view of a replicated map or set.*got Map/)
+    expect(() => total(new Map([['a', 1]]))).toThrow(/value of a replicated map or set.*got Map/)
     expect(() => filter((n: number) => n > 0)(new Set([1]))).toThrow(/got Set/)
     expect(() => total(view(Board, board) as never)).toThrow(/got Object/)
   })

@@ -69,7 +69,7 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
   requireMs(nowMs)
   const next = Math.max(last + 1, nowMs * perMs)
   invariant(next <= stampMax, 'clock-exhausted', () => {
-    return `No stamp is left after ${last} at ${nowMs} ms. Is a clock far ahead? Refuse such stamps where they enter.`
+    return `No stamp is left after ${last} at ${nowMs} ms. Check for a clock far in the future, and reject its stamps on arrival.`
   })
   return next as Stamp
 }

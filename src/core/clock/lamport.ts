@@ -48,7 +48,7 @@ export function lamportTime(value: number): LamportTime {
  */
 export function lamportTick(last: LamportTime): LamportTime {
   invariant(last < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
-    return `Lamport time: expected a time before 2^53 - 1, got ${show(last)}; some replica sent a time far ahead. Refuse such times when they arrive.`
+    return `Lamport time: expected a time before 2^53 - 1, got ${show(last)}. A replica sent a time far in the future. Reject such times on arrival.`
   })
   return (last + 1) as LamportTime
 }

@@ -59,7 +59,7 @@ export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly
 
 /** What is accepted, for messages. */
 export const replicaIdForm =
-  'a well-formed name of at most 128 units without "@" and "#", and "#" with an incarnation from 1 to 2^53 - 1 if it has one'
+  'a well-formed name of 1 to 128 UTF-16 units without "@" and "#", optionally followed by "#" and an incarnation from 1 to 2^53 - 1'
 
 /** Whether a text is a replica id. Decoders use it to answer with their own error. */
 export function isReplicaId(text: unknown): text is ReplicaId {

@@ -53,7 +53,7 @@ export function vectorClock(): VectorClock {
 export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock {
   const counter = counterOf(clock, id)
   invariant(counter < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
-    return `Vector clock: expected fewer than 2^53 - 1 events of ${show(id)}. Go on under a new replica id.`
+    return `Vector clock: expected fewer than 2^53 - 1 events of ${show(id)}. Use a new replica id.`
   })
   return setOf(clock, id, counter + 1)
 }

@@ -37,7 +37,7 @@ export function versionVector(counters: Readonly<Record<string, number>>): Versi
       isCounter(counter),
       'argument',
       () =>
-        `Version vector: counter of ${show(id)} must be an integer from 1 to 2^50 - 1, got ${show(counter)}. Leave out replicas of which nothing was seen.`,
+        `Version vector: counter of ${show(id)} must be an integer from 1 to 2^50 - 1, got ${show(counter)}. Omit replicas whose counter is 0.`,
     )
     vector = setOf(vector, replicaId(id), counter)
   }

@@ -210,7 +210,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
     const size = uint()
     if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
     const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
-    if (part.length < packMin) fail('non-canonical', 'a short part as it is', part.length)
+    if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
     at += size
     return part
   }
@@ -272,7 +272,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
     const sameStamp = lastStamp
     const of = told === 1 ? checkedStamp(sameStamp) : stamp()
     if (of === sameDrift || (told === 2 && of === sameStamp))
-      fail('non-canonical', 'a stamp told in the shortest way', of)
+      fail('non-canonical', 'a stamp in its shortest form', of)
     return of
   }
 

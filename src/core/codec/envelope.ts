@@ -55,7 +55,7 @@ export function unseal<Body>(
   return lend(bytes, headerSize, bytes.length, limits, [], reader => {
     const body = readBody(reader)
     if (reader.takeBytes(0) !== (version === bytesVersion))
-      throw new DecodeError('non-canonical', 1, 'the format version of what the body holds', version)
+      throw new DecodeError('non-canonical', 1, 'the format version that matches the body', version)
     if (reader.offset() < bytes.length)
       throw new DecodeError('malformed', reader.offset(), 'the end', `${bytes.length - reader.offset()} more bytes`)
     return body

@@ -145,8 +145,8 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
     numbers: () => list(uint),
     text() {
       const text = next()
-      if (typeof text !== 'string') return refuse('a text', text)
-      if (text.length > sizeMax) return fail('limit', `a text of at most ${sizeMax} units`, text.length)
+      if (typeof text !== 'string') return refuse('a string', text)
+      if (text.length > sizeMax) return fail('limit', `a string of at most ${sizeMax} units`, text.length)
       return text
     },
     gone(id, from, to) {

@@ -61,7 +61,7 @@ export function packedReader(source: PartSource): PackedReader {
     if (count > part.length) fail('malformed', `at most ${part.length} integers`, count)
     const within = inner(part)
     const list = readNumbers(count, within.uint)
-    if (within.offset() < part.length) fail('malformed', 'no bytes behind the integers', part.length - within.offset())
+    if (within.offset() < part.length) fail('malformed', 'no bytes after the integers', part.length - within.offset())
     return list
   }
 
@@ -90,7 +90,7 @@ export function packedReader(source: PartSource): PackedReader {
   }
 
   function unfold(elements: number): void {
-    if (numberSize * elements > room) fail('limit', `at most ${room} bytes more to unfold to`, numberSize * elements)
+    if (numberSize * elements > room) fail('limit', `at most ${room} more unpacked bytes`, numberSize * elements)
     room -= numberSize * elements
   }
 

@@ -88,7 +88,7 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
     const keys: string[] = []
     const values = items(i => {
       const name = key(keys[i - 1])
-      if (typeof name !== 'string') fail('malformed', 'a text as key of a record', name)
+      if (typeof name !== 'string') fail('malformed', 'a string as the key of a record', name)
       keys.push(name)
       return value()
     })
@@ -100,7 +100,7 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
     if (head === 0) {
       const scalar = value()
       if (typeof scalar === 'string' || (typeof scalar === 'object' && scalar !== null))
-        fail('malformed', 'a key that is a scalar and no text', scalar)
+        fail('malformed', 'a scalar key other than a string', scalar)
       return ascending(scalar as Scalar, previous)
     }
     if (head > 1 && head < 16) fail('malformed', 'the head of a key', head)

@@ -40,7 +40,7 @@ export function bTreeEditor<Item, Sum>(tree: BTree<Item, Sum>): BTreeEditor<Item
   let current = tree.root
   let token: object | null = {}
   const live = (): object => {
-    invariant(token !== null, 'editor-done', () => 'B+tree editor: expected no use after done(). Start a new editor.')
+    invariant(token !== null, 'editor-done', () => 'B+tree editor: used after done(). Start a new editor.')
     return token
   }
   return {

@@ -136,7 +136,7 @@ export function* logItems<Entry>(log: Log<Entry>, from = 0, to: number = log.len
  */
 export function logDropFirst<Entry>(log: Log<Entry>, count: number): Log<Entry> {
   invariant(Number.isInteger(count) && count >= 0 && count <= log.length, 'argument', () => {
-    return `Log: can drop a whole number of entries from 0 to ${log.length}, got ${show(count)}.`
+    return `Log: expected a whole number of entries to drop, from 0 to ${log.length}, got ${show(count)}.`
   })
   if (count === 0) return log
   const passed = Math.floor(((log.dropped % chunkSize) + count) / chunkSize)

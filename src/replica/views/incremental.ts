@@ -89,7 +89,7 @@ function inputOf(input: object) {
   const behind = behindView(input)
   invariant(behind !== undefined, 'argument', () => {
     const came = Object.prototype.toString.call(input).slice(8, -1)
-    return `An incremental view is computed from the view of a replicated map or set, or from another incremental view that gives one; got ${came}. A plain Map can change in place: compute from it directly.`
+    return `An incremental view needs the value of a replicated map or set, or a result of mapValues or filter, got ${came}. A plain Map can change in place: compute from it directly.`
   })
   return behind
 }

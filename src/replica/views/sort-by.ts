@@ -135,7 +135,7 @@ function moved(tree: BTree<Item, null>, from: Items, to: Items, order: Order): B
 function placeOf(tree: Parameters<typeof bTreeGet<Item>>[0], item: Item, order: Order): number {
   const index = bTreeBisect(tree, other => order(other, item) >= 0)
   invariant(bTreeGet(tree, index) === item, 'argument', () => {
-    return 'sortBy: expected compare to be a total order that never changes, but an entry is not where it was put. Return a negative number, 0 or a positive one, from the ranks alone.'
+    return 'sortBy: compare returned inconsistent results. It must be a total order that depends only on the two ranks.'
   })
   return index
 }
