@@ -1,6 +1,4 @@
-/**
- * The verb that goes back in time, for types that keep their history.
- */
+/** Time travel for types that keep their history. */
 
 import { InvariantError, invariant } from '../core/base/error'
 import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
@@ -10,15 +8,14 @@ import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, marksWithin } from './chain'
 import { type Delta, makeDelta } from './replica'
 
+// O(n) for n spans. Any vector works, even one that no replica ever had. Elements whose parents it omits are hidden.
 /**
- * The version of whoever has seen just the dots of a version vector: to be looked at and compared, not to be edited.
+ * Returns the past version at a version vector. You can read and compare the result, but not edit it.
  *
- * Sequences and rich documents keep their history, as do structs of nothing else; other types do not. Any vector will do, also one that no
- * replica ever had; elements whose parents it leaves out do not show. Cost: O(n) for n spans.
+ * Works for sequences, such as texts and rich texts, and for structs that contain only those.
  *
- * @throws InvariantError `argument` when the vector counts dots that the version has not seen.
- * @throws InvariantError `history` when the type keeps no history, or dropped it: `compact` does, and bytes that were
- *   encoded with `history: false` have none.
+ * @throws InvariantError `argument` if the vector includes changes that the version has not seen.
+ * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with `history: false`.
  *
  * @example
  * ```ts
@@ -30,6 +27,8 @@ import { type Delta, makeDelta } from './replica'
  * view(Note, two) // => 'coffee'
  * view(Note, at(Note, two, versionOf(one.seen))) // => 'tea'
  * ```
+ *
+ * @see docs/time-travel.md
  */
 export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: VersionVector): Delta<T> {
   // Initial content comes before every version.

@@ -1,11 +1,10 @@
 /**
- * Chain hashes: how two replicas notice that one dot names two different changes.
+ * Chain hashes, which detect that one dot identifies two different changes.
  *
- * Each change of a writer has a hash over its content and the hash of the change before it. For each run of dots seen,
- * a replica keeps the *mark* at its end, the mark just before its start if that is not 1, and up to eight checkpoints
- * inside, chosen by their hash alone; so the marks kept are a function of the dots seen. When two sides know a change by
- * different hashes, the writer's history has forked: an id was used twice, or an old version was edited again. An older
- * fork, which no mark covers, is found when the histories are compared change by change, or not at all.
+ * Each change has a hash over its content and the hash of the writer's previous change. For each run of dots, a replica keeps a mark
+ * at the end, a mark just before the start unless that is 1, and up to eight checkpoints. Checkpoints are chosen by hash, so the
+ * marks depend only on the dots seen. Different hashes for one change mean a fork: an id was used twice, or an old version was
+ * edited again. A fork that no mark covers is found only by comparing the histories change by change.
  */
 import { InvariantError } from '../core/base/error'
 import type { CausalContext, Runs } from '../core/clock/causal-context'
@@ -20,14 +19,14 @@ import {
   setOf,
 } from '../core/clock/replica-map'
 
-/** The end of one change: its last counter, its chain hash (42 bits), its stamp. */
+/** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
 export interface Mark {
   readonly counter: number
   readonly hash: number
   readonly stamp: number
 }
 
-/** The marks kept, by writer, ascending by counter. */
+/** The marks of each writer, in ascending counter order. */
 export type Chains = ReplicaMap<readonly Mark[]>
 
 /** How many checkpoints are kept inside one run. */
@@ -35,14 +34,28 @@ const checkpointsMax = 8
 /** One change in this many is a checkpoint. */
 const checkpointEvery = 16
 
-/** Thrown when two sides know one change by different hashes; nothing was merged. */
+/**
+ * Thrown when two versions contain different changes under the same replica id and counter. Nothing was merged.
+ *
+ * @example
+ * ```ts
+ * import { change, merge, pnCounter, replica } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [first] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(1))
+ * const [second] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(2))
+ * merge(Likes, first, second) // => throws ForkedReplicaError
+ * ```
+ *
+ * @see docs/deltas-and-sync.md#ids-incarnations-and-forks
+ */
 export class ForkedReplicaError extends InvariantError {
   override readonly name: string = 'ForkedReplicaError'
 
   constructor(
-    /** The replica id that two histories share. */
+    /** The replica id that was used twice. */
     readonly writer: ReplicaId,
-    /** The counter at which their changes differ, at the latest. */
+    /** The histories differ at or before this counter. */
     readonly counter: number,
   ) {
     super(

@@ -1,9 +1,8 @@
 /**
- * The verb that edits: one recipe, one change, one delta.
+ * Edits a replica: one recipe produces one change and one delta.
  *
- * Impure inside, pure outside: during the call the new version is built with transient builders; what comes out is a
- * value. A change takes a contiguous range of at least one dot, also if it only removes, so that a version vector
- * speaks of all edits.
+ * The new version is built with transient builders, but the function is pure to its caller. Every change uses a contiguous range of
+ * at least one dot, even a removal, so version vectors cover all edits.
  */
 
 import { InvariantError } from '../core/base/error'
@@ -17,32 +16,35 @@ import { extendChain, type Mark } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 import { seedingOf } from './seeding'
 
-/** Options of {@link change}. */
+/** Options for {@link change}. */
 export interface ChangeOptions {
-  /** Whole milliseconds since 1970, to make stamps follow wall time; without it they are Lamport times. */
+  /** The wall time in whole milliseconds since 1970, such as `Date.now()`. Default: none, so stamps are Lamport times. */
   readonly now?: number
 }
 
 /**
- * Edits a replica: `[next version, delta]`. Merging the delta elsewhere has the effect of the change there.
+ * Edits a replica and returns `[next, delta]`. Merge the delta into other replicas to apply the change there.
  *
- * A recipe that does nothing gives the same replica and an empty delta; one that throws changes nothing.
+ * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the error is
+ * rethrown.
  *
- * @param recipe gets the mutators of the type; it must be synchronous and must not keep them.
- * @throws InvariantError `argument` when the recipe returns a promise, or `now` is not a whole number of milliseconds.
- * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica.
- * @throws InvariantError `clock-exhausted` when no later stamp is left, in the year 2074 or after a stamp from then.
- * @throws whatever the recipe throws.
+ * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
+ * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
+ * @throws InvariantError `value` if the type cannot hold a value.
+ * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica, or `clock-exhausted` after a stamp from the year
+ * 2074.
  *
  * @example
  * ```ts
  * import { change, merge, pnCounter, replica, view } from 'meldkit'
  *
  * const Likes = pnCounter()
- * const [alice, delta] = change(Likes, replica(Likes, 'alice'), (likes) => likes.increment())
+ * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * view(Likes, alice) // => 1
  * view(Likes, merge(Likes, replica(Likes, 'bob'), delta)) // => 1
- * change(Likes, alice, () => undefined)[0] === alice // => true
  * ```
+ *
+ * @see docs/verbs.md
  */
 export function change<T extends AnyCrdt>(
   type: T,

@@ -13,38 +13,31 @@ import type { AnyCrdt, Scope, State } from '../types/contract'
 import { changeInScope } from './change'
 import type { Delta, Replica } from './replica'
 
+// Source: Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014), section 5, causal stability. Unlike
+// the paper, we list the dropped entries in a delta. docs/internals/replica.md explains why.
 /**
- * Drops what only a change could need that is concurrent with stable ones: `[next version, delta]`, as `change` gives.
+ * Removes tombstones and overwritten values that no future change can need. Returns `[next, delta]`, like `change`.
  *
- * No view changes, neither here nor where the delta arrives in causal order. The same replica and an empty delta when
- * nothing goes. What each type drops stands in docs/compaction.md. Cost: O(n), plus what goes, which the delta names.
+ * The visible value does not change, here or on replicas that receive the delta in causal order.
  *
- * @param stable dots that every member has seen, where this replica has merged all that a member wrote before it saw
- *   them: then whatever arrives later was written by somebody who had seen them all. `stableVector` gives it, if rows
- *   are taken over together with what their senders had. If it is not true, replicas still agree; but a removal that was
- *   dropped is forgotten, and an edit concurrent with it may show.
- * @throws InvariantError `argument` when `stable` counts dots that the replica has not seen, or has seen beyond a gap.
- * @throws InvariantError `counter-exhausted` and `clock-exhausted` as `change`.
+ * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged everything that each
+ * member wrote before seeing them.
+ * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a gap.
+ * @throws InvariantError `counter-exhausted` or `clock-exhausted`, like `change`.
  *
  * @example
  * ```ts
  * import { change, compact, lwwRegister, merge, replica, versionOf } from 'meldkit'
  *
  * const Title = lwwRegister('')
- * const [alice] = change(Title, replica(Title, 'alice'), (title) => title.set('draft'))
- * const [bob] = change(Title, replica(Title, 'bob'), (title) => title.set('final'))
- * const both = merge(Title, alice, bob)
- * both.state.length // => 2
- * // Once bob is known to have merged alice's write as well:
- * const [after, delta] = compact(Title, both, versionOf(both.seen))
- * after.state.length // => 1
- * merge(Title, merge(Title, bob, alice), delta).state.length // => 1
- * compact(Title, after, versionOf(both.seen))[0] === after // => true
+ * const write = (id: string) => change(Title, replica(Title, id), title => title.set(id))[0]
+ * const both = merge(Title, write('alice'), write('bob'))
+ * // Once Bob has also merged both writes:
+ * const [compacted] = compact(Title, both, versionOf(both.seen))
+ * compacted.state.length // => 1
  * ```
  *
- * @see Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014), section 5: causal
- *   stability. We differ: what goes is named in a delta. Dropped in silence it would come back: a later change cannot
- *   name, and so not remove, what its author no longer has, and replicas that still have it would go on to show it.
+ * @see docs/compaction.md
  */
 export function compact<T extends AnyCrdt>(
   type: T,

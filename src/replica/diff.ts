@@ -17,28 +17,26 @@ import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 
+// Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV, join
+// decompositions.
 /**
- * The smallest delta that, merged into `older`, has the effect of merging `newer` into it.
+ * Returns the smallest delta that has the same effect on `older` as merging `newer`.
  *
- * Either side may have what the other lacks; only what `older` lacks is in the delta. Where `older` has holes in a
- * writer's history, what lies beyond the hole is sent again. Cost: O(d log n) for versions that share structure and
- * differ in d keys, else O(n).
+ * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included again.
  *
- * @throws ForkedReplicaError when the two know a change by different hashes.
+ * @throws ForkedReplicaError if the versions contain different changes under the same dot.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, diff, merge, replica, view } from 'meldkit'
+ * import { addWinsSet, change, diff, replica, view } from 'meldkit'
  *
  * const Tags = addWinsSet<string>()
- * const [one] = change(Tags, replica(Tags, 'alice'), (tags) => tags.add('a'))
- * const [two] = change(Tags, one, (tags) => tags.remove('a'))
- * const bob = merge(Tags, replica(Tags, 'bob'), one)
- * view(Tags, merge(Tags, bob, diff(Tags, two, bob))).size // => 0
+ * const [one] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
+ * const [two] = change(Tags, one, tags => tags.add('jam'))
+ * view(Tags, diff(Tags, two, one)) // => ['jam']
  * ```
  *
- * @see Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV: join
- *   decompositions.
+ * @see docs/deltas-and-sync.md
  */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
   const claimed = claim(newer.seen, older.seen)
@@ -52,29 +50,28 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
   return makeDelta<T>(false, claimed, writer.ahead(), chains, latestStamp(chains), state)
 }
 
-/** What `changesSince` gives: exactly what is lacking, or all there is because the log does not reach back far enough. */
+/** The result of `changesSince`: only the missing changes (`kind: 'delta'`) or a full snapshot (`kind: 'state'`). */
 export interface Changes<T extends AnyCrdt> {
   readonly kind: 'delta' | 'state'
   readonly delta: Delta<T>
 }
 
 /**
- * What a reader lacks who has seen `seen`, from the log of the latest deltas; the whole state when that does not suffice.
+ * Returns the changes that a peer is missing, based on the peer's `seen`.
  *
- * Merging either kind is right; `kind` says what was possible. Cost: O(log entries), at most 1,024, plus the join of
- * those that are lacking.
+ * Returns a full snapshot if the log of recent deltas does not reach back far enough. Merge the `delta` in either case.
  *
  * @example
  * ```ts
  * import { change, changesSince, merge, pnCounter, replica, view } from 'meldkit'
  *
  * const Likes = pnCounter()
+ * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(4))
  * const bob = replica(Likes, 'bob')
- * const [alice] = change(Likes, replica(Likes, 'alice'), (likes) => likes.increment(4))
- * const changes = changesSince(Likes, alice, bob.seen)
- * changes.kind // => 'delta'
- * view(Likes, merge(Likes, bob, changes.delta)) // => 4
+ * view(Likes, merge(Likes, bob, changesSince(Likes, alice, bob.seen).delta)) // => 4
  * ```
+ *
+ * @see docs/deltas-and-sync.md
  */
 export function changesSince<T extends AnyCrdt>(type: T, replica: Replica<T>, seen: CausalContext): Changes<T> {
   const missing = subtractContexts(replica.seen, seen)

@@ -1,9 +1,8 @@
 /**
- * The verb that edits by assignment: an Immer draft of the view, whose result becomes edits.
+ * Edits by assignment: the result of an Immer draft of the view becomes edits.
  *
- * The only file that needs Immer, so that an application which never drafts does not ship it. Immer says which parts are
- * other objects than before; what that means is for the types to say, in their `reconcile`. Immer's patches are not used:
- * they tell arrays by index.
+ * Only this file imports Immer, so applications without drafts do not bundle it. Immer reports which objects changed, and each
+ * type's `reconcile` turns that into edits. Immer's patches are not used, because they address array items by index.
  */
 
 import { enableMapSet, freeze, Immer, isDraft, isModified, original } from 'immer'
@@ -22,12 +21,10 @@ import type { ReconcileHints } from './reconcile'
 import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
 
-/**
- * A view as a recipe of {@link draft} sees it: the same to any depth, but mutable. `Json` stays as it is: narrow it first.
- */
+/** The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first. */
 export type Draftable<View> = Json extends View ? View : MutableView<View>
 
-/** What {@link Draftable} makes of each member of a union. */
+/** The mapping that {@link Draftable} applies to each member of a union. */
 export type MutableView<View> = View extends string | number | boolean | null | undefined | Uint8Array
   ? View
   : View extends ReadonlyMap<infer Key, infer Item>
@@ -36,47 +33,34 @@ export type MutableView<View> = View extends string | number | boolean | null | 
       ? Set<Element>
       : { -readonly [Name in keyof View]: Draftable<View[Name]> }
 
-/** What a recipe of {@link draft} may return: nothing, the draft, or another value in place of it. */
+/** The return value of a {@link draft} recipe: nothing, the draft, or a replacement value. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe without a return statement returns void
 export type DraftResult<View> = Draftable<View> | View | undefined | void
 
+// Unlike in Immer (https://immerjs.github.io/immer/), the recipe's result is reconciled instead of becoming the next state. Nothing
+// that the recipe assigns is frozen, and there are no patches.
 /**
- * Edits a replica as if its view were plain mutable data: `[next version, delta]`.
+ * Edits a replica by mutating a draft of its value, as in Immer. Returns `[next, delta]`, like `change`.
  *
- * Under concurrency: what the recipe left alone is not written; each part that differs after it is edited by the rule of
- * its type, as {@link reconcile} does. So `draft.likes += 1` is an increment, and deleting a key removes what was seen.
+ * Only the differences are written, each by the rule of its type. For example, `likes += 1` is an increment.
  *
- * A recipe whose result equals the view gives the same replica and an empty delta; one that throws changes nothing. Like
- * Immer's, a recipe either mutates the draft or returns a new value for all of it, and the draft is of no use afterwards.
- * Maps and sets in a draft iterate in the order of the view, then what the recipe added.
- * Cost: O(n) for each map or set of n entries that the recipe touches, O(fields) for the structs on the way to it, and
- * the edits. A map costs what Immer takes to copy it; where keys came or went since the last draft it is first made anew.
- *
- * @param recipe gets a draft of the view; it must be synchronous.
- * @throws InvariantError `value` when a part is assigned what its type cannot become; the message names the path.
- * @throws InvariantError `argument` when the recipe returns a promise, the type has no facets, or `now` is not a whole
- *   number of milliseconds.
- * @throws InvariantError `counter-exhausted` or `clock-exhausted` as `change` does.
- * @throws whatever the recipe throws, and Immer's errors.
+ * @param recipe Mutates the draft or returns a replacement. It must be synchronous.
+ * @throws InvariantError `value` if a type cannot hold an assigned value. The message includes the path.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's errors.
  *
  * @example
  * ```ts
- * import { draft, lwwRegister, orMap, pnCounter, replica, struct, view } from 'meldkit'
+ * import { draft, lwwRegister, pnCounter, replica, struct, view } from 'meldkit'
  *
- * const Board = struct({ likes: pnCounter(), todos: orMap(struct({ title: lwwRegister('') })) })
- * const [one] = draft(Board, replica(Board, 'alice'), board => {
- *   board.likes += 1
- *   board.todos.set('t1', { title: 'tea' })
+ * const Post = struct({ likes: pnCounter(), title: lwwRegister('') })
+ * const [post] = draft(Post, replica(Post, 'alice'), post => {
+ *   post.likes += 1
+ *   post.title = 'Tea'
  * })
- * const [two] = draft(Board, one, board => {
- *   for (const todo of board.todos.values()) todo.title += '!'
- * })
- * view(Board, two) // => { likes: 1, todos: { t1: { title: 'tea!' } } }
- * draft(Board, two, () => undefined)[0] === two // => true
+ * view(Post, post) // => { likes: 1, title: 'Tea' }
  * ```
  *
- * @see Immer, https://immerjs.github.io/immer/. We differ: the result is not the next state but the wish for it, nothing is
- *   frozen that the recipe brings in, and there are no patches.
+ * @see docs/drafts.md
  */
 export function draft<T extends AnyCrdt>(
   type: T,

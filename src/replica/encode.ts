@@ -1,9 +1,8 @@
 /**
- * The verbs that cross a wire: replicas and deltas as canonical bytes. For JSON, see `json.ts`.
+ * Encodes replicas and deltas as canonical bytes. For JSON, see `json.ts`.
  *
- * Replicas that have seen the same changes encode to equal bytes, whatever the order in which they merged them; the
- * bytes do not say who holds them. The layout after the frame: whether it names its dots; per writer its id, its
- * runs of dots and its marks; then the state. docs/internals/codec.md has it with an example.
+ * Replicas with the same changes encode to the same bytes, regardless of merge order and replica id. docs/internals/codec.md
+ * describes the layout.
  */
 
 import { InvariantError } from '../core/base/error'
@@ -21,18 +20,20 @@ import { latestStamp, type Mark, retain } from './chain'
 import { type Delta, makeDelta } from './replica'
 
 /**
- * The canonical bytes of a replica or a delta. O(n log n) for maps, since entries are written by ascending key.
+ * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
  *
- * @throws InvariantError `argument` for a version from `at` whose vector does not end where changes end.
+ * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, decode, encode, equal, replica } from 'meldkit'
+ * import { addWinsSet, change, encode, replica } from 'meldkit'
  *
  * const Tags = addWinsSet<string>()
- * const [alice] = change(Tags, replica(Tags, 'alice'), (tags) => tags.add('a'))
- * equal(Tags, decode(Tags, encode(Tags, alice)), alice) // => true
+ * const [alice] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
+ * encode(Tags, alice) instanceof Uint8Array // => true
  * ```
+ *
+ * @see docs/verbs.md#save-and-restore
  */
 export function encode<T extends AnyCrdt>(
   type: T,
@@ -54,11 +55,12 @@ function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, del
   return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
 }
 
-/** Options of {@link encode}. */
+/** Options for {@link encode}. */
 export interface EncodeOptions {
   /**
-   * Whether what sequences keep for `at` and for exact deltas is written: when what was deleted, and the deleted text. True
-   * if left out. Who takes in bytes without it has no history from before either.
+   * False to omit the history of texts and lists: deleted content, and when it was deleted. Default: true.
+   *
+   * `at` and exact deltas need this history. A replica that merges bytes without it also loses its earlier history.
    */
   readonly history?: boolean
 }
@@ -70,12 +72,21 @@ function withoutHistory<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
 }
 
 /**
- * What canonical bytes say. To go on writing, make a replica from it: `replica(type, id, decode(type, bytes))`.
+ * Decodes bytes from `encode` into a delta. Merge the result, or pass it to `replica` to continue editing.
  *
- * @param limits what to refuse beyond malformed input, see {@link Limits}.
- * @throws DecodeError `truncated`, `malformed` or `non-canonical` when the bytes are not what `encode` writes.
- * @throws DecodeError `checksum` when they were damaged, `type` when they hold another type, `version` another format.
- * @throws DecodeError `limit` when they exceed a limit.
+ * @param limits Limits for untrusted input, see {@link Limits}.
+ * @throws DecodeError if the bytes are invalid, hold another type or exceed a limit. See {@link DecodeCode}.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, change, decode, encode, replica, view } from 'meldkit'
+ *
+ * const Tags = addWinsSet<string>()
+ * const [, delta] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
+ * view(Tags, decode(Tags, encode(Tags, delta))) // => ['tea']
+ * ```
+ *
+ * @see docs/verbs.md#save-and-restore
  */
 export function decode<T extends AnyCrdt>(type: T, bytes: Uint8Array, limits: Limits = {}): Delta<T> {
   return unseal(

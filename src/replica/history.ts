@@ -1,9 +1,8 @@
 /**
- * What one user of one replica can undo: an immutable value, kept beside the document and never sent.
+ * The undo history of one replica: an immutable value that is kept next to the document and never sent.
  *
- * A change is remembered as the two states around it, which cost only what they do not share. Changes that follow each
- * other are one pair, so a burst of typing is remembered as its start and its end. Left out: undoing what others did,
- * and histories that outlive their replica.
+ * A change is recorded as the states before and after it, which share most of their memory. Consecutive changes form one pair, so a
+ * burst of typing keeps only its start and end. This history holds no remote changes and does not outlive its replica.
  */
 
 import { invariant, show } from '../core/base/error'
@@ -13,45 +12,45 @@ import type { AnyCrdt, State } from '../types/contract'
 import type { Replica } from './replica'
 import { noneRestored, type RestoredDots } from './restored'
 
-/** The states around one change, or around several with nothing in between. */
+/** The states before and after one change, or a run of consecutive changes. */
 export interface UndoStep<T extends AnyCrdt> {
   readonly before: State<T>
   readonly after: State<T>
 }
 
-/** What one undo takes back, or one redo brings again. */
+/** The changes that one undo reverts or one redo reapplies. */
 export interface UndoGroup<T extends AnyCrdt> {
-  /** Oldest first; several where changes of others were merged in between. */
+  /** The steps, oldest first. There are several if remote changes were merged in between. */
   readonly steps: readonly UndoStep<T>[]
-  /** The name that was given to the group. */
+  /** The `group` name that was passed to `record`. */
   readonly group: string | undefined
-  /** When its newest change was recorded; undefined for never to be joined by a later one. */
+  /** The time at which the newest change was recorded. If `undefined`, later changes do not join the group by time. */
   readonly now: number | undefined
 }
 
-/** What can be undone and redone. Make it with {@link undoHistory}; older ones stay as they are. */
+/** The immutable undo and redo stacks of a replica. Create them with {@link undoHistory}. */
 export interface UndoHistory<T extends AnyCrdt> {
-  /** Oldest first; `undos.length > 0` says whether an undo button is of use. */
+  /** The groups that can be undone, oldest first. Enable an undo button if this is not empty. */
   readonly undos: readonly UndoGroup<T>[]
-  /** The one to redo next is the last. */
+  /** The groups that can be redone. The last one is redone first. */
   readonly redos: readonly UndoGroup<T>[]
   readonly groupsMax: number
   readonly restored: RestoredDots
 }
 
-/** Options of {@link undoHistory}. */
+/** Options for {@link undoHistory}. */
 export interface UndoHistoryOptions {
-  /** How many groups are kept; the oldest goes first. Default 100. */
+  /** The maximum number of groups. The oldest is dropped first. Default: 100. */
   readonly groupsMax?: number
 }
 
-/** Options of {@link record}. */
+/** Options for {@link record}. */
 export interface RecordOptions {
-  /** Milliseconds of any one clock, for grouping by time. */
+  /** The current time in milliseconds, for grouping by time. Use the same clock for every call. */
   readonly now?: number
-  /** How soon after the newest change one joins its group, by `now`. Default 500. */
+  /** The longest pause, in milliseconds, after which a change still joins the newest group. Default: 500. */
   readonly groupMs?: number
-  /** A name: a change joins the newest group if that has the same name, whatever the time. */
+  /** A group name. The change joins the newest group if that has the same name, regardless of time. */
   readonly group?: string
 }
 
@@ -61,9 +60,9 @@ const groupMsDefault = 500
 const stepsMax = 256
 
 /**
- * The history in which nothing can be undone yet.
+ * Creates an empty undo history for a replica. For a store, use `undoOf` from `meldkit/edit`.
  *
- * @throws InvariantError `argument` when `groupsMax` is not an integer of at least 1.
+ * @throws InvariantError `argument` if `groupsMax` is not an integer of at least 1.
  *
  * @example
  * ```ts
@@ -71,6 +70,8 @@ const stepsMax = 256
  *
  * undoHistory(lwwRegister('')).undos.length // => 0
  * ```
+ *
+ * @see docs/undo.md
  */
 export function undoHistory<T extends AnyCrdt>(
   _type: T,
@@ -84,27 +85,25 @@ export function undoHistory<T extends AnyCrdt>(
   return makeHistory<T>([], [], groupsMax, noneRestored())
 }
 
+// O(w + groups) for w writers. Unrecorded changes are not undone, and stay unless they depend on an undone change.
 /**
- * The history with one local change more, given as the replica before and after it; what could be redone goes.
+ * Adds a local change to an undo history, and clears the redo stack.
  *
- * Under concurrency: what is merged between two changes belongs to neither, so merge before or after, not in between.
- * A change joins the newest group if that was recorded up to `groupMs` before, or under the same `group`. Changes that are
- * not recorded are not undone, and stay where they do not depend on what is. Cost: O(w + groups) for w writers.
- *
- * @param before the replica that was changed, `after` what came of it; the same history when these are the same.
- * @throws InvariantError `argument` when the two differ by more than changes that the replica made itself.
+ * @param before The replica before the change.
+ * @param after The replica after the change, with nothing merged in between. If it equals `before`, the history is unchanged.
+ * @throws InvariantError `argument` if the two differ by more than the replica's own changes.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, record, replica, undo, undoHistory, view } from 'meldkit'
+ * import { change, lwwRegister, record, replica, undoHistory } from 'meldkit'
  *
  * const Title = lwwRegister('')
- * const start = replica(Title, 'alice')
- * const [tea] = change(Title, start, (title) => title.set('tea'))
- * const [jam] = change(Title, tea, (title) => title.set('jam'))
- * const history = record(Title, record(Title, undoHistory(Title), start, tea), tea, jam)
- * view(Title, undo(Title, jam, history).replica) // => 'tea'
+ * const before = replica(Title, 'alice')
+ * const [after] = change(Title, before, title => title.set('tea'))
+ * record(Title, undoHistory(Title), before, after).undos.length // => 1
  * ```
+ *
+ * @see docs/undo.md
  */
 export function record<T extends AnyCrdt>(
   _type: T,

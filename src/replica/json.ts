@@ -1,6 +1,4 @@
-/**
- * Replicas and deltas as canonical JSON: the content of their bytes (`encode.ts`) in a form that people can read.
- */
+/** Encodes replicas and deltas as canonical JSON, a readable form of their bytes (`encode.ts`). */
 
 import { DecodeError } from '../core/codec/decode-error'
 import type { Limits } from '../core/codec/format'
@@ -13,7 +11,7 @@ import { readDelta, refuseCarried, writeDelta } from './encode'
 import type { Delta } from './replica'
 
 /**
- * The canonical JSON of a replica or a delta: what the bytes say, readable.
+ * Encodes a replica or delta as readable JSON, including its metadata. The result is safe for `JSON.stringify`.
  *
  * @example
  * ```ts
@@ -23,6 +21,8 @@ import type { Delta } from './replica'
  * const [alice] = change(Alert, replica(Alert, 'alice'), (alert) => alert.enable())
  * toJson(Alert, alice).state // => [['1@alice']]
  * ```
+ *
+ * @see docs/internals/codec.md#canonical-json
  */
 export function toJson<T extends AnyCrdt>(type: T, delta: Delta<T>): DeltaJson {
   const writer = jsonWriter()
@@ -33,7 +33,7 @@ export function toJson<T extends AnyCrdt>(type: T, delta: Delta<T>): DeltaJson {
   return { type: shapeOf(type), names: names === 0 ? 2 : 3, writers, state: withoutBytes(state) as CanonicalJson }
 }
 
-/** Anything that JSON can hold. */
+/** Any JSON value. */
 export type CanonicalJson =
   | string
   | number
@@ -42,22 +42,34 @@ export type CanonicalJson =
   | readonly CanonicalJson[]
   | { readonly [key: string]: CanonicalJson }
 
-/** The canonical JSON of a replica or a delta. */
+/** A replica or delta as JSON, the result of `toJson`. */
 export interface DeltaJson {
-  /** The wire identity of the type, see {@link shapeOf}. */
+  /** The type's identity on the wire, see {@link shapeOf}. */
   readonly type: string
   /**
-   * 1 for a delta that names every dot that it has seen, 0 for a state or a diff; 2 more if it holds bytes, which stand as
-   * `{ "$bytes": "AAEC" }`, base64url.
+   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values contain bytes,
+   * which are written in base64url as `{ "$bytes": "AAEC" }`.
    */
   readonly names: 0 | 1 | 2 | 3
-  /** Per writer: its id, the runs of its dots, the marks of its chain as counter, hash and stamp. */
+  /** For each writer: its id, its runs of dots, and its marks as counter, hash and stamp. */
   readonly writers: CanonicalJson
-  /** The state, in the form that the type's page shows. */
+  /** The state, in a form that depends on the type. */
   readonly state: CanonicalJson
 }
 
-/** What canonical JSON says. Throws as {@link decode}. */
+/**
+ * Decodes the result of `toJson` into a delta. Throws like {@link decode}, with a path instead of a byte offset.
+ *
+ * @example
+ * ```ts
+ * import { change, fromJson, pnCounter, replica, toJson, view } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * const saved = JSON.stringify(toJson(Likes, alice))
+ * view(Likes, fromJson(Likes, JSON.parse(saved))) // => 1
+ * ```
+ */
 export function fromJson<T extends AnyCrdt>(type: T, json: unknown, limits: Limits = {}): Delta<T> {
   try {
     const { type: shape, names, writers, state } = json as { readonly [part in keyof DeltaJson]: unknown }

@@ -12,29 +12,26 @@ import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contrac
 import { joinChains } from './chain'
 import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './replica'
 
+// Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). Unlike the paper, we decide from `seen` alone
+// if the source adds anything, because the state is a function of the changes seen. Only a fork makes validated input throw.
 /**
- * The target with everything that the source knows; the same reference when that is nothing new.
+ * Merges a delta or replica into `target` and returns the result, or `target` itself if nothing is new.
  *
- * A replica stays that replica; a delta merged with a delta is a delta group. Total on checked input but for forks.
- * Cost: O(log w) for the change of one of w writers; O(d log n) for deltas of d keys, in whatever order they come, and for
- * versions with shared structure that differ in d of n keys; O(n) for states, or diffs with gaps, that share none.
+ * Order and duplicates do not matter. A replica keeps its id, and two deltas merge into one larger delta.
  *
- * @throws ForkedReplicaError when both sides know a change by different hashes; nothing was merged.
+ * @throws ForkedReplicaError if the versions contain different changes under the same dot. Nothing is merged.
  *
  * @example
  * ```ts
  * import { change, merge, pnCounter, replica, view } from 'meldkit'
  *
  * const Likes = pnCounter()
- * const [alice, first] = change(Likes, replica(Likes, 'alice'), (likes) => likes.increment())
- * const [, second] = change(Likes, alice, (likes) => likes.increment(2))
- * const bob = merge(Likes, replica(Likes, 'bob'), merge(Likes, second, first))
- * view(Likes, bob) // => 3
- * merge(Likes, bob, first) === bob // => true
+ * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * const [, delta] = change(Likes, replica(Likes, 'bob'), likes => likes.increment(2))
+ * view(Likes, merge(Likes, alice, delta)) // => 3
  * ```
  *
- * @see Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). We differ: whether the source adds
- *   anything is decided by the changes seen alone, since the state is a function of them.
+ * @see docs/verbs.md
  */
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>

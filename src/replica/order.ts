@@ -6,7 +6,7 @@ import type { AnyCrdt } from '../types/contract'
 import type { Delta } from './replica'
 
 /**
- * Whether `b` holds everything that `a` holds: merging `a` into it would change nothing. O(w) for w writers.
+ * Returns true if `b` contains every change in `a`, so merging `a` into `b` would do nothing.
  *
  * @example
  * ```ts
@@ -23,7 +23,18 @@ export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): bool
   return contextLeq(a.seen, b.seen)
 }
 
-/** Whether two versions hold the same changes, and so the same state and bytes; who writes there does not matter. O(w). */
+/**
+ * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are ignored.
+ *
+ * @example
+ * ```ts
+ * import { change, equal, merge, pnCounter, replica } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * equal(Likes, alice, merge(Likes, replica(Likes, 'bob'), delta)) // => true
+ * ```
+ */
 export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boolean {
   return leq(type, a, b) && leq(type, b, a)
 }

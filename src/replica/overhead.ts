@@ -12,42 +12,39 @@ import { allReasonsOf } from '../types/record-fields'
 import { writeDelta } from './encode'
 import type { Delta } from './replica'
 
-/** The bytes of a version by what they are for; `frame`, `history`, `content` and `metadata` add up to `total`. */
+/** The encoded size of a version in bytes. `frame`, `history`, `content` and `metadata` add up to `total`. */
 export interface Overhead {
   /** The length of `encode(type, version)`. */
   readonly total: number
-  /** The frame: magic byte, version, fingerprint, checksum. The same for every version. */
+  /** The fixed header: magic byte, format version, fingerprint and checksum. */
   readonly frame: number
-  /** What was seen: the writers' ids, the runs of their dots, the marks of their chains. Grows with writers and with gaps. */
+  /** The writers' ids, runs of dots and marks. This part grows with the number of writers and gaps. */
   readonly history: number
-  /** The keys and values, their own tags and lengths included. A sum that a counter keeps is a value. */
+  /** Keys, values and text, including their tags and lengths. A counter's sums count as values. */
   readonly content: number
-  /** All else in the state: dots, stamps, removals, counts of entries. */
+  /** The rest of the state: dots, stamps, removals and entry counts. */
   readonly metadata: number
-  /** The writes that stand: the winners and losers of `why`, and those in fields of other schema versions. */
+  /** The number of stored writes: the winners and losers of `why`, plus writes in fields of other schema versions. */
   readonly entries: number
-  /** `metadata` by `entries`; all of it when there are none. */
+  /** `metadata` divided by `entries`, or `metadata` if there are no entries. */
   readonly metadataPerEntry: number
 }
 
 /**
- * Counts the bytes of a version's canonical form by what they are for. O(n log n), as `encode`; sends nothing, keeps nothing.
+ * Breaks down the encoded size of a version into content and metadata.
  *
- * Under concurrency, as for any version: replicas that have seen the same changes get the same numbers.
+ * Watch `metadataPerEntry` and `history` in a test to notice metadata that grows faster than the data. Replicas with the same
+ * changes report the same numbers.
  *
- * @throws InvariantError `argument` when a type from outside brings no facets.
+ * @throws InvariantError `argument` if a custom type has no facets.
  *
  * @example
  * ```ts
- * import { change, encode, lwwRegister, overhead, replica } from 'meldkit'
+ * import { change, lwwRegister, overhead, replica } from 'meldkit'
  *
  * const Title = lwwRegister('')
- * const [alice] = change(Title, replica(Title, 'alice'), (title) => title.set('tea'))
- * const { total, frame, history, content, metadata, entries } = overhead(Title, alice)
- * total === encode(Title, alice).length // => true
- * total === frame + history + content + metadata // => true
- * content // => 4
- * entries // => 1
+ * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('tea'))
+ * overhead(Title, alice).content // => 4
  * ```
  */
 export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhead {

@@ -1,6 +1,4 @@
-/**
- * Verbs on a sequence that may lie deep in a datum: what changed in a text, and places that stay.
- */
+/** Text diffs and cursors for a sequence that may be nested in other types. */
 
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
@@ -14,18 +12,17 @@ import { type TextChange, textChanges } from '../types/sequences/text/text-chang
 import { isStruct } from '../types/shape'
 import type { Delta } from './replica'
 
-/** The steps that lead to a part of a datum: field names and keys; none for the datum itself. */
+/** The field names and keys that lead to a nested value. An empty path refers to the whole value. */
 export type Path = readonly Scalar[]
 
 /**
- * What an editor that shows `older` has to do to show `newer`: steps that keep, insert and delete units.
+ * Returns the retain, insert and delete steps that turn the text of `older` into the text of `newer`.
  *
- * The versions may stand to each other in any way: older and newer, the other way round, or on two branches. Insertions
- * come before deletions at one place; what is kept at the end is left out, so equal texts give no steps. Cost: O(d log n) for
- * versions that share structure and differ in d places, else O(n).
+ * The versions may be in any order, or on different branches. At one position, inserts come before deletes. A final retain is
+ * omitted, so equal texts produce no steps.
  *
- * @param path leads to a text inside a struct or a map, such as `['notes']`.
- * @throws InvariantError `argument` when there is no text at the path.
+ * @param path The path to a text inside a struct or map, such as `['notes']`.
+ * @throws InvariantError `argument` if there is no text at the path.
  *
  * @example
  * ```ts
@@ -37,6 +34,8 @@ export type Path = readonly Scalar[]
  * textDelta(Note, one, two) // => [{ insert: 'black' }, { delete: 5 }]
  * textDelta(Note, two, one) // => [{ insert: 'green' }, { delete: 5 }]
  * ```
+ *
+ * @see docs/editors.md
  */
 export function textDelta<T extends AnyCrdt>(
   type: T,
@@ -47,22 +46,21 @@ export function textDelta<T extends AnyCrdt>(
   return textChanges(sequenceIn(type, older, path, true), sequenceIn(type, newer, path, true) as TextState)
 }
 
-/** Options of {@link cursorAt}. */
+/** Options for {@link cursorAt}. */
 export interface CursorOptions {
-  /** Whether what is inserted at the place comes behind the cursor, `after`, or before it; `after` if left out. */
+  /** Attaches the cursor to the element on its left (`'after'`) or on its right (`'before'`). Default: `'after'`. */
   readonly side?: Cursor['side']
-  /** Leads to a sequence inside a struct or a map. */
+  /** The path to a text or list inside a struct or map. */
   readonly path?: Path
 }
 
 /**
- * A place in a text or list that stays while others edit: plain JSON, to store and to send.
+ * Creates a cursor: a position in a text or list that follows edits. It is plain JSON, so you can save and send it.
  *
- * With side `after` it holds on to the element on its left, so what is inserted at the place comes behind it; with `before` to
- * the one on its right. Where that was deleted, it stands in the gap. Cost: O(log n).
+ * If its element is deleted, the cursor stays in the gap.
  *
- * @throws InvariantError `argument` when the index is not a whole number from 0 to the length, or there is no sequence at
- *   the path.
+ * @throws InvariantError `argument` if the index is not a whole number from 0 to the length, or there is no text or list at the
+ * path.
  *
  * @example
  * ```ts
@@ -75,6 +73,8 @@ export interface CursorOptions {
  * const [two] = change(Note, one, note => note.insert(0, 'green '))
  * indexOfCursor(Note, two, cursor) // => 9
  * ```
+ *
+ * @see docs/cursors.md
  */
 export function cursorAt<T extends AnyCrdt>(
   type: T,
@@ -96,10 +96,9 @@ export function checkedCursor(state: SequenceState, index: number, side: Cursor[
 }
 
 /**
- * The index at which a cursor stands in a version; undefined when the version does not have its element, because it has
- * not arrived yet or a compaction dropped it. O(log n).
+ * Returns the current index of a cursor, or `undefined` if its element has not arrived or was removed by compaction.
  *
- * @throws InvariantError `argument` when there is no sequence at the path, or the cursor is not one.
+ * @throws InvariantError `argument` if the cursor is invalid, or there is no text or list at the path.
  *
  * @example
  * ```ts
@@ -111,6 +110,8 @@ export function checkedCursor(state: SequenceState, index: number, side: Cursor[
  * const [two] = change(Note, one, note => note.insert(3, 's'))
  * indexOfCursor(Note, two, end) // => 4
  * ```
+ *
+ * @see docs/cursors.md
  */
 export function indexOfCursor<T extends AnyCrdt>(
   type: T,

@@ -20,9 +20,9 @@ export interface PortableCodec<T extends AnyCrdt> {
 }
 
 /**
- * Returns a codec for a type whose records gain and lose fields. Make one per type, and keep it.
+ * Creates a codec for a type whose structs gain and lose fields between releases. Create one per type and reuse it.
  *
- * @param earlier types of other versions. They are needed for their custom types, and for removed fields in the bytes of plain `encode`.
+ * @param earlier The types of other releases. They are needed to read custom types, and removed fields in bytes from plain `encode`.
  *
  * @example
  * ```ts
@@ -31,12 +31,11 @@ export interface PortableCodec<T extends AnyCrdt> {
  *
  * const Old = struct({ title: lwwRegister('') })
  * const New = struct({ title: lwwRegister(''), likes: pnCounter() })
- * const [old, now] = [portableCodec(Old), portableCodec(New)]
- * const [liked] = change(New, replica(New, 'new'), note => note.likes.increment())
- * const kept = old.decode(now.encode(liked))
- * view(Old, kept) // => { title: '' }
- * view(New, now.decode(old.encode(kept))).likes // => 1
+ * const [liked] = change(New, replica(New, 'alice'), note => note.likes.increment())
+ * view(Old, portableCodec(Old).decode(portableCodec(New).encode(liked))) // => { title: '' }
  * ```
+ *
+ * @see docs/schema-evolution.md
  */
 export function portableCodec<T extends AnyCrdt>(type: T, earlier: readonly AnyCrdt[] = []): PortableCodec<T> {
   const schemas = schemasWith(

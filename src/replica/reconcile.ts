@@ -1,6 +1,4 @@
-/**
- * The verb that assigns: a plain next value becomes the edits that lead to it.
- */
+/** Turns a plain next value into the edits that produce it. */
 
 import { named, pathText } from '../core/base/error'
 import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
@@ -8,44 +6,35 @@ import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import type { Delta, Replica } from './replica'
 
-/** Options of {@link reconcile}. */
+/** Options for {@link reconcile}. */
 export interface ReconcileOptions extends ChangeOptions {
   /**
-   * How arrays that stand for maps are read: the name of the field that holds the key of each record, or a function from
-   * a record to its key. A field that is named so is not part of the child, unless the child's struct declares it.
+   * The key of each record when an array represents a map: a field name, or a function that returns the key.
+   *
+   * A named field is not stored in the entry, unless the entry's struct declares it.
    */
   readonly key?: string | ((record: unknown) => unknown)
 }
 
 /**
- * Edits a replica so that its view becomes `next`, as if somebody had made those edits by hand: `[next version, delta]`.
+ * Edits a replica so that its value becomes `next`, writing only the differences. Returns `[replica, delta]`, like `change`.
  *
- * Under concurrency: only what differs is edited, each part by the rule of its type; a counter moves by the difference,
- * and a key or element that `next` lacks is removed as far as it was seen. So edits of others that this replica has
- * not seen survive where their types say so; those that it has seen and `next` does not have are undone.
+ * Omitted struct fields keep their value. Omitted map keys and set elements are removed.
  *
- * `next` is plain: an object for a struct (fields that it leaves out stay, unknown ones are refused), a `Map`, a plain
- * object or an array of records for a map, a `Set` or an array for a set, an array for a list, the value itself for
- * registers, flags, counters and texts. Views fit as well. A next value that is equal gives the same replica and an empty delta.
- * Fields of other schema versions stay as they are, unless a record of `next` is a view: then they become those of that view.
- * Cost: O(n) for maps and sets of n entries; a part that is the very object that the view holds is not looked into.
- *
- * @throws InvariantError `value` when a part has the wrong shape, or is something that its type cannot become; the message
- *   names the path.
- * @throws InvariantError `argument` when the type has no facets, or `now` is not a whole number of milliseconds.
- * @throws InvariantError `counter-exhausted` or `clock-exhausted` as `change` does.
+ * @param next A plain value, such as form data or an API response, or a view.
+ * @throws InvariantError `value` if part of `next` does not fit its type. The message includes the path.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.
  *
  * @example
  * ```ts
- * import { lwwRegister, orMap, pnCounter, reconcile, replica, struct, view } from 'meldkit'
+ * import { lwwRegister, orMap, reconcile, replica, struct, view } from 'meldkit'
  *
- * const Board = struct({ likes: pnCounter(), todos: orMap(struct({ title: lwwRegister('') })) })
- * const rows = [{ id: 't1', title: 'tea' }, { id: 't2', title: 'jam' }]
- * const [board] = reconcile(Board, replica(Board, 'alice'), { likes: 2, todos: rows }, { key: 'id' })
- * view(Board, board) // => { likes: 2, todos: { t1: { title: 'tea' }, t2: { title: 'jam' } } }
- * reconcile(Board, board, { likes: 2 })[0] === board // => true
- * reconcile(Board, board, { todos: { t1: { title: 7, done: true } } }) // => throws value
+ * const Todos = orMap(struct({ title: lwwRegister('') }))
+ * const [todos] = reconcile(Todos, replica(Todos, 'alice'), [{ id: 't1', title: 'tea' }], { key: 'id' })
+ * view(Todos, todos) // => { t1: { title: 'tea' } }
  * ```
+ *
+ * @see docs/drafts.md#reconcile
  */
 export function reconcile<T extends AnyCrdt>(
   type: T,

@@ -1,8 +1,8 @@
 /**
- * A replica as a value: what it has seen, the state that follows from it, and who writes here.
+ * Replicas as immutable values: the changes seen, the resulting state, and the writer's id.
  *
- * A delta is the same without a writer; `merge` takes either. Every version ever made can still be read, compared,
- * merged and branched. Left out: where replicas live and how deltas travel (`sync/`, `node/`).
+ * A delta is the same without an id, and `merge` accepts both. Every version can still be read, compared, merged and branched.
+ * Storage and sync are in `node/`.
  */
 
 import { invariant } from '../core/base/error'
@@ -11,28 +11,28 @@ import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
 
-/** A part of the history of a datum and what follows from it: one change, several, or all of them. */
+/** A set of changes that can be merged into a replica: one change, several, or a full snapshot. */
 export interface Delta<T extends AnyCrdt> {
-  /** The dots of the changes that it holds, each change whole. */
+  /** The dots of the changes that it contains. A change is always included whole. */
   readonly seen: CausalContext
-  /** Dots that it removes without holding their changes. */
+  /** The dots that it removes without containing the changes that wrote them. */
   readonly ahead: CausalContext
   readonly chains: Chains
   /**
-   * Whether it names every dot that it has seen where it stands, live or gone, as a change does. Merging it then touches
-   * only what it names. A replica, its bytes and a diff do not: there a dot that was seen and is absent is removed.
+   * True if it lists every dot that it has seen, live or removed, as the delta of a change does. A merge then visits only those
+   * dots. In a replica, snapshot or diff this is false, and a dot that is seen but absent counts as removed.
    */
   readonly names: boolean
   /** The largest clock stamp of its changes. */
   readonly stamp: number
-  /** Opaque; read it through `view`. */
+  /** The internal state. Read it with `view`. */
   readonly state: State<T>
 }
 
-/** An independent copy of a datum that `id` writes to. */
+/** An immutable, independent copy of the data. Its changes are written under its `id`. */
 export interface Replica<T extends AnyCrdt> extends Delta<T> {
   readonly id: ReplicaId
-  /** The latest deltas made or merged here, for `changesSince`; not part of the value that is compared or encoded. */
+  /** The recent deltas made or merged here, for `changesSince`. The log is not compared or encoded. */
   readonly log: DeltaLog<Delta<T>>
 }
 
@@ -84,29 +84,39 @@ export function logAfter<T extends AnyCrdt>(
   return logDelta(log, 'id' in delta ? deltaOf(delta) : delta)
 }
 
-/** The delta that adds nothing. */
+/**
+ * Returns a delta that contains no changes.
+ *
+ * @example
+ * ```ts
+ * import { emptyDelta, merge, pnCounter, replica } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const alice = replica(Likes, 'alice')
+ * merge(Likes, alice, emptyDelta(Likes)) === alice // => true
+ * ```
+ */
 export function emptyDelta<T extends AnyCrdt>(type: T): Delta<T> {
   return makeDelta<T>(true, emptyContext(), emptyContext(), emptyChains(), 0, type.bottom as State<T>)
 }
 
 /**
- * A replica of a datum: empty, or continuing from what was stored or received.
+ * Creates a replica: an independent copy of the data that you can edit and merge without a store.
  *
- * @param id the writer's name, see {@link replicaId}. It must be new to the history in `from`: a writer that comes back
- *   takes a new incarnation, since a restored backup would otherwise use its dots twice.
- * @param from what it has seen so far; nothing if left out.
- * @throws InvariantError `replica-id` when `id` is not a replica id.
- * @throws InvariantError `argument` when `from` already holds changes of `id`.
+ * @param id A unique writer id. After a restart, use a new incarnation from {@link replicaId}.
+ * @param from Saved or received data to start from. Default: empty.
+ * @throws InvariantError `replica-id` if `id` is invalid.
+ * @throws InvariantError `argument` if `from` already contains changes by `id`.
  *
  * @example
  * ```ts
- * import { change, decode, encode, mvRegister, replica, replicaId, view } from 'meldkit'
+ * import { pnCounter, replica, view } from 'meldkit'
  *
- * const Note = mvRegister<string>()
- * const [saved] = change(Note, replica(Note, 'tab'), (note) => note.set('hi'))
- * const again = replica(Note, replicaId('tab', 1), decode(Note, encode(Note, saved)))
- * view(Note, again) // => ['hi']
+ * const Likes = pnCounter()
+ * view(Likes, replica(Likes, 'alice')) // => 0
  * ```
+ *
+ * @see docs/verbs.md
  */
 export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> = emptyDelta(type)): Replica<T> {
   const writer = replicaId(id)
@@ -127,19 +137,19 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
 }
 
 /**
- * A second line of work from any version of a replica, under an id of its own: the legal way to edit an old version.
+ * Copies any version of a replica under a new id, so you can edit it separately and merge it later.
  *
- * Both lines can go on and be merged. The log comes along. Throws as {@link replica}.
+ * Always branch before you edit an old version. The branch keeps the delta log. Throws like {@link replica}.
  *
  * @example
  * ```ts
  * import { addWinsSet, branch, change, merge, replica, view } from 'meldkit'
  *
  * const Tags = addWinsSet<string>()
- * const [main] = change(Tags, replica(Tags, 'main'), (tags) => tags.add('a'))
- * const [draft] = change(Tags, branch(Tags, main, 'draft'), (tags) => tags.remove('a'))
- * view(Tags, main).has('a') // => true
- * view(Tags, merge(Tags, main, draft)).has('a') // => false
+ * const [main] = change(Tags, replica(Tags, 'main'), tags => tags.add('tea'))
+ * const [trial] = change(Tags, branch(Tags, main, 'trial'), tags => tags.remove('tea'))
+ * view(Tags, main).has('tea') // => true
+ * view(Tags, merge(Tags, main, trial)).has('tea') // => false
  * ```
  */
 export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string): Replica<T> {
@@ -152,13 +162,13 @@ export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string)
 // generation is full it becomes the old one, and what was old is let go. Left out: anything older, for which a reader is
 // sent the state.
 
-/** A linked list, newest first; null is empty. */
+/** A linked list of deltas, newest first. `null` is the empty list. */
 export interface DeltaLink<Delta> {
   readonly delta: Delta
   readonly next: DeltaLink<Delta> | null
 }
 
-/** Up to 512 young deltas, and the 512 before them. */
+/** The recent deltas of a replica: up to 512 new ones, and the 512 before them. */
 export interface DeltaLog<Delta> {
   readonly young: DeltaLink<Delta> | null
   readonly length: number

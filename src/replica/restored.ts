@@ -1,26 +1,25 @@
 /**
- * Under which dot a write stands that an undo has brought back: a persistent map, kept in the undo history.
+ * Tracks the current dot of each write that an undo restored. The map is persistent and part of the undo history.
  *
- * Each write that was brought back has two names that somebody may still ask for: the dot by which the change that made
- * it knows it, and the dot by which the change that removed it does. The older change is undone last, the newer one
- * redone last; when one of them is crossed again, its name gives way to the fresh dot. So undoing and redoing a thousand
- * times keeps two entries for each write. What has parts of its own keeps all its names, since changes of the parts use them. Of all writes, those brought back longest ago are forgotten first; an undo
- * that reaches one of them finds that it does not stand, and leaves it.
+ * A restored write has two aliases: the dot known to the change that made it, and the dot known to the change that removed it. When
+ * one of these changes is undone or redone again, the fresh dot replaces its alias. Repeated undo and redo therefore keep two
+ * entries per write. A write with nested parts keeps all aliases, because changes to the parts use them. The oldest entries are
+ * evicted first, and an undo skips a write whose entry was evicted.
  */
 import { type Dot, dotText } from '../core/clock/dot'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
 
-/** The dots of one write. */
+/** The dots of a write that an undo restored. */
 export interface RestoredDot {
-  /** By which the change that made it knows it. */
+  /** The dot known to the change that made the write. */
   readonly older: Dot
-  /** By which the change that removed it knows it. */
+  /** The dot known to the change that removed the write. */
   readonly newer: Dot
-  /** Under which it was brought back last. */
+  /** The dot under which the write was last restored. */
   readonly now: Dot
 }
 
-/** The writes that were brought back, by the text of their dots; two generations, of which the older one is let go. */
+/** The restored writes, keyed by `dotText`. There are two generations, and the older one is evicted first. */
 export interface RestoredDots {
   readonly young: Champ<string, RestoredDot>
   readonly old: Champ<string, RestoredDot>

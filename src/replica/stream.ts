@@ -1,9 +1,8 @@
 /**
- * A stream of deltas over one connection: each as few bytes, because both ends remember what went before.
+ * Encodes deltas compactly over one connection, using state that both ends keep.
  *
- * Both ends hold a {@link DeltaStream}, a value, which each delta that is sent or received leads to the next of. Ids are named
- * once; the next change of a writer says only how many dots it takes and what it does, since its place in the chain of
- * that writer follows. Left out: loss and order, which the connection has to keep, and checksums, which it has as well.
+ * Each delta that is sent or received produces the next {@link DeltaStream}. Ids are sent once. A writer's next change omits its
+ * header, which follows from the previous change. The connection must provide order, delivery and checksums.
  */
 
 import type { ReplicaId } from '../core/clock/replica-id'
@@ -19,15 +18,15 @@ import { readDelta, refuseCarried, writeDelta } from './encode'
 import { type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'
 import type { Delta } from './replica'
 
-/** What both ends of a stream remember: a value. */
+/** The immutable state that each end of a delta stream keeps. */
 export interface DeltaStream {
-  /** The ids named so far, by first use. */
+  /** The replica ids sent so far, in order of first use. */
   readonly ids: readonly ReplicaId[]
-  /** The newest change of each writer that went through. */
+  /** The newest change of each writer on this stream. */
   readonly marks: ReplicaMap<Mark>
-  /** Whether the first message, which says of what type the deltas are, is still to come. */
+  /** True after the first message, which identifies the data type. */
   readonly isOpen: boolean
-  /** Room to write in; what it holds means nothing. */
+  /** A reusable scratch buffer. */
   readonly buffer: Uint8Array | undefined
 }
 
@@ -35,35 +34,40 @@ const magic = 0x53
 const streamVersion = 1
 
 /**
- * The start of a stream, for either end.
+ * Creates the initial state for one end of a delta stream, which needs fewer bytes per delta than `encode`.
+ *
+ * The connection must be ordered and reliable. Start new streams at both ends after a reconnect.
  *
  * @example
  * ```ts
- * import { change, decodeNext, deltaStream, encodeNext, merge, replica, text, view } from 'meldkit'
+ * import { change, decodeNext, deltaStream, encodeNext, replica, text, view } from 'meldkit'
  *
  * const Note = text()
- * let [alice, bob] = [replica(Note, 'alice'), replica(Note, 'bob')]
- * let [out, into] = [deltaStream(), deltaStream()]
- * for (const letter of 'tea') {
- *   const [next, delta] = change(Note, alice, note => note.insert(note.length, letter))
- *   const [bytes, sent] = encodeNext(Note, out, delta)
- *   const [received, read] = decodeNext(Note, into, bytes)
- *   bob = merge(Note, bob, received)
- *   alice = next
- *   out = sent
- *   into = read
- * }
- * view(Note, bob) // => 'tea'
+ * const [, delta] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'tea'))
+ * const [bytes] = encodeNext(Note, deltaStream(), delta)
+ * view(Note, decodeNext(Note, deltaStream(), bytes)[0]) // => 'tea'
  * ```
+ *
+ * @see docs/deltas-and-sync.md#send-fewer-bytes
  */
 export function deltaStream(): DeltaStream {
   return { ids: [], marks: emptyReplicaMap(), isOpen: false, buffer: undefined }
 }
 
+// O(delta). The first message has the type's header. A known writer's next change costs one or two bytes plus its content.
 /**
- * The bytes of a delta as the next message of a stream, and the stream after it. The first has the header of the type.
+ * Encodes a delta as the next message of a stream. Returns the bytes and the stream to use for the next call.
  *
- * The next change of a writer that went through before costs a byte or two besides what it does. Cost: O(delta).
+ * @example
+ * ```ts
+ * import { change, deltaStream, encodeNext, replica, text } from 'meldkit'
+ *
+ * const Note = text()
+ * const [one, first] = change(Note, replica(Note, 'alice'), note => note.insert(0, 't'))
+ * const [, second] = change(Note, one, note => note.insert(1, 'e'))
+ * const [opening, stream] = encodeNext(Note, deltaStream(), first)
+ * encodeNext(Note, stream, second)[0].length < opening.length // => true
+ * ```
  */
 export function encodeNext<T extends AnyCrdt>(
   type: T,
@@ -111,10 +115,21 @@ function after(
 }
 
 /**
- * The delta of the next message of a stream, and the stream after it.
+ * Decodes the next message of a stream. Returns the delta and the stream to use for the next call.
  *
- * @param limits what to refuse beyond malformed input, see {@link Limits}.
- * @throws DecodeError as `decode`, without checksums; the stream is as it was, and the connection should be opened anew.
+ * @param limits Limits for untrusted input, see {@link Limits}.
+ * @throws DecodeError like `decode`, but there is no checksum. Reconnect and start a new stream.
+ *
+ * @example
+ * ```ts
+ * import { change, decodeNext, deltaStream, encodeNext, replica, text, view } from 'meldkit'
+ *
+ * const Note = text()
+ * const [, delta] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'tea'))
+ * const [bytes] = encodeNext(Note, deltaStream(), delta)
+ * const [received] = decodeNext(Note, deltaStream(), bytes)
+ * view(Note, received) // => 'tea'
+ * ```
  */
 export function decodeNext<T extends AnyCrdt>(
   type: T,

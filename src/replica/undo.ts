@@ -1,8 +1,7 @@
 /**
- * The verbs that take changes back and bring them again: local, per user, one new change each.
+ * Local undo and redo. Each produces one ordinary change that every replica merges as usual.
  *
- * The inverse of a change is a change like any other, made of edits that every replica merges as usual. It is computed
- * when it is wanted, from the states around the change and the state now, so it knows what still stands.
+ * The inverse is computed on demand from the states around the change and the current state, so it accounts for later edits.
  */
 
 import type { AnyCrdt, Restored, Scope, State } from '../types/contract'
@@ -14,49 +13,42 @@ import { makeGroup, makeHistory, type UndoGroup, type UndoHistory } from './hist
 import { type Delta, emptyDelta, type Replica } from './replica'
 import { type Direction, noteRestored, restoredAs } from './restored'
 
-/** What an undo or a redo gives. */
+/** The result of `undo` or `redo`. */
 export interface Undone<T extends AnyCrdt> {
   readonly replica: Replica<T>
-  /** What to send, as after a change. */
+  /** The delta to send to other replicas. */
   readonly delta: Delta<T>
   readonly history: UndoHistory<T>
-  /** Whether there was anything to undo or to redo; if not, the replica is the same and the delta empty. */
+  /** False if there was nothing to undo or redo. The replica is then unchanged and the delta is empty. */
   readonly changed: boolean
 }
 
+// Remote writes stay, even under a key that the group created, and a value that they overwrote is not reverted. Deleted text and
+// list elements keep their identity, and return once every deletion of them is undone. Other removed or replaced content returns as
+// a new write, so undoing one removal on two replicas restores a counter's amount twice. Lattices only grow and are skipped.
+// O(d log n) for a group that touched d keys, plus O(w) for w writers.
+// Source: Stewen & Kleppmann, "Undo and Redo Support for Replicated Registers" (PaPoC 2024). We cover all types, and a restored
+// value keeps the rank of the write that it replaces, so it does not override a write that had won over that one.
 /**
- * Takes the newest group of recorded changes back, as one change.
+ * Reverts the newest group of recorded changes, and keeps the edits of other replicas.
  *
- * Under concurrency: only what the group did goes, and only as far as it stands. What others wrote stays, also under a key
- * that the group had created; where they have written over it, nothing is undone. Deleted text and list elements come back as
- * themselves, once every deletion of them is undone. Whatever else the group removed or replaced comes back
- * as a new write, so undoing one removal on two replicas brings a counter's amount back twice. Lattices cannot forget and are left.
+ * The undo is one new change. If the group has no visible effect, the next group is undone too.
  *
- * If a group has no visible effect, the next one is undone with it. Cost: O(d log n) for a group that touched d keys, plus
- * O(w) for w writers.
- *
- * @param options `now` for the stamp of the change, as in `change`.
- * @throws InvariantError `argument` when the type has no facets, or `now` is not a whole number of milliseconds.
- * @throws InvariantError `value` when a counter that comes back would pass 2^53 - 1; nothing is undone then.
- * @throws InvariantError `counter-exhausted` and `clock-exhausted` as `change` does.
+ * @throws InvariantError `value` if a restored counter would exceed 2^53 - 1. Nothing is undone.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, merge, record, redo, replica, undo, undoHistory, view } from 'meldkit'
+ * import { addWinsSet, change, record, replica, undo, undoHistory, view } from 'meldkit'
  *
  * const Cart = addWinsSet<string>()
- * const empty = replica(Cart, 'alice')
- * const [alice] = change(Cart, empty, (cart) => cart.add('milk'))
- * const [bob] = change(Cart, replica(Cart, 'bob'), (cart) => cart.add('bread'))
- * const undone = undo(Cart, merge(Cart, alice, bob), record(Cart, undoHistory(Cart), empty, alice))
- * view(Cart, undone.replica) // => ['bread']
- * view(Cart, redo(Cart, undone.replica, undone.history).replica).size // => 2
- * undo(Cart, undone.replica, undone.history).changed // => false
+ * const before = replica(Cart, 'alice')
+ * const [after] = change(Cart, before, cart => cart.add('milk'))
+ * const history = record(Cart, undoHistory(Cart), before, after)
+ * view(Cart, undo(Cart, after, history).replica).size // => 0
  * ```
  *
- * @see Stewen & Kleppmann, "Undo and Redo Support for Replicated Registers" (PaPoC 2024), for local undo as a new operation
- *   that restores the value before. We differ: all types, not registers only; a value that comes back keeps the rank of the
- *   write that it replaces, so that it overrules no write that had won over that one.
+ * @see docs/undo.md
  */
 export function undo<T extends AnyCrdt>(
   type: T,
@@ -68,21 +60,20 @@ export function undo<T extends AnyCrdt>(
 }
 
 /**
- * Brings back what the newest undo took away, as one change; the undo of an undo. A new recorded change ends it.
- *
- * Under concurrency, and what it costs and throws: as {@link undo}.
+ * Reapplies the most recently undone group as one new change. Follows the rules of {@link undo}.
  *
  * @example
  * ```ts
  * import { change, pnCounter, record, redo, replica, undo, undoHistory, view } from 'meldkit'
  *
  * const Stock = pnCounter()
- * const empty = replica(Stock, 'alice')
- * const [alice] = change(Stock, empty, (stock) => stock.increment(3))
- * const undone = undo(Stock, alice, record(Stock, undoHistory(Stock), empty, alice))
- * view(Stock, undone.replica) // => 0
+ * const before = replica(Stock, 'alice')
+ * const [after] = change(Stock, before, stock => stock.increment(3))
+ * const undone = undo(Stock, after, record(Stock, undoHistory(Stock), before, after))
  * view(Stock, redo(Stock, undone.replica, undone.history).replica) // => 3
  * ```
+ *
+ * @see docs/undo.md
  */
 export function redo<T extends AnyCrdt>(
   type: T,

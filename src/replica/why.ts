@@ -1,6 +1,4 @@
-/**
- * The verb that explains a view: which writes make it, which lost, under which dots and stamps.
- */
+/** Explains a value by the writes that won and lost. */
 
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
@@ -10,25 +8,22 @@ import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
 /**
- * Why a version shows what it shows, as a whole or at a path of field names, map keys and elements of sets.
+ * Explains a value: returns the writes that produce it (`winners`) and the concurrent writes that are kept but hidden (`losers`).
  *
- * `winners` are the writes that make the value; `losers` are kept, since nothing has seen them, but do not show. Of a map, a
- * contribution has the key under which it stands, the key's own presence included; below a key there is the child alone.
- * Cost: O(log n) for each step of the path, plus what stands at its end.
+ * For a map, each write has its `key`, and the writes that make a key present are included. Below a key, only the child is
+ * explained.
  *
- * @param path from the outside in; the whole version if left out.
- * @throws InvariantError `argument` when the path leads nowhere, or a type on the way has no facets.
+ * @param path Field names, map keys and set elements, from the outside in. Default: the whole value.
+ * @throws InvariantError `argument` if the path does not exist, or a custom type on it has no facets.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, merge, orMap, replica, struct, why } from 'meldkit'
+ * import { change, lwwRegister, merge, replica, why } from 'meldkit'
  *
- * const Board = struct({ todos: orMap(struct({ title: lwwRegister('') })) })
- * const [alice] = change(Board, replica(Board, 'alice'), (board) => board.todos.at('t1').title.set('tea'))
- * const [bob] = change(Board, replica(Board, 'bob'), (board) => board.todos.at('t1').title.set('jam'))
- * const title = why(Board, merge(Board, alice, bob), ['todos', 't1', 'title'])
- * title.winners // => [{ dot: '1@bob', value: 'jam', stamp: 1 }]
- * title.losers // => [{ dot: '1@alice', value: 'tea', stamp: 1 }]
+ * const Title = lwwRegister('')
+ * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('tea'))
+ * const [bob] = change(Title, replica(Title, 'bob'), title => title.set('jam'))
+ * why(Title, merge(Title, alice, bob)).losers // => [{ dot: '1@alice', value: 'tea', stamp: 1 }]
  * ```
  */
 export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {

@@ -1,12 +1,12 @@
 /**
- * A causal context: the set of all dots seen, as a version vector plus a cloud of ranges beyond its gaps.
+ * Causal contexts: the set of all dots seen, as a version vector plus the ranges beyond its gaps.
  *
- * It answers the question on which every removal rests: "is this dot absent here because it was removed, or because it
- * has not arrived?". Per replica the dots are runs; the run that starts at 1 is the version vector's entry, the others
- * are the cloud, almost always empty. A context is never compacted over a gap (the bug of js-delta-crdts).
+ * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs. The run that starts
+ * at 1 is the version vector's entry. The remaining runs are the dot cloud, which is almost always empty. A context is never
+ * compacted across a gap (a bug in js-delta-crdts).
  *
- * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2; ranges instead of
- * single dots in the cloud are ours.
+ * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds ranges instead of
+ * single dots.
  */
 import { compareDots, type Dot } from './dot'
 import type { ReplicaId } from './replica-id'
@@ -28,20 +28,51 @@ import {
 } from './replica-map'
 import type { VersionVector } from './version-vector'
 
-/** The runs of dots seen, by replica; no entry is empty. */
+/** A set of dots, stored as ranges of counters per replica. No entry is empty. */
 export type CausalContext = ReplicaMap<Runs>
 
-/** The context that has seen nothing. */
+/**
+ * Returns the causal context that contains no dots.
+ *
+ * @example
+ * ```ts
+ * import { countDots, emptyContext } from 'meldkit/clocks'
+ *
+ * countDots(emptyContext()) // => 0
+ * ```
+ */
 export function emptyContext(): CausalContext {
   return emptyReplicaMap()
 }
 
-/** The context of exactly the dots `from … to` of one replica. */
+/**
+ * Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { rangeContext } from 'meldkit/clocks'
+ *
+ * rangeContext(replicaId('alice'), 2, 4) // => { ids: ['alice'], values: [[2, 4]] }
+ * ```
+ */
 export function rangeContext(id: ReplicaId, from: number, to: number): CausalContext {
   return { ids: [id], values: [[from, to]] }
 }
 
-/** Whether the dot was seen. O(log w) for w writers, plus the runs of one of them. */
+// O(log w) for w writers, plus the runs of one writer.
+/**
+ * Returns true if the context contains the dot.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { hasSeen, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * hasSeen(rangeContext(alice, 2, 4), alice, 3) // => true
+ * ```
+ */
 export function hasSeen(context: CausalContext, id: ReplicaId, counter: number): boolean {
   const runs = getOf(context, id)
   return runs !== undefined && inRuns(runs, counter)
@@ -53,17 +84,53 @@ export function hasSeenAll(context: CausalContext, id: ReplicaId, from: number, 
   return runs !== undefined && hasRange(runs, from, to)
 }
 
-/** The context with the dots `from … to` of one replica added; the same reference when they were in it. O(log w). */
+// O(log w).
+/**
+ * Adds the dots `from` to `to` of one replica. Returns the same context if it already contains them.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { addRange, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * addRange(rangeContext(alice, 1, 2), alice, 3, 5).values // => [[1, 5]]
+ * ```
+ */
 export function addRange(context: CausalContext, id: ReplicaId, from: number, to: number): CausalContext {
   return joinContexts(context, rangeContext(id, from, to))
 }
 
-/** The union; `a` itself when `b` adds nothing. O(w + runs), and O(log w) for the dots of one writer. */
+// O(w + runs), and O(log w) for the dots of one writer.
+/**
+ * Returns the union of two contexts, or `a` itself if `b` adds nothing.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { joinContexts, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * joinContexts(rangeContext(alice, 1, 2), rangeContext(alice, 5, 6)).values // => [[1, 2, 5, 6]]
+ * ```
+ */
 export function joinContexts(a: CausalContext, b: CausalContext): CausalContext {
   return joinReplicaMaps(a, b, uniteRuns)
 }
 
-/** Whether every dot of `a` is in `b`. O(w + runs), and O(log w) for the dots of one writer and for versions that differ in them. */
+// O(w + runs), and O(log w) for the dots of one writer or for versions that differ only in those.
+/**
+ * Returns true if every dot of `a` is in `b`.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { contextLeq, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * contextLeq(rangeContext(alice, 2, 3), rangeContext(alice, 1, 5)) // => true
+ * ```
+ */
 export function contextLeq(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
   const count = countReplicas(a)
@@ -87,13 +154,37 @@ export function sharedContext(context: CausalContext, other: CausalContext): Cau
   return sameContexts(context, other) ? other : context
 }
 
-/** Whether the two contexts share no dot. O(w log w + runs), w being the writers of the smaller one. */
+// O(w log w + runs) for the w writers of the smaller context.
+/**
+ * Returns true if two contexts have no dot in common.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { contextsDisjoint, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * contextsDisjoint(rangeContext(alice, 1, 2), rangeContext(alice, 3, 4)) // => true
+ * ```
+ */
 export function contextsDisjoint(a: CausalContext, b: CausalContext): boolean {
   if (countReplicas(a) > countReplicas(b)) return contextsDisjoint(b, a)
   return everyReplica(a, (runs, id) => disjointRuns(runs, getOf(b, id) ?? []))
 }
 
-/** The dots of `a` that are not in `b`; `a` itself when they share none. O(w + runs), and O(log w) for versions that differ in few. */
+// O(w + runs), and O(log w) for versions that differ in few writers.
+/**
+ * Returns the dots of `a` that are not in `b`, or `a` itself if they have none in common.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { rangeContext, subtractContexts } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * subtractContexts(rangeContext(alice, 1, 5), rangeContext(alice, 1, 3)).values // => [[4, 5]]
+ * ```
+ */
 export function subtractContexts(a: CausalContext, b: CausalContext): CausalContext {
   const count = countReplicas(a)
   if (count === 0) return a
@@ -111,28 +202,54 @@ export function subtractContexts(a: CausalContext, b: CausalContext): CausalCont
   return isSame && countReplicas(left) === count ? a : left
 }
 
-/** The counter up to which all dots of `id` were seen; 0 when its first is missing. O(log w). */
+// O(log w).
+/**
+ * Returns the counter up to which the context has all dots of a replica, or 0 if the first dot is missing.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { addRange, prefixOf, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * prefixOf(addRange(rangeContext(alice, 1, 2), alice, 5, 6), alice) // => 2
+ * ```
+ */
 export function prefixOf(context: CausalContext, id: ReplicaId): number {
   const runs = getOf(context, id)
   return runs !== undefined && runs[0] === 1 ? (runs[1] as number) : 0
 }
 
-/** The highest counter seen of `id`, gaps or not; 0 when none was. O(log w). */
+// O(log w).
+/**
+ * Returns the highest counter of a replica in the context, ignoring gaps, or 0 if there is none.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { highestOf, rangeContext } from 'meldkit/clocks'
+ *
+ * const alice = replicaId('alice')
+ * highestOf(rangeContext(alice, 5, 6), alice) // => 6
+ * ```
+ */
 export function highestOf(context: CausalContext, id: ReplicaId): number {
   return getOf(context, id)?.at(-1) ?? 0
 }
 
 /**
- * The version vector of a context: what it has seen without gaps.
+ * Returns the version vector of a causal context: for each replica, the last counter before the first gap.
  *
  * @example
  * ```ts
- * import { change, pnCounter, replica, versionOf, view } from 'meldkit'
+ * import { change, pnCounter, replica, versionOf } from 'meldkit'
  *
  * const Likes = pnCounter()
- * const [after] = change(Likes, replica(Likes, 'alice'), (likes) => likes.increment())
+ * const [after] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
  * versionOf(after.seen) // => { ids: ['alice'], values: [1] }
  * ```
+ *
+ * @see docs/deltas-and-sync.md
  */
 export function versionOf(context: CausalContext): VersionVector {
   return toVersion(context)
@@ -140,7 +257,16 @@ export function versionOf(context: CausalContext): VersionVector {
 
 const toVersion = /* @__PURE__ */ mapReplicasOnce((runs: Runs) => (runs[0] === 1 ? runs[1] : undefined))
 
-/** The context of all dots that a version vector covers. */
+/**
+ * Returns the causal context of all dots that a version vector covers.
+ *
+ * @example
+ * ```ts
+ * import { contextOf, versionVector } from 'meldkit/clocks'
+ *
+ * contextOf(versionVector({ alice: 3 })) // => { ids: ['alice'], values: [[1, 3]] }
+ * ```
+ */
 export function contextOf(vector: VersionVector): CausalContext {
   return toContext(vector)
 }
@@ -154,7 +280,16 @@ export function eachDotRange(context: CausalContext, visit: (id: ReplicaId, from
   })
 }
 
-/** How many dots a context holds. */
+/**
+ * Returns the number of dots in a context.
+ *
+ * @example
+ * ```ts
+ * import { contextOf, countDots, versionVector } from 'meldkit/clocks'
+ *
+ * countDots(contextOf(versionVector({ alice: 3, bob: 2 }))) // => 5
+ * ```
+ */
 export function countDots(context: CausalContext): number {
   return count(context)
 }
@@ -170,7 +305,7 @@ const count = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
 // numbers bound the memory that reordered deltas cost. Every operation is one linear pass over the runs, never over
 // the counters inside, so a hostile range of 2^50 dots costs what a range of one costs.
 
-/** `[from, to, …]` in canonical form; counters are safe integers of at least 1. */
+/** Inclusive ranges of counters as `[from, to, from, to, …]`. They ascend and do not touch. Counters start at 1. */
 export type Runs = readonly number[]
 
 /** The index of the first run that ends at or after `n`; the length if there is none. O(log runs). */

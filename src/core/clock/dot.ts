@@ -6,20 +6,30 @@
 import { invariant, show } from '../base/error'
 import { type ReplicaId, replicaId } from './replica-id'
 
-/** One write: `counter` is an integer from 1 to 2^50 - 1. */
+/** The unique id of one write: a replica id and a counter from 1 to 2^50 - 1. */
 export interface Dot {
   readonly id: ReplicaId
   readonly counter: number
 }
 
-/** The largest counter, 2^50 - 1: the wire adds three bits of flags, and 53 bits is what a JavaScript number holds exactly. */
+// The wire format adds three flag bits, and a JavaScript number holds 53 bits exactly.
+/**
+ * The largest counter of a dot, 2^50 - 1.
+ *
+ * @example
+ * ```ts
+ * import { counterMax } from 'meldkit/clocks'
+ *
+ * counterMax === 2 ** 50 - 1 // => true
+ * ```
+ */
 export const counterMax = 0x3ffffffffffff
 
 /**
- * Makes a dot.
+ * Creates a dot, the unique id of one write.
  *
- * @throws InvariantError `argument` when the counter is not an integer from 1 to 2^50 - 1.
- * @throws InvariantError `replica-id` when the id is not one.
+ * @throws InvariantError `argument` if the counter is not an integer from 1 to 2^50 - 1.
+ * @throws InvariantError `replica-id` if the id is invalid.
  *
  * @example
  * ```ts
@@ -43,12 +53,30 @@ export function isCounter(counter: number): boolean {
   return Number.isSafeInteger(counter) && counter >= 1 && counter <= counterMax
 }
 
-/** The text form, `counter@replica`. */
+/**
+ * Formats a dot as `counter@replica`.
+ *
+ * @example
+ * ```ts
+ * import { dot, dotText } from 'meldkit/clocks'
+ *
+ * dotText(dot('alice', 3)) // => '3@alice'
+ * ```
+ */
 export function dotText(of: Dot): string {
   return `${of.counter}@${of.id}`
 }
 
-/** The total order of dots used in canonical forms: replica id by UTF-16 code units, then counter. */
+/**
+ * Compares two dots for sorting: by replica id (UTF-16 code units), then by counter. Encodings use this order.
+ *
+ * @example
+ * ```ts
+ * import { compareDots, dot } from 'meldkit/clocks'
+ *
+ * compareDots(dot('alice', 9), dot('bob', 1)) < 0 // => true
+ * ```
+ */
 export function compareDots(a: Dot, b: Dot): number {
   return a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1
 }

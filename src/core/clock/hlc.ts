@@ -1,43 +1,46 @@
 /**
- * A hybrid logical clock: Lamport time that stays close to wall time, as one safe integer.
+ * Hybrid logical clocks: Lamport time that stays close to wall time, as one safe integer.
  *
- * A stamp is `wall milliseconds * 1024 + logical`. Like Lamport time it is larger than every stamp its event has seen;
- * while wall clocks are right, it also reads as the time of the event. Wall time is an argument: with 0 for it this is
- * exactly a Lamport clock. Left out: any judgement of stamps from the future, which would make replicas that read
- * different clocks disagree; `hlcAhead` lets the place where messages enter refuse them.
+ * A stamp is `wall milliseconds * 1024 + logical`. It is larger than every stamp that its event has seen. If wall clocks are right,
+ * it is also the time of the event. With a wall time of 0, this is a Lamport clock. Stamps from the future are not rejected here,
+ * because replicas with different clocks would diverge. Use `hlcAhead` to reject them on arrival.
  *
- * Source: Kulkarni, Demirbas, Madappa, Avva & Leone, "Logical Physical Clocks" (OPODIS 2014), figure 5. We differ in
- * packing their `l` and `c` into one number, so that `c` carries into `l` after 1,024 events of one millisecond, and both
- * rules become a maximum. The order, the monotony and the bound on `l` from above by some clock that was read, plus one
- * millisecond per 1,024 events, stay.
+ * Source: Kulkarni, Demirbas, Madappa, Avva & Leone, "Logical Physical Clocks" (OPODIS 2014), figure 5. We pack their `l` and `c`
+ * into one number, so `c` carries into `l` after 1,024 events in one millisecond, and both rules become a maximum. Order and
+ * monotonicity are preserved. `l` is still bounded by a clock that was read, plus 1 ms per 1,024 events.
  */
 import type { Brand } from '../base/brand'
 import { invariant, show } from '../base/error'
 
-/** An integer from 0 to 2^52 - 2^50 - 1; 0 is before every event. Enough until the year 2074. */
+/** A hybrid logical timestamp: `wall milliseconds * 1024 + logical`, from 0 to `stampMax`. 0 is before every event. */
 export type Stamp = Brand<number, 'Stamp'>
 
 /** How many stamps one millisecond has. */
 const perMs = 1024
 
+// The wire format writes signed differences between stamps and counters in 53 bits.
 /**
- * The largest stamp, 2^52 - 2^50 - 1, which a wall clock reaches in the year 2074: the wire writes differences between
- * stamps and counters, with a sign, in 53 bits.
+ * The largest stamp, 2^52 - 2^50 - 1. A wall clock reaches it in the year 2074.
+ *
+ * @example
+ * ```ts
+ * import { hlcParts, stamp, stampMax } from 'meldkit/clocks'
+ *
+ * new Date(hlcParts(stamp(stampMax)).wallMs).getUTCFullYear() // => 2074
+ * ```
  */
 export const stampMax = 0xbffffffffffff
 
 /**
- * Checks a stamp.
+ * Validates a number and returns it as a `Stamp`.
  *
- * @throws InvariantError `argument` when it is not an integer from 0 to 2^52 - 2^50 - 1.
+ * @throws InvariantError `argument` if it is not an integer from 0 to `stampMax`.
  *
  * @example
  * ```ts
- * import { hlcParts, hlcTick, stamp } from 'meldkit/clocks'
+ * import { stamp } from 'meldkit/clocks'
  *
- * const first = hlcTick(stamp(0), 5)
- * hlcParts(first) // => { wallMs: 5, logical: 0 }
- * hlcParts(hlcTick(first, 3)) // => { wallMs: 5, logical: 1 }
+ * stamp(5121) // => 5121
  * ```
  */
 export function stamp(value: number): Stamp {
@@ -48,13 +51,13 @@ export function stamp(value: number): Stamp {
 }
 
 /**
- * The stamp of the next event here; a send is an event, its stamp goes with the message.
+ * Returns the stamp of the next local event, such as sending a message.
  *
- * A wall clock that went backwards is no error: stamps then count up until it has caught up.
+ * If the wall clock moves backwards, stamps count up until it catches up.
  *
- * @param nowMs whole milliseconds since 1970, or 0 for a plain Lamport clock.
- * @throws InvariantError `argument` when `nowMs` is not a whole number of at least 0.
- * @throws InvariantError `clock-exhausted` after 2^52 - 2^50 - 1, in the year 2074 or after a stamp from then.
+ * @param nowMs Whole milliseconds since 1970, or 0 for a plain Lamport clock.
+ * @throws InvariantError `argument` if `nowMs` is not a whole number of at least 0.
+ * @throws InvariantError `clock-exhausted` if the result would exceed `stampMax`.
  *
  * @example
  * ```ts
@@ -75,7 +78,7 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
 }
 
 /**
- * The stamp of the event that receives a message stamped `received`. Throws as `hlcTick`.
+ * Returns the stamp of the event that receives a message stamped `received`. Throws like `hlcTick`.
  *
  * @example
  * ```ts
@@ -90,7 +93,7 @@ export function hlcReceive(last: Stamp, received: Stamp, nowMs: number): Stamp {
 }
 
 /**
- * The two parts of a stamp: `wallMs * 1024 + logical`, `logical` from 0 to 1023.
+ * Splits a stamp into its wall time in milliseconds and its logical counter, from 0 to 1023.
  *
  * @example
  * ```ts
@@ -104,11 +107,11 @@ export function hlcParts(of: Stamp): { readonly wallMs: number; readonly logical
 }
 
 /**
- * How many milliseconds a stamp is ahead of a wall clock; 0 when it is not.
+ * Returns how many milliseconds a stamp is ahead of the wall clock, or 0 if it is not ahead.
  *
- * For the policy at ingress, on whole messages; a join must not read a clock.
+ * Use it to reject whole messages on arrival. A merge must never depend on the local clock.
  *
- * @throws InvariantError `argument` when `nowMs` is not a whole number of at least 0.
+ * @throws InvariantError `argument` if `nowMs` is not a whole number of at least 0.
  *
  * @example
  * ```ts

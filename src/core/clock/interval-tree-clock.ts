@@ -24,29 +24,37 @@ import {
 } from './interval-tree'
 import type { Order } from './version-vector'
 
-/** Both trees are in normal form, so equal stamps have equal trees. */
+// Both trees are in normal form, so equal stamps have equal trees.
+/** The stamp of an interval tree clock: the part of the id space that it owns, and the events that it has seen. */
 export interface ItcStamp {
   readonly id: IntervalId
   readonly event: IntervalEvent
 }
 
-/** The stamp of the first replica, which owns everything and has seen nothing. */
-export const itcSeed: ItcStamp = /* @__PURE__ */ Object.freeze({ id: 1, event: 0 })
-
 /**
- * Two stamps that share what one owned: one to keep, one for a new replica. O(depth).
- *
- * @throws InvariantError `clock-exhausted` when the id is already 1,000 levels deep; join retired replicas first.
+ * The initial stamp of an interval tree clock. It owns the whole id space and has seen no events.
  *
  * @example
  * ```ts
- * import { itcCompare, itcEvent, itcFork, itcJoin, itcSeed, itcText } from 'meldkit/clocks'
+ * import { itcSeed, itcText } from 'meldkit/clocks'
+ *
+ * itcText(itcSeed) // => '1;0'
+ * ```
+ */
+export const itcSeed: ItcStamp = /* @__PURE__ */ Object.freeze({ id: 1, event: 0 })
+
+// O(depth).
+/**
+ * Splits a stamp in two: one to keep and one for a new replica.
+ *
+ * @throws InvariantError `clock-exhausted` if the id is already 1,000 levels deep. Join retired replicas first.
+ *
+ * @example
+ * ```ts
+ * import { itcCompare, itcEvent, itcFork, itcSeed } from 'meldkit/clocks'
  *
  * const [alice, bob] = itcFork(itcSeed)
- * const wrote = itcEvent(alice)
- * itcText(wrote) // => '(1,0);(0,1,0)'
- * itcCompare(wrote, itcEvent(bob)) // => 'concurrent'
- * itcText(itcJoin(wrote, itcEvent(bob))) // => '1;1'
+ * itcCompare(itcEvent(alice), itcEvent(bob)) // => 'concurrent'
  * ```
  */
 export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
@@ -58,9 +66,9 @@ export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
 }
 
 /**
- * The stamp that owns and has seen what both do. The holders of both must be one from now on.
+ * Combines the ids and events of two stamps, for example to retire a replica. Use only the result afterwards.
  *
- * @throws InvariantError `argument` when both own the same part, as a stamp and its own copy do.
+ * @throws InvariantError `argument` if the ids overlap, as with a stamp and its copy.
  *
  * @example
  * ```ts
@@ -75,7 +83,7 @@ export function itcJoin(a: ItcStamp, b: ItcStamp): ItcStamp {
 }
 
 /**
- * What the stamp has seen, owning nothing: for messages. Joining it never clashes.
+ * Returns a stamp with the same events and no id, to attach to a message. It can be joined with any stamp.
  *
  * @example
  * ```ts
@@ -89,9 +97,9 @@ export function itcPeek(stamp: ItcStamp): ItcStamp {
 }
 
 /**
- * The stamp after one more event of its holder.
+ * Returns the stamp after one more local event.
  *
- * @throws InvariantError `argument` when the stamp owns nothing, as that of a message.
+ * @throws InvariantError `argument` if the stamp has no id, like the stamp of a message.
  * @throws InvariantError `clock-exhausted` after a height of 2^53 - 1.
  *
  * @example
@@ -112,7 +120,7 @@ export function itcEvent(stamp: ItcStamp): ItcStamp {
 }
 
 /**
- * The holder's stamp after sending, and the message's. Throws as `itcEvent`.
+ * Records a send, and returns the sender's next stamp and the message's stamp. Throws like `itcEvent`.
  *
  * @example
  * ```ts
@@ -127,7 +135,7 @@ export function itcSend(stamp: ItcStamp): readonly [own: ItcStamp, message: ItcS
 }
 
 /**
- * The holder's stamp after receiving a message. Throws as `itcEvent`.
+ * Returns the receiver's stamp after a message arrives. Throws like `itcEvent`.
  *
  * @example
  * ```ts
@@ -143,7 +151,7 @@ export function itcReceive(own: ItcStamp, message: ItcStamp): ItcStamp {
 }
 
 /**
- * Whether `b` has seen every event that `a` has.
+ * Returns true if `b` has seen every event that `a` has seen.
  *
  * @example
  * ```ts
@@ -157,7 +165,7 @@ export function itcLeq(a: ItcStamp, b: ItcStamp): boolean {
 }
 
 /**
- * How what `a` has seen stands to what `b` has; the ids do not matter.
+ * Returns the causal order of `a` relative to `b`. Only their events are compared, not their ids.
  *
  * @example
  * ```ts

@@ -12,7 +12,7 @@ import { type ItcStamp, stampOf } from './interval-tree-clock'
 export const itcTextLengthMax = 65_536
 
 /**
- * The text form of a stamp.
+ * Formats an interval tree stamp as `id;event`. `parseItc` reads the result.
  *
  * @example
  * ```ts
@@ -26,10 +26,10 @@ export function itcText(stamp: ItcStamp): string {
 }
 
 /**
- * The stamp of a text.
+ * Parses a string from `itcText`.
  *
- * @throws InvariantError `argument` when the text is not what `itcText` writes: also when it is longer than 65,536 UTF-16
- *   code units, deeper than 1,000 levels, higher than 2^53 - 1, or not in normal form.
+ * @throws InvariantError `argument` if the string is malformed, not in normal form, longer than 65,536 UTF-16 code units, deeper
+ * than 1,000 levels, or has a height above 2^53 - 1.
  *
  * @example
  * ```ts

@@ -8,10 +8,10 @@
  */
 import { invariant } from '../base/error'
 
-/** Owns nothing, everything, or parts of both halves. */
+/** The share of an interval that a stamp owns: none (0), all (1), or a share of each half. */
 export type IntervalId = 0 | 1 | { readonly left: IntervalId; readonly right: IntervalId }
 
-/** One height, or a base height and what stands on it over both halves. */
+/** The event counts over an interval: one height, or a base height plus the counts of each half. */
 export type IntervalEvent =
   | number
   | { readonly base: number; readonly left: IntervalEvent; readonly right: IntervalEvent }

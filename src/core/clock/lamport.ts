@@ -1,30 +1,27 @@
 /**
- * Lamport time: a counter that is larger than that of everything its event has seen.
+ * Lamport time: a counter that is larger than the time of every event seen before.
  *
- * If one event happened before another, its time is smaller; the reverse does not hold, so it orders but does not detect
- * concurrency (`vector-clock.ts` does). With the replica id as tie-break the order is total. Left out: wall time, see
- * `hlc.ts`.
+ * If one event happened before another, its time is smaller. The reverse does not hold, so use `vector-clock.ts` to detect
+ * concurrency. Breaking ties by replica id makes the order total. For wall time, see `hlc.ts`.
  *
  * Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), rules IR1 and IR2.
  */
 import type { Brand } from '../base/brand'
 import { invariant, show } from '../base/error'
 
-/** A safe integer of at least 0; 0 is before every event. */
+/** A Lamport timestamp: a safe integer of at least 0. 0 is before every event. */
 export type LamportTime = Brand<number, 'LamportTime'>
 
 /**
- * Checks a Lamport time.
+ * Validates a number and returns it as a `LamportTime`.
  *
- * @throws InvariantError `argument` when it is not a safe integer of at least 0.
+ * @throws InvariantError `argument` if it is not a safe integer of at least 0.
  *
  * @example
  * ```ts
- * import { lamportReceive, lamportTick, lamportTime } from 'meldkit/clocks'
+ * import { lamportTime } from 'meldkit/clocks'
  *
- * const start = lamportTime(0)
- * lamportTick(start) // => 1
- * lamportReceive(start, lamportTime(7)) // => 8
+ * lamportTime(7) // => 7
  * ```
  */
 export function lamportTime(value: number): LamportTime {
@@ -35,7 +32,7 @@ export function lamportTime(value: number): LamportTime {
 }
 
 /**
- * The time of the next event here; a send is an event, its time goes with the message.
+ * Returns the time of the next local event, such as sending a message.
  *
  * @throws InvariantError `clock-exhausted` after 2^53 - 1.
  *
@@ -54,7 +51,7 @@ export function lamportTick(last: LamportTime): LamportTime {
 }
 
 /**
- * The time of the event that receives a message of time `received`. Throws as `lamportTick`.
+ * Returns the time of the event that receives a message stamped `received`. Throws like `lamportTick`.
  *
  * @example
  * ```ts

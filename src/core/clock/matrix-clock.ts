@@ -16,22 +16,23 @@ import type { ReplicaId } from './replica-id'
 import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
 import { counterOf, joinVersions, type VersionVector } from './version-vector'
 
-/** Who must have seen a dot before it is stable; a larger epoch replaces a smaller one. */
+/** The replicas that must have seen a dot before it is stable. A higher epoch replaces a lower one. */
 export interface Membership {
   readonly epoch: number
   readonly members: readonly ReplicaId[]
 }
 
-/** The rows known in one epoch. A lattice: first by epoch, then row by row. */
+// A lattice: ordered first by epoch, then row by row.
+/** The version vectors that members have acknowledged in one epoch, one row per member. */
 export interface MatrixClock {
   readonly epoch: number
   readonly rows: ReplicaMap<VersionVector>
 }
 
 /**
- * The matrix in which nothing is known, of one epoch.
+ * Creates an empty matrix clock, which tracks the changes that each member has seen.
  *
- * @throws InvariantError `argument` when the epoch is not a safe integer of at least 0.
+ * @throws InvariantError `argument` if the epoch is not a safe integer of at least 0.
  *
  * @example
  * ```ts
@@ -40,6 +41,8 @@ export interface MatrixClock {
  *
  * isStable(matrixClock(1), { epoch: 1, members: [replicaId('alice')] }, dot('alice', 1)) // => false
  * ```
+ *
+ * @see docs/compaction.md
  */
 export function matrixClock(epoch: number): MatrixClock {
   invariant(Number.isSafeInteger(epoch) && epoch >= 0, 'argument', () => {
@@ -48,26 +51,22 @@ export function matrixClock(epoch: number): MatrixClock {
   return { epoch, rows: emptyReplicaMap() }
 }
 
+// O(w) for w columns.
 /**
- * The matrix after an acknowledgement, made in `epoch`, that replica `id` has seen `seen`.
+ * Records that replica `id` acknowledged the version vector `seen` in `epoch`.
  *
- * The same reference when that was known, or is of an older epoch; a newer epoch starts a new matrix. O(w) for w columns.
+ * Returns the same matrix if the acknowledgement is already known or from an older epoch. A newer epoch starts a new matrix.
  *
- * @throws InvariantError `argument` when the epoch is not a safe integer of at least 0.
+ * @throws InvariantError `argument` if the epoch is not a safe integer of at least 0.
  *
  * @example
  * ```ts
  * import { replicaId } from 'meldkit'
- * import { dot, isStable, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
+ * import { getOf, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
  *
  * const alice = replicaId('alice')
- * const bob = replicaId('bob')
- * const membership = { epoch: 1, members: [alice, bob] }
- * const half = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
- * const full = matrixUpdate(half, 1, bob, versionVector({ alice: 2 }))
- * isStable(half, membership, dot('alice', 1)) // => false
- * isStable(full, membership, dot('alice', 2)) // => true
- * isStable(full, membership, dot('alice', 3)) // => false
+ * const matrix = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
+ * getOf(matrix.rows, alice) // => { ids: ['alice'], values: [3] }
  * ```
  */
 export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, seen: VersionVector): MatrixClock {
@@ -79,7 +78,7 @@ export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, 
 }
 
 /**
- * All that two matrices know, in the newer of their epochs; `a` itself when `b` adds nothing.
+ * Merges two matrix clocks. The newer epoch wins. Returns `a` itself if `b` adds nothing.
  *
  * @example
  * ```ts
@@ -94,27 +93,25 @@ export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
   return rows === a.rows ? a : rows === b.rows ? b : { epoch: a.epoch, rows }
 }
 
+// O(m w log w) for m members and w columns.
 /**
- * The dots that every member is known to have seen, writers that are no members any more included.
+ * Returns the version vector of the dots that every member has seen, including dots of former members.
  *
- * To drop by it what only concurrent changes need, as `compact` does, one must also hold all that each member had written
- * when it had seen what its row says: update rows with what was merged, not with what was only heard of.
- *
- * Nothing, when the matrix is of another epoch, a member has no row yet, or there are no members. O(m w log w) for m
- * members and w columns.
+ * The result is empty if the epochs differ, a member has no row, or there are no members. To use it with `compact`, record a
+ * member's row only after merging everything that the member had written by then.
  *
  * @example
  * ```ts
  * import { replicaId } from 'meldkit'
- * import { counterOf, matrixClock, matrixUpdate, stableVector, versionVector } from 'meldkit/clocks'
+ * import { matrixClock, matrixUpdate, stableVector, versionVector } from 'meldkit/clocks'
  *
- * const alice = replicaId('alice')
- * const bob = replicaId('bob')
+ * const [alice, bob] = [replicaId('alice'), replicaId('bob')]
  * const half = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
  * const full = matrixUpdate(half, 1, bob, versionVector({ alice: 2 }))
- * counterOf(stableVector(full, { epoch: 1, members: [alice, bob] }), alice) // => 2
- * counterOf(stableVector(full, { epoch: 2, members: [alice, bob] }), alice) // => 0
+ * stableVector(full, { epoch: 1, members: [alice, bob] }) // => { ids: ['alice'], values: [2] }
  * ```
+ *
+ * @see docs/compaction.md
  */
 export function stableVector(matrix: MatrixClock, membership: Membership): VersionVector {
   const rows: VersionVector[] = []
@@ -131,8 +128,9 @@ export function stableVector(matrix: MatrixClock, membership: Membership): Versi
   })
 }
 
+// O(m log w) for m members.
 /**
- * Whether every member is known to have seen the dot. O(m log w), m = members; never true where `stableVector` is empty.
+ * Returns true if every member has acknowledged the dot, that is, if `stableVector` covers it.
  *
  * @example
  * ```ts

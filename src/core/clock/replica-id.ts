@@ -1,14 +1,14 @@
 /**
- * The name of one writer: a name and an incarnation, as one string.
+ * Replica ids: a name and an incarnation, as one string.
  *
- * A replica id must never be shared by two live writers and never be reused after state was lost, or two different
- * changes get one dot and replicas diverge in silence. So a name ("till-1") stays for people, and every start takes a
- * new incarnation: `till-1`, `till-1#1`, `till-1#2` …, or a random one.
+ * Two running writers must never share an id, and an id must not be reused after state was lost. Otherwise two changes get the same
+ * dot, and replicas can diverge silently. The name stays readable, and each start uses a new incarnation: `till-1`, `till-1#1`,
+ * `till-1#2`, or a random number.
  */
 import type { Brand } from '../base/brand'
 import { invariant, show } from '../base/error'
 
-/** `name` (incarnation 0) or `name#incarnation`; ordered by UTF-16 code units wherever an order is needed. */
+/** The id of one writer: `name`, or `name#incarnation` for an incarnation above 0. Ids sort by UTF-16 code units. */
 export type ReplicaId = Brand<string, 'ReplicaId'>
 
 /** The longest accepted id, in UTF-16 code units: bounds what a hostile message can make a version vector hold. */
@@ -17,14 +17,13 @@ export const replicaIdLengthMax = 128
 /** A name without the two separators, then the incarnation if it is not 0. */
 const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
 
+// `@` is reserved because it separates a dot's counter from its replica.
 /**
- * Makes a replica id from a name and an incarnation, or checks the text form of one.
+ * Creates a replica id from a name and an incarnation, or validates an existing id.
  *
- * @param name 1 to 128 UTF-16 code units, well-formed, without `@` (it separates a dot's counter from its replica) and,
- *   unless this is the text form, without `#`.
- * @param incarnation a safe integer of at least 0; 0 is not written.
- * @throws InvariantError `replica-id` when the name is empty, too long, ill-formed or contains `@` or a stray `#`, or when
- *   the incarnation is not a safe integer of at least 0.
+ * @param name 1 to 128 well-formed UTF-16 code units without `@` or `#`, or a complete id.
+ * @param incarnation A safe integer of at least 0. Use a new one at each start. Default: 0, which adds no suffix.
+ * @throws InvariantError `replica-id` if either argument is invalid.
  *
  * @example
  * ```ts
@@ -34,6 +33,8 @@ const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
  * replicaId('till-1', 7) // => 'till-1#7'
  * replicaId('till-1#7') // => 'till-1#7'
  * ```
+ *
+ * @see docs/verbs.md#save-and-restore
  */
 export function replicaId(name: string, incarnation = 0): ReplicaId {
   const text = typeof name === 'string' && incarnation !== 0 ? `${name}#${incarnation}` : name
@@ -42,7 +43,7 @@ export function replicaId(name: string, incarnation = 0): ReplicaId {
 }
 
 /**
- * The two parts of a replica id.
+ * Splits a replica id into its name and incarnation.
  *
  * @example
  * ```ts

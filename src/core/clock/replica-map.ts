@@ -25,7 +25,7 @@ import {
   treeOfEntries,
 } from './replica-tree'
 
-/** `values[i]` belongs to `ids[i]`; ids ascend strictly by UTF-16 code units. */
+/** An immutable map keyed by replica id. `values[i]` belongs to `ids[i]`, and ids ascend by UTF-16 code units. */
 export interface ReplicaMap<Value> {
   readonly ids: readonly ReplicaId[]
   readonly values: readonly Value[]
@@ -41,7 +41,15 @@ const fewMax = 256
 
 const nothing: ReplicaMap<never> = { ids: [], values: [] }
 
-/** The map without entries, one object for all. */
+/**
+ * Returns the empty `ReplicaMap`, which is always the same object.
+ *
+ * @example
+ * ```ts
+ *
+ * emptyReplicaMap<number>().ids // => []
+ * ```
+ */
 export function emptyReplicaMap<Value>(): ReplicaMap<Value> {
   return nothing
 }
@@ -165,7 +173,18 @@ export function mapDifferentReplicas<A, B, Next>(
   return sortedReplicaMap(ids, values)
 }
 
-/** The value of `id`, or undefined. O(log w). */
+// O(log w).
+/**
+ * Returns the value for a replica id, or `undefined`.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { getOf, versionVector } from 'meldkit/clocks'
+ *
+ * getOf(versionVector({ alice: 3 }), replicaId('alice')) // => 3
+ * ```
+ */
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
   const root = (map as Large<Value>)[heapPart]
   if (root !== undefined) return getIn(root, id)
@@ -178,7 +197,18 @@ export function firstReplica(map: ReplicaMap<unknown>, id: ReplicaId): ReplicaId
   return firstIn(rootOf(map), id)
 }
 
-/** The map with `id` set to `value`; the same reference when it was. O(log w), as a copy of the arrays of a small map. */
+// O(log w). A small map copies its arrays.
+/**
+ * Returns a map with `id` set to `value`, or the same map if nothing changes.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { setOf } from 'meldkit/clocks'
+ *
+ * setOf(emptyReplicaMap<number>(), replicaId('alice'), 3) // => { ids: ['alice'], values: [3] }
+ * ```
+ */
 export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
   const root = (map as Large<Value>)[heapPart]
   if (root !== undefined) {
@@ -200,7 +230,17 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
   return sortedReplicaMap(ids.slice(), values.slice())
 }
 
-/** The map of some entries in any order; a later entry of the same id replaces an earlier one. */
+/**
+ * Creates a `ReplicaMap` from entries in any order. If an id repeats, its last entry wins.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { replicaMapOf } from 'meldkit/clocks'
+ *
+ * replicaMapOf([[replicaId('bob'), 1], [replicaId('alice'), 2]]).ids // => ['alice', 'bob']
+ * ```
+ */
 export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value]>): ReplicaMap<Value> {
   const byId = new Map(entries)
   const ids = [...byId.keys()].sort()
@@ -210,11 +250,19 @@ export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value
   )
 }
 
+// O(d log w) if one map has d entries or the two are versions with d differences, otherwise O(w).
 /**
- * Joins two maps entry by entry; `a` itself when nothing is new, `b` itself when `a` adds nothing to it.
- * O(d log w) where one has d entries, or they are versions with d differences, else O(w).
+ * Merges two maps entry by entry. Returns `a` itself if `b` adds nothing, and `b` itself if `a` adds nothing.
  *
- * @param join joins two values of one id; must return its first argument when the second adds nothing.
+ * @param join Merges two values of one id. It must return its first argument if the second adds nothing.
+ *
+ * @example
+ * ```ts
+ * import { joinReplicaMaps, versionVector } from 'meldkit/clocks'
+ *
+ * const [a, b] = [versionVector({ alice: 1 }), versionVector({ alice: 3, bob: 2 })]
+ * joinReplicaMaps(a, b, (x, y) => Math.max(x, y)).values // => [3, 2]
+ * ```
  */
 export function joinReplicaMaps<Value>(
   a: ReplicaMap<Value>,
@@ -302,7 +350,17 @@ function withChanges<Value>(
   return root === null ? nothing : mapOf(root)
 }
 
-/** The map with each value replaced, entries that become undefined left out; the same reference when none changed. O(w). */
+// O(w).
+/**
+ * Maps each value, and omits entries that become `undefined`. Returns the same map if nothing changes.
+ *
+ * @example
+ * ```ts
+ * import { mapReplicas, versionVector } from 'meldkit/clocks'
+ *
+ * mapReplicas(versionVector({ alice: 1, bob: 2 }), counter => counter * 10).values // => [10, 20]
+ * ```
+ */
 export function mapReplicas<Value, Next>(
   map: ReplicaMap<Value>,
   change: (value: Value, id: ReplicaId) => Next | undefined,

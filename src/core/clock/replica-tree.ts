@@ -49,7 +49,7 @@ function startOf(node: Node<unknown>): ReplicaId {
   return (node.kids === undefined ? node.ids : node.starts)[0] as ReplicaId
 }
 
-/** The value of `id`, or undefined. O(log w). */
+/** Returns the value for a replica id, or `undefined`. O(log w). */
 export function getIn<Value>(root: Node<Value>, id: ReplicaId): Value | undefined {
   let node = root
   while (node.kids !== undefined) node = node.kids[kidOf(node, id)] as Node<Value>

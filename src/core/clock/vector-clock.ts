@@ -13,11 +13,11 @@ import type { ReplicaId } from './replica-id'
 import { emptyReplicaMap, type ReplicaMap, setOf } from './replica-map'
 import { compareVersions, counterOf, joinVersions, type Order } from './version-vector'
 
-/** For each replica how many of its events had happened, as far as the stamped event could know. */
+/** The timestamp of an event: for each replica, the number of its events that happened up to this one. */
 export type VectorClock = ReplicaMap<number>
 
 /**
- * The clock of a replica that has seen no event, its own included.
+ * Creates a vector clock that has seen no events.
  *
  * @example
  * ```ts
@@ -31,23 +31,18 @@ export function vectorClock(): VectorClock {
   return emptyReplicaMap()
 }
 
+// O(log w) for w replicas.
 /**
- * The clock at the next event of replica `id`; a send is an event, its clock goes with the message. O(log w), w = replicas.
+ * Returns the clock after the next event of replica `id`, such as sending a message.
  *
  * @throws InvariantError `clock-exhausted` after 2^53 - 1 events.
  *
  * @example
  * ```ts
  * import { replicaId } from 'meldkit'
- * import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
+ * import { vectorClock, vectorClockTick } from 'meldkit/clocks'
  *
- * const alice = replicaId('alice')
- * const bob = replicaId('bob')
- * const sent = vectorClockTick(vectorClock(), alice)
- * const meanwhile = vectorClockTick(vectorClock(), bob)
- * const received = vectorClockReceive(meanwhile, bob, sent)
- * compareVectorClocks(sent, meanwhile) // => 'concurrent'
- * compareVectorClocks(sent, received) // => 'before'
+ * vectorClockTick(vectorClock(), replicaId('alice')) // => { ids: ['alice'], values: [1] }
  * ```
  */
 export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock {
@@ -59,26 +54,24 @@ export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock 
 }
 
 /**
- * The clock at the event with which replica `id` receives a message stamped `received`. Throws as `vectorClockTick`.
+ * Returns the clock after replica `id` receives a message stamped `received`. Throws like `vectorClockTick`.
  *
  * @example
  * ```ts
  * import { replicaId } from 'meldkit'
- * import { counterOf, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
+ * import { vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
  *
- * const alice = replicaId('alice')
- * const bob = replicaId('bob')
- * const received = vectorClockReceive(vectorClock(), bob, vectorClockTick(vectorClock(), alice))
- * counterOf(received, alice) // => 1
- * counterOf(received, bob) // => 1
+ * const sent = vectorClockTick(vectorClock(), replicaId('alice'))
+ * vectorClockReceive(vectorClock(), replicaId('bob'), sent) // => { ids: ['alice', 'bob'], values: [1, 1] }
  * ```
  */
 export function vectorClockReceive(clock: VectorClock, id: ReplicaId, received: VectorClock): VectorClock {
   return vectorClockTick(joinVersions(clock, received), id)
 }
 
+// O(w).
 /**
- * How event `a` stands to event `b`: `before` means that `a` happened before `b`. O(w).
+ * Returns the causal order of two events. `'before'` means that `a` happened before `b`.
  *
  * @example
  * ```ts

@@ -34,7 +34,7 @@ export interface ByteReader extends Reader, Ahead {
   takeBytes(from: number): boolean
   /** Text of so many bytes. */
   utf8(size: number): string
-  /** The ids named so far, by first use. */
+  /** Returns the replica ids read so far, in order of first use. */
   ids(): readonly ReplicaId[]
   /** Lets the next dot be read as the difference from this one. */
   at(id: ReplicaId, counter: number): void

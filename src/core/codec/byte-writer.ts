@@ -48,7 +48,7 @@ export interface ByteWriter extends Writer, Ahead {
   hasBytes(): boolean
   /** Text without its length. */
   utf8(text: string): void
-  /** The ids named so far, by first use. */
+  /** Returns the replica ids written so far, in order of first use. */
   ids(): readonly ReplicaId[]
   /** Lets the next dot be told as the difference from this one. */
   at(id: ReplicaId, counter: number): void

@@ -12,10 +12,18 @@ import { copyBytes, isBytes } from './byte-values'
 import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
- * The frozen, key-sorted copy of a JSON value; scalars as they are (-0 becomes 0), bytes as a plain `Uint8Array`.
+ * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain `Uint8Array`.
  *
- * @throws InvariantError `value` when it is not finite JSON, is ill-formed text, is cyclic, nests deeper than 64, or
- *   has more than 2^20 arrays and records. The message names the path to the part that was refused.
+ * @throws InvariantError `value` for anything but JSON and bytes, and for non-finite numbers, ill-formed strings, cycles, more than
+ * 64 levels, or more than 2^20 arrays and objects. The message includes the path.
+ *
+ * @example
+ * ```ts
+ * import { checkValue } from 'meldkit/types'
+ *
+ * Object.keys(checkValue({ b: 1, a: 2 })) // => ['a', 'b']
+ * checkValue({ at: new Date() }) // => throws value
+ * ```
  */
 export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
   return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T

@@ -4,8 +4,14 @@
 import { show } from '../base/error'
 
 /**
- * What kind of fault the input has, as a literal that programs may compare. `upgrade`: nothing is wrong with it, but it has
- * a field that only a newer program knows.
+ * The `code` of a `DecodeError`.
+ *
+ * - `truncated`, `malformed`, `non-canonical`: the input is not what `encode` writes.
+ * - `checksum`: the input is damaged.
+ * - `type`: it holds another data type.
+ * - `version`: it has another format version.
+ * - `limit`: it exceeds one of the `Limits`.
+ * - `upgrade`: it is valid, but has a field that only a newer program knows.
  */
 export type DecodeCode =
   | 'checksum'
@@ -18,19 +24,17 @@ export type DecodeCode =
   | 'version'
 
 /**
- * Thrown by decoders on malformed input; nothing was changed and nothing is kept.
+ * Thrown when bytes or JSON cannot be decoded. Nothing was changed.
  *
  * @example
  * ```ts
  * import { DecodeError, decode, pnCounter } from 'meldkit'
  *
- * let caught: unknown
  * try {
  *   decode(pnCounter(), new Uint8Array([1, 2, 3]))
  * } catch (error) {
- *   caught = error
+ *   error instanceof DecodeError && error.code // => 'truncated'
  * }
- * caught instanceof DecodeError && caught.code // => 'truncated'
  * ```
  */
 export class DecodeError extends Error {
@@ -38,7 +42,7 @@ export class DecodeError extends Error {
 
   constructor(
     readonly code: DecodeCode,
-    /** Byte offset for bytes, a path like `$[2][0]` for canonical JSON. */
+    /** The position of the problem: a byte offset, or a path such as `$[2][0]` in JSON. */
     readonly offset: number | string,
     readonly expected: string,
     readonly got: unknown,

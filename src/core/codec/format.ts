@@ -1,59 +1,56 @@
 /**
- * What a type writes to and reads from, in terms of its own notions and not of bytes.
+ * The interfaces through which a data type encodes and decodes its state.
  *
- * One `write` and one `read` per type serve both wire forms: canonical bytes (`byte-writer.ts`) and canonical JSON
- * (`json-writer.ts`), in which tuples and lists are nested arrays and dots are texts like `3@alice`.
+ * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON (`json-writer.ts`). In JSON,
+ * tuples and lists are nested arrays, and dots are strings such as `3@alice`.
  */
 import type { CausalContext } from '../clock/causal-context'
 import type { ReplicaId } from '../clock/replica-id'
 import type { Scalar } from '../collections/key'
 import type { DecodeCode } from './decode-error'
 
-/** Takes a state apart. Equal states make equal sequences of calls, so equal output. */
+/** The encoder that a data type writes its state to. Equal states must make the same calls, so that their output is equal. */
 export interface Writer {
-  /** Whether maps may come in hash order, which is canonical as well, and need not be sorted by key. */
+  /** True if maps may be written in hash order, which is also canonical, instead of sorted by key. */
   readonly anyOrder?: boolean
   /** The fields written so far, while records are written by name (`types/named-fields.ts`). @internal */
   fieldIndex?: Map<string, number> | undefined
   /** Set if the output cannot be read back. Returns the descriptor to write it again with. @internal */
   needsForm?: ((type: never) => unknown) | undefined
-  /** A safe integer of at least 0. */
+  /** Writes a safe integer of at least 0. */
   uint(n: number): void
-  /** An integer of at least `last`: as the difference in bytes, as itself in JSON. */
+  /** Writes an integer of at least `last`. Bytes store the difference, and JSON stores `n`. */
   after(last: number, n: number): void
-  /** A clock stamp that belongs to the dot written last. */
+  /** Writes the clock stamp of the preceding dot. */
   stamp(stamp: number): void
   id(id: ReplicaId): void
-  /** A dot; `gone` marks one that was removed before it was seen. */
+  /** Writes a dot. `gone` marks a dot that was removed before it was seen. */
   dot(id: ReplicaId, counter: number, gone: boolean): void
   value(value: unknown): void
-  /** A value or, as the last part of a tuple, none. */
+  /** Writes a value that may be absent. An absent value must be the last part of its tuple. */
   optional(value: unknown): void
-  /** The key of one entry of a map whose entries are written ascending by key. */
+  /** Writes the key of a map entry. Entries must be written in ascending key order. */
   key(key: Scalar, previous: Scalar | undefined): void
   list<Item>(items: readonly Item[], write: (item: Item, index: number) => void): void
-  /** Many integers of at least 0 that are read at once; packed in bytes. */
+  /** Writes a column of integers of at least 0. The byte format compresses it. */
   numbers(numbers: readonly number[], packer: Packer): void
-  /** Text that may hold half of a surrogate pair; packed in bytes. */
+  /** Writes a string that may contain lone surrogates. The byte format compresses it. */
   text(text: string, packer: Packer): void
-  /** Says that the dots `from … to` are removed, and maybe not seen, by what was written in another form. */
+  /** Declares that data written in another form removes the dots `from` to `to`, which may not have been seen. */
   gone(id: ReplicaId, from: number, to: number): void
-  /** Parts that belong together; a structure for JSON, nothing in bytes. */
+  /** Groups the parts that `write` writes. A tuple is an array in JSON and adds nothing in bytes. */
   tuple(write: () => void): void
-  /** How many bytes are written; only where bytes are. */
+  /** Returns the number of bytes written. Only byte writers have this method. */
   offset?(): number
-  /** Puts a mark at an offset if a value behind it holds bytes and has no mark yet. */
+  /** Inserts `mark` at offset `from` if a later value contains a `Uint8Array` and is not marked yet. */
   markBytes?(from: number, mark: readonly number[]): void
   /** Announces row marks. Release 4cafbd4 cannot read them, so they count as bytes do for `markBytes`. @internal */
   extension?(): void
-  /** The same two without a function each: what begins here ends with `end`. */
+  /** Starts a list without a callback. Close it with `end`, like a tuple from `beginTuple`. */
   beginList(length: number): void
   beginTuple(): void
   end(): void
-  /**
-   * The entries of a dot store, ascending by dot: each dot, its stamp where stamps are kept, and what `write` writes for a
-   * live one.
-   */
+  /** Writes the entries of a dot store in ascending order: each dot, its stamp if `stamped`, and the payload of a live dot. */
   dots<Entry extends DotWithStamp>(
     entries: readonly Entry[],
     stamped: boolean,
@@ -61,11 +58,11 @@ export interface Writer {
   ): void
 }
 
-/** How bytes are packed: handed in by types that have much to pack, so that programs without them do not ship it. */
+/** A compressor for columns and text. Only the types that need one pass it in, so other programs do not bundle it. */
 export interface Packer {
-  /** `isQuick`: in a fifteenth of the time or less, where that matters more than some bytes. */
+  /** Compresses bytes. `isQuick` trades a slightly larger result for at least 15 times the speed. */
   pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array
-  /** Unpacks `bytes[start, end)`, valid until the next call; see `unpack.ts`. */
+  /** Decompresses `bytes[start, end)`. The result is valid until the next call. */
   unpack(
     bytes: Uint8Array,
     start: number,
@@ -75,24 +72,33 @@ export interface Packer {
   ): Uint8Array
 }
 
-/** A dot as a dot store holds it. */
+/** A dot and its clock stamp, as held in a dot store. */
 export interface DotWithStamp {
   readonly id: ReplicaId
   readonly counter: number
-  /** {@link goneStamp} for a gone dot. */
+  /** The clock stamp, or {@link goneStamp} for a removed dot. */
   readonly stamp: number
 }
 
-/** The stamp of a dot that was removed before it was seen. */
+/**
+ * The stamp that marks a dot as removed before it was seen.
+ *
+ * @example
+ * ```ts
+ * import { goneStamp } from 'meldkit/types'
+ *
+ * goneStamp // => -1
+ * ```
+ */
 export const goneStamp = -1
 
-/** Puts a state together again; answers every fault with a `DecodeError`. */
+/** The decoder that a data type reads its state from. Invalid input throws a `DecodeError`. */
 export interface Reader {
   uint(): number
   after(last: number): number
   stamp(): number
   id(): ReplicaId
-  /** A dot that was seen, or one that is gone and was not: anything else is refused. */
+  /** Reads a dot. It must be either live and seen, or removed and not seen. */
   dot(): ReadDot
   value(): unknown
   optional(): unknown
@@ -102,21 +108,21 @@ export interface Reader {
   text(packer: Packer): string
   gone(id: ReplicaId, from: number, to: number): void
   tuple<Whole>(read: () => Whole): Whole
-  /** How many bytes are read; only where bytes are. */
+  /** Returns the number of bytes read. Only byte readers have this method. */
   offset?(): number
-  /** Whether a value behind an offset holds bytes and has no mark yet. It has one from now on. */
+  /** Returns true if an unmarked value after offset `from` contains a `Uint8Array`. The value then counts as marked. */
   takeBytes?(from: number): boolean
   /** Reads what `Writer.extension` wrote; returns false if a dot store comes instead. @internal */
   extension?(): boolean
-  /** The entries of a dot store, strictly ascending; `read` makes each out of its dot and stamp, and of what it reads if live. */
+  /** Reads the entries of a dot store in strictly ascending order. `read` builds each entry, and reads the payload of a live dot. */
   dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[]
-  /** The largest stamp that is accepted. */
+  /** The largest accepted clock stamp. */
   readonly stampMax: number
-  /** Whether the state that is read has seen a dot. */
+  /** Returns true if the version being decoded has seen the dot. */
   hasSeen(id: ReplicaId, counter: number): boolean
-  /** Whether it has seen all dots of a range. */
+  /** Returns true if the version being decoded has seen all dots of the range. */
   hasSeenAll(id: ReplicaId, from: number, to: number): boolean
-  /** Counts elements that are made and take no bytes against `sizeMax`, each as 8 bytes. */
+  /** Counts elements that occupy no input bytes against `sizeMax`, as 8 bytes each. */
   unfold(elements: number): void
   /** @internal */
   readonly memory?: Memory | undefined
@@ -124,7 +130,7 @@ export interface Reader {
   readonly schemas?: Limits['schemas']
   /** Reads records in place of their own `read`, while the bytes are those of another version. @internal */
   readRecord?: ((record: never) => readonly unknown[]) | undefined
-  /** Throws the `DecodeError` for what was just read. */
+  /** Throws a `DecodeError` for the item that was just read. */
   refuse(expected: string, got: unknown, code?: DecodeCode): never
 }
 
@@ -134,20 +140,24 @@ export interface Ahead {
   ahead(): CausalContext
 }
 
-/** What `dot()` reads; the object is only valid until the next call. */
+/** The result of `Reader.dot`. The object is valid only until the next call. */
 export interface ReadDot {
   readonly id: ReplicaId
   readonly counter: number
   readonly gone: boolean
 }
 
-/** Limits on hostile input; each has a safe default. */
+/**
+ * Limits for decoding untrusted input.
+ *
+ * @see docs/deltas-and-sync.md#decode-untrusted-input
+ */
 export interface Limits {
-  /** Longest accepted message in bytes, also of what its packed parts unfold to; for canonical JSON, of its nodes. Default 64 MiB. */
+  /** The maximum size of a message in bytes, also after decompression. For JSON, the number of nodes. Default: 64 MiB. */
   readonly sizeMax?: number
-  /** How deep values may nest. Default 64. */
+  /** The maximum nesting depth of values. Default: 64. */
   readonly depthMax?: number
-  /** The largest clock stamp accepted; set it from a wall clock to refuse writers from the future. Default the largest of all. */
+  /** The largest accepted clock stamp, in milliseconds * 1024. Use it to reject changes from the future. Default: `stampMax`. */
   readonly stampMax?: number
   /** The `Schemas` of `types/contract.ts`: reads the bytes of other versions of the program. @internal */
   readonly schemas?: (() => object) | undefined
@@ -158,10 +168,10 @@ export interface MemoryLimits extends Limits {
   readonly memory?: Memory
 }
 
-/** Is told of memory before it is taken, about, and throws where there is none. */
+/** A memory budget. The decoder reports estimated allocations in advance, and the budget throws when it is exhausted. */
 export interface Memory {
   take(bytes: number): void
-  /** For which field the next is taken. */
+  /** Sets the field that the following allocations belong to. */
   field(name: string): void
 }
 

@@ -5,21 +5,16 @@ import { copyBytes, isBytes } from './byte-values'
 import { recordOf } from './value'
 
 /**
- * A view as plain JSON: maps with text keys become objects, other maps arrays of pairs, sets arrays; all of them, and
- * the fields of objects, ascend. Bytes stay bytes. It does not matter whether a map is a `Map` or a facade with its methods.
+ * Converts a view to plain, sorted JSON, for example to compare it in a test.
+ *
+ * Maps with string keys become objects, other maps become arrays of pairs, and sets become arrays. Bytes stay bytes. Native and
+ * replicated maps are both accepted.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, replica, view } from 'meldkit'
  * import { plainOf } from 'meldkit/laws'
  *
- * const Tags = addWinsSet<string>()
- * const [tags] = change(Tags, replica(Tags, 'alice'), edit => {
- *   edit.add('b')
- *   edit.add('a')
- * })
- * plainOf(view(Tags, tags)) // => ['a', 'b']
- * plainOf(new Map([['k', new Set([1])]])) // => { k: [1] }
+ * plainOf(new Map([['tags', new Set(['b', 'a'])]])) // => { tags: ['a', 'b'] }
  * ```
  */
 export function plainOf(value: unknown): unknown {

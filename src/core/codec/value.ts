@@ -3,7 +3,7 @@
  */
 import { isBytes, sameBytes } from './byte-values'
 
-/** What a register can hold: JSON and bytes. */
+/** A value that a register can hold: JSON, with `Uint8Array` allowed at any depth. */
 export type Json = string | number | boolean | null | Uint8Array | readonly Json[] | { readonly [key: string]: Json }
 
 /** How deep values may nest. */

@@ -1,14 +1,10 @@
-/**
- * Cutting B+trees apart and joining them, in O(log n): the pieces share nodes with what they were made from.
- *
- * Left out: splitting in two at once; take two slices.
- */
+/** Slices and concatenates B+trees in O(log n). The results share nodes with the inputs. To split a tree, use two slices. */
 import { type BTree, requireRange, treeOf } from './b-tree'
 import { type BTreeNode, combined, innerOf, rootOf } from './b-tree-node'
 import { spliceNode } from './b-tree-splice'
 
 /**
- * The items from one index up to another as a tree, sharing nodes; the same reference when that is all. O(log n).
+ * Returns the items from `from` up to but not including `to` as a tree, or the same tree for the full range. O(log n).
  *
  * @throws InvariantError `argument` unless `0 <= from <= to <= size`.
  *
@@ -33,7 +29,7 @@ export function bTreeSlice<Item, Sum>(
 }
 
 /**
- * The items of one tree and then of another with the same measure, sharing nodes. O(log n).
+ * Concatenates two trees that have the same measure. O(log n).
  *
  * @example
  * ```ts

@@ -1,13 +1,13 @@
 /**
- * What changed between two versions of a B+tree, without looking at what they share.
+ * Compares two versions of a B+tree and skips the nodes that they share.
  *
- * Level by level, nodes that stand in both (`===`) are anchors; only what lies between two anchors goes a level down. So
- * two versions that are a few edits apart cost a few paths, and unrelated trees cost their size. Left out: a shortest
- * list of changes; between two shared leaves, changes are one change, trimmed at both ends.
+ * On each level, shared nodes (`===`) are anchors, and only the nodes between anchors are expanded. Related versions cost a few
+ * paths, and unrelated trees cost their size. The result is not minimal: all edits between two shared leaves become one change,
+ * trimmed at both ends.
  */
 import type { BTreeNode } from './b-tree-node'
 
-/** At index `before` of the old tree and `after` of the new one, `removed` was replaced by `inserted`. */
+/** A change from `bTreeDiff`: `inserted` replaces `removed`, at index `before` in the old tree and `after` in the new one. */
 export interface BTreeChange<Item> {
   readonly before: number
   readonly after: number
@@ -16,9 +16,9 @@ export interface BTreeChange<Item> {
 }
 
 /**
- * The changes that lead from one tree to another, ascending and not touching; items are the same when `===`.
+ * Returns the changes between two trees, in ascending order and never adjacent. Items are compared with `===`.
  *
- * O(c log n) for c changed leaves when one tree was made from the other.
+ * The cost is O(c log n) for c changed leaves if one tree was derived from the other.
  *
  * @example
  * ```ts

@@ -9,28 +9,26 @@ import { invariant } from '../base/error'
 import { type BTree, type BTreeReading, requireRange, treeOf } from './b-tree'
 import { spliceRoot } from './b-tree-splice'
 
-/** A tree that is being changed. All reading functions take it as it stands; none of its nodes may be kept. */
+/** A tree that is edited in place. All reading functions accept it. Do not keep references to its nodes. */
 export interface BTreeEditor<Item, Sum> extends BTreeReading<Item, Sum> {
   readonly editing: true
-  /** As `bTreeSplice`, in place. */
+  /** Works like `bTreeSplice`, but in place. */
   readonly splice: (at: number, drop: number, put?: readonly Item[]) => void
-  /** The result; the tree it started from when nothing changed. The editor is spent. */
+  /** Closes the editor and returns the result, or the original tree if nothing changed. */
   readonly done: () => BTree<Item, Sum>
 }
 
 /**
- * An editor that starts from `tree`.
+ * Creates an editor that applies many changes to a tree efficiently. The original tree does not change.
  *
- * @throws InvariantError `editor-done`, at every use after `done`.
+ * @throws InvariantError `editor-done` on any use after `done`.
  *
  * @example
  * ```ts
- * import { bTree, bTreeEditor, bTreeGet, bTreeItems } from 'meldkit/collections'
+ * import { bTree, bTreeEditor, bTreeItems } from 'meldkit/collections'
  *
- * const count = { zero: 0, of: () => 1, plus: (a: number, b: number) => a + b }
- * const editor = bTreeEditor(bTree(count, ['b']))
+ * const editor = bTreeEditor(bTree({ zero: 0, of: () => 1, plus: (a, b) => a + b }, ['b']))
  * editor.splice(0, 0, ['a'])
- * bTreeGet(editor, 0) // => 'a'
  * editor.splice(2, 0, ['c'])
  * Array.from(bTreeItems(editor.done())) // => ['a', 'b', 'c']
  * ```

@@ -1,16 +1,15 @@
 /**
- * The nodes of the persistent B+tree: how one is made, split, merged and measured.
+ * Creates, splits, merges and measures the nodes of the persistent B+tree.
  *
- * Internal to `b-tree*.ts`, and to cursors of `types/sequences/` that walk nodes themselves. All nodes but the root have 8 to 32
- * items or kids, all leaves the same depth; the shape depends on the history, so equal content may have unequal shapes.
- * Left out: finding the place to change, see `b-tree-splice.ts`.
+ * Used only by `b-tree*.ts` and by the cursors in `types/sequences/`. Every node except the root has 8 to 32 items or children, and
+ * all leaves have the same depth. The shape depends on the edit history, so equal content may have different shapes.
  */
 
 /**
- * How items are summed up: a monoid. `plus` is associative and `zero` its neutral element.
+ * A monoid that sums the items of a tree. `plus` must be associative, with `zero` as its identity.
  *
- * `minus`, if given, must satisfy `minus(plus(a, b), b) = a`, and `plus` be commutative; then a change of one item costs
- * one subtraction a level instead of a new sum of 32 parts.
+ * The optional `minus` makes updates cheaper: one subtraction per level instead of up to 32 additions. It requires `minus(plus(a,
+ * b), b) = a` and a commutative `plus`.
  */
 export interface Measure<Item, Sum> {
   readonly zero: Sum
@@ -19,15 +18,15 @@ export interface Measure<Item, Sum> {
   readonly minus?: (sum: Sum, part: Sum) => Sum
 }
 
-/** A leaf (height 0, no kids) or an inner node (no items). */
+/** A node of a `BTree`: a leaf (height 0, no `kids`) or an inner node (no `items`). */
 export interface BTreeNode<Item, Sum> {
   readonly height: number
   readonly items: readonly Item[]
   readonly kids: readonly BTreeNode<Item, Sum>[]
-  /** How many items are in and below this node. */
+  /** The number of items in this subtree. */
   readonly count: number
   readonly sum: Sum
-  /** The token of the editor that may still change this node; null or a dead token otherwise. */
+  /** The token of the editor that may mutate this node. Otherwise `null` or an expired token. */
   readonly owner: object | null
 }
 

@@ -1,13 +1,13 @@
 /**
- * Finding a place in a B+tree, and summing up a part of it, in O(log n).
+ * Searches a B+tree and sums ranges in O(log n).
  *
- * By a running sum: where is the 1,000th visible letter? By the items themselves, where they are in some order: where
- * would this key stand? Left out: looking for an item that is in no order, which no tree helps with.
+ * A search uses either a running sum (to find the 1,000th visible letter) or the order of sorted items. Unsorted items cannot be
+ * searched.
  */
 import { type BTreeReading, requireRange } from './b-tree'
 import type { BTreeNode, Measure } from './b-tree-node'
 
-/** An item, where it stands, and the sum of all items in front of it. */
+/** The result of `bTreeSearch`: an item, its index, and the sum of the items before it. */
 export interface Found<Item, Sum> {
   readonly item: Item
   readonly index: number
@@ -15,11 +15,9 @@ export interface Found<Item, Sum> {
 }
 
 /**
- * The first item with which the sum from the start satisfies `isReached`, or undefined when the sum of all does not.
+ * Finds the first item at which the running sum satisfies `isReached`, or returns `undefined`. O(log n).
  *
- * O(log n) sums and calls.
- *
- * @param isReached must be monotone: once true, true for every longer start of the sequence.
+ * @param isReached Must be monotonic: once true, it stays true for every longer prefix.
  *
  * @example
  * ```ts
@@ -63,12 +61,11 @@ export function bTreeSearch<Item, Sum>(
   return { item: node.items[i] as Item, index: index + i, before }
 }
 
+// O(log n) calls, each on an item found in O(log n) steps.
 /**
- * The index of the first item that satisfies `isAtOrAfter`, or the size when none does.
+ * Returns the index of the first item that satisfies `isAtOrAfter`, or the size if none does.
  *
- * O(log n) calls, each on an item found in O(log n) steps.
- *
- * @param isAtOrAfter must be monotone: once true, true for every later item.
+ * @param isAtOrAfter Must be monotonic: once true, it stays true for every later item.
  *
  * @example
  * ```ts
@@ -95,7 +92,7 @@ export function bTreeBisect<Item>(
 }
 
 /**
- * The sum of the items from one index up to another. O(log n).
+ * Returns the sum of the items from `from` up to but not including `to`. O(log n).
  *
  * @throws InvariantError `argument` unless `0 <= from <= to <= size`.
  *
@@ -156,9 +153,9 @@ function bisect(length: number, holds: (index: number) => boolean): number {
 // while it edits, whose result is not defined.
 
 /**
- * The items from one index up to another, lazily. O(1) an item, amortised.
+ * Iterates over the items from `from` up to but not including `to`, in amortized O(1) per item.
  *
- * @throws InvariantError `argument` at the first step unless `0 <= from <= to <= size`.
+ * @throws InvariantError `argument` on the first step unless `0 <= from <= to <= size`.
  *
  * @example
  * ```ts
@@ -184,9 +181,9 @@ export function* bTreeItems<Item>(
 }
 
 /**
- * The items in front of index `to`, from the last one down to the one at `from`, lazily. O(1) an item, amortised.
+ * Iterates backwards over the items from index `to - 1` down to `from`, in amortized O(1) per item.
  *
- * @throws InvariantError `argument` at the first step unless `0 <= from <= to <= size`.
+ * @throws InvariantError `argument` on the first step unless `0 <= from <= to <= size`.
  *
  * @example
  * ```ts

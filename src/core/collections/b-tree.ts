@@ -11,38 +11,36 @@ import { spliceRoot } from './b-tree-splice'
 
 export type { BTreeNode, Measure } from './b-tree-node'
 
-/** What the reading functions need: a tree, or an editor that is not done. */
+/** The input of the reading functions: a tree or an open editor. */
 export interface BTreeReading<Item, Sum> {
   readonly measure: Measure<Item, Sum>
   readonly root: BTreeNode<Item, Sum>
 }
 
-/** An immutable sequence of `Item`, summed up as `Sum`. */
+/** An immutable sequence of items that keeps a sum for every subtree. */
 export interface BTree<Item, Sum> extends BTreeReading<Item, Sum> {
   readonly editing: false
 }
 
 /**
- * The tree of some items under a measure. O(n).
+ * Creates an immutable sequence with fast access by index and by running sum. O(n).
  *
  * @example
  * ```ts
- * import { bTree, bTreeGet, bTreeItems, bTreeSize, bTreeSum } from 'meldkit/collections'
+ * import { bTree, bTreeSum } from 'meldkit/collections'
  *
  * const lengths = { zero: 0, of: (word: string) => word.length, plus: (a: number, b: number) => a + b }
- * const words = bTree(lengths, ['to', 'be', 'or', 'not'])
- * bTreeSize(words) // => 4
- * bTreeSum(words) // => 9
- * bTreeGet(words, 3) // => 'not'
- * Array.from(bTreeItems(words)) // => ['to', 'be', 'or', 'not']
+ * bTreeSum(bTree(lengths, ['to', 'be', 'or', 'not'])) // => 9
  * ```
+ *
+ * @see docs/internals/collections.md
  */
 export function bTree<Item, Sum>(measure: Measure<Item, Sum>, items: readonly Item[] = []): BTree<Item, Sum> {
   return treeOf(measure, rootOf(measure, leavesOf(measure, items, null), null))
 }
 
 /**
- * How many items the tree holds. O(1).
+ * Returns the number of items in a tree. O(1).
  *
  * @example
  * ```ts
@@ -57,7 +55,7 @@ export function bTreeSize(tree: { readonly root: BTreeNode<unknown, unknown> }):
 }
 
 /**
- * The item at an index, or undefined outside. O(log n).
+ * Returns the item at an index, or `undefined` if the index is out of range. O(log n).
  *
  * @example
  * ```ts
@@ -81,11 +79,9 @@ export function bTreeGet<Item>(tree: { readonly root: BTreeNode<Item, unknown> }
 }
 
 /**
- * The tree with `drop` items at `at` replaced by `put`; the same reference when both are nothing. O(put + log n).
+ * Returns a tree in which `put` replaces `drop` items at index `at`, or the same tree for an empty edit. O(put + log n).
  *
- * @param at from 0 to the size.
- * @param drop at most what follows `at`.
- * @throws InvariantError `argument` when `at` and `drop` are not whole numbers in that range.
+ * @throws InvariantError `argument` unless `at` and `drop` are whole numbers that describe a range within the tree.
  *
  * @example
  * ```ts
@@ -110,7 +106,7 @@ export function bTreeSplice<Item, Sum>(
 }
 
 /**
- * The tree with one item more, which stands at `at`. O(log n). Throws as `bTreeSplice`.
+ * Returns a tree with an item inserted at index `at`. O(log n). Throws like `bTreeSplice`.
  *
  * @example
  * ```ts
@@ -125,7 +121,7 @@ export function bTreeInsert<Item, Sum>(tree: BTree<Item, Sum>, at: number, item:
 }
 
 /**
- * The tree with another item at `at`; the same reference when it was there. O(log n). Throws as `bTreeSplice`.
+ * Returns a tree with the item at `at` replaced, or the same tree if the item is identical. O(log n). Throws like `bTreeSplice`.
  *
  * @example
  * ```ts
@@ -143,7 +139,7 @@ export function bTreeReplace<Item, Sum>(tree: BTree<Item, Sum>, at: number, item
 }
 
 /**
- * The tree without `drop` items at `at`. O(log n). Throws as `bTreeSplice`.
+ * Returns a tree with `drop` items removed at index `at`. O(log n). Throws like `bTreeSplice`.
  *
  * @example
  * ```ts

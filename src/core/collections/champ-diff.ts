@@ -1,12 +1,22 @@
-/**
- * Where two persistent maps differ, without visiting what both share.
- */
+/** Finds the differences between two persistent maps, and skips the nodes that they share. */
 import { type AnyChamp, type Champ, champEach, childAt, dataIndex, dataLength } from './champ'
 import type { Scalar } from './key'
 
 type Visit = (key: Scalar, a: unknown, b: unknown) => void
 
-/** Calls `visit` for each key whose values are not `===`, with both values. O(d log n) with shared structure. */
+/**
+ * Calls `visit` for each key whose values differ (`!==`). O(d log n) for d differences if the maps share structure.
+ *
+ * @example
+ * ```ts
+ * import { champOf, champSet, eachDifference } from 'meldkit/collections'
+ *
+ * const before = champOf([['tea', 1], ['jam', 2]])
+ * const changes: unknown[] = []
+ * eachDifference(before, champSet(before, 'jam', 3), (key, a, b) => changes.push([key, a, b]))
+ * changes // => [['jam', 2, 3]]
+ * ```
+ */
 export function eachDifference<Key extends Scalar, Value>(
   a: Champ<Key, Value>,
   b: Champ<Key, Value>,

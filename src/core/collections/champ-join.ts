@@ -1,8 +1,8 @@
 /**
- * Joining and comparing two persistent maps, node by node, without visiting what both share.
+ * Joins and compares two persistent maps node by node, and skips the nodes that they share.
  *
- * With `d` entries that differ and shared structure the cost is O(d log n) nodes; without shared structure it is O(n).
- * The result is built from `a`'s nodes wherever they still fit, so a merge keeps what the local side already holds.
+ * The cost is O(d log n) for d differing entries with shared structure, and O(n) without. The result reuses the nodes of `a`
+ * wherever possible, so a merge preserves local references.
  */
 import {
   type AnyChamp,
@@ -17,23 +17,34 @@ import {
 } from './champ'
 import type { Scalar } from './key'
 
-/** What becomes of an entry by where it stands; undefined leaves it out. */
+/** The rules by which `joinChamps` combines entries. Return `undefined` to omit an entry. */
 export interface JoinCases<Key extends Scalar, Value> {
-  /** In both maps. Must return `a` when `b` adds nothing, so that sharing survives. */
+  /** Combines the values of a key in both maps. Return `a` if `b` adds nothing, to preserve structural sharing. */
   readonly both: (a: Value, b: Value, key: Key) => Value | undefined
-  /** Only in `a`; null keeps such entries without visiting them. */
+  /** Maps an entry that is only in `a`. `null` keeps these entries without visiting them. */
   readonly onlyA: ((value: Value, key: Key) => Value | undefined) | null
-  /** Only in `b`; null takes such entries without visiting them. */
+  /** Maps an entry that is only in `b`. `null` keeps these entries without visiting them. */
   readonly onlyB: ((value: Value, key: Key) => Value | undefined) | null
-  /** Also ask `both` for entries, and look into nodes, that are the same object on both sides. */
+  /** True to also call `both` for entries and nodes that the maps share. Default: false. */
   readonly looksIntoShared?: boolean
-  /** Called once for each pair of nodes that is looked into: instrumentation for complexity tests. */
+  /** Called for each pair of visited nodes, so that tests can measure the cost. */
   readonly visit?: (() => void) | undefined
 }
 
 type Cases = JoinCases<Scalar, unknown>
 
-/** The join of two maps under `cases`; `a` itself when nothing changes, `b`'s own nodes where it says all. */
+/**
+ * Merges two maps by the rules in `cases`. Returns `a` itself if nothing changes, and reuses unchanged nodes of both.
+ *
+ * @example
+ * ```ts
+ * import { champGet, champOf, joinChamps } from 'meldkit/collections'
+ *
+ * const [a, b] = [champOf([['tea', 1]]), champOf([['tea', 3]])]
+ * const joined = joinChamps(a, b, { both: (x, y) => Math.max(x, y), onlyA: null, onlyB: null })
+ * champGet(joined, 'tea') // => 3
+ * ```
+ */
 export function joinChamps<Key extends Scalar, Value>(
   a: Champ<Key, Value>,
   b: Champ<Key, Value>,
@@ -42,7 +53,16 @@ export function joinChamps<Key extends Scalar, Value>(
   return joinNodes(a, b, 0, cases as unknown as Cases) as Champ<Key, Value>
 }
 
-/** Whether two maps hold equal keys with equal values. Skips shared nodes; O(n) without sharing. */
+/**
+ * Returns true if two maps have the same keys and equal values. Skips shared nodes, and is O(n) without sharing.
+ *
+ * @example
+ * ```ts
+ * import { champOf, champsEqual } from 'meldkit/collections'
+ *
+ * champsEqual(champOf([['tea', 1]]), champOf([['tea', 1]]), Object.is) // => true
+ * ```
+ */
 export function champsEqual<Value>(
   a: Champ<Scalar, Value>,
   b: Champ<Scalar, Value>,

@@ -1,27 +1,27 @@
 /**
- * A persistent hash map: a compressed hash-array mapped prefix tree in canonical form.
+ * A persistent hash map: a compressed hash-array mapped prefix tree (CHAMP) in canonical form.
  *
- * Equal content gives equal shape, whatever the order of edits, so joins, differences and equality go node by node and
- * skip every subtree that both sides share. A map is its root node. Left out: insertion order; iteration is in hash
- * order, which is the same on every replica.
+ * Equal content has an equal shape, regardless of edit order. Joins, diffs and comparisons therefore work node by node and skip
+ * shared subtrees. Iteration is in hash order, which is the same on every replica.
  *
- * Levels 0 to 6 spend the bits of one 32-bit hash, five a level, levels 7 to 13 those of another one, and so on. So a
- * flood of keys with one hash costs seven more levels, not a quadratic pile, and there are no collision nodes.
+ * Levels 0 to 6 use one 32-bit hash, five bits per level. Levels 7 to 13 use another hash, and so on. Many keys with one hash cost
+ * seven more levels instead of quadratic time, and there are no collision nodes.
  *
- * Source: Steindorfer & Vinju, "Optimizing Hash-Array Mapped Tries for Fast and Lean Immutable JVM Collections" (OOPSLA
- * 2015), section 3. We differ in hashing again below a collision, in keeping sub-nodes in ascending order behind the entries, and in
- * counting entries in every node.
+ * Source: Steindorfer & Vinju, "Optimizing Hash-Array Mapped Tries for Fast and Lean Immutable JVM Collections" (OOPSLA 2015),
+ * section 3. Unlike the paper, we rehash below a collision, keep sub-nodes in ascending order after the entries, and count the
+ * entries in every node.
  */
 import { compareKeys, hashKey, type Scalar } from './key'
 
-/** One node, and so also a whole map. `slots` holds `key, value` pairs by `dataMap`, then sub-nodes by `nodeMap`. */
+// `slots` holds `key, value` pairs by `dataMap`, then sub-nodes by `nodeMap`.
+/** An immutable hash map, represented by its root node. Create one with `champOf`. */
 export interface Champ<Key extends Scalar, Value> {
   readonly dataMap: number
   readonly nodeMap: number
   readonly slots: readonly unknown[]
-  /** How many entries are in and below this node. */
+  /** The number of entries in this subtree. */
   readonly size: number
-  /** The token of the transient builder that may still change this node; null or a dead token otherwise. */
+  /** The token of the builder that may mutate this node. Otherwise `null` or an expired token. */
   readonly owner: object | null
   readonly _types?: [Key, Value]
 }
@@ -62,7 +62,15 @@ export function blankSlots(length: number): unknown[] {
 
 const empty: AnyChamp = /* @__PURE__ */ champNode(0, 0, [], 0, null)
 
-/** The map without entries, one object for all. */
+/**
+ * Returns the empty hash map, which is always the same object.
+ *
+ * @example
+ * ```ts
+ *
+ * emptyChamp<string, number>().size // => 0
+ * ```
+ */
 export function emptyChamp<Key extends Scalar, Value>(): Champ<Key, Value> {
   return empty as Champ<Key, Value>
 }
@@ -72,7 +80,16 @@ export function champSingle<Key extends Scalar, Value>(key: Key, value: Value): 
   return champNode(keyBit(key, 0), 0, [key, value], 1, null) as Champ<Key, Value>
 }
 
-/** The value of `key`, or undefined. O(log n). */
+/**
+ * Returns the value for a key, or `undefined`. O(log n).
+ *
+ * @example
+ * ```ts
+ * import { champGet, champOf } from 'meldkit/collections'
+ *
+ * champGet(champOf([['tea', 1]]), 'tea') // => 1
+ * ```
+ */
 export function champGet<Key extends Scalar, Value>(map: Champ<Key, Value>, key: Key): Value | undefined {
   let node: AnyChamp = map
   let hash = 0
@@ -88,7 +105,18 @@ export function champGet<Key extends Scalar, Value>(map: Champ<Key, Value>, key:
   }
 }
 
-/** Calls `visit` for each entry, in hash order. */
+/**
+ * Calls `visit` for each entry, in hash order.
+ *
+ * @example
+ * ```ts
+ * import { champEach, champOf } from 'meldkit/collections'
+ *
+ * let total = 0
+ * champEach(champOf([['tea', 1], ['jam', 2]]), amount => (total += amount))
+ * total // => 3
+ * ```
+ */
 export function champEach<Key extends Scalar, Value>(
   map: Champ<Key, Value>,
   visit: (value: Value, key: Key) => void,
@@ -98,7 +126,16 @@ export function champEach<Key extends Scalar, Value>(
   for (let i = data; i < map.slots.length; i++) champEach(map.slots[i] as Champ<Key, Value>, visit)
 }
 
-/** The entries in hash order, lazily. */
+/**
+ * Iterates over the entries in hash order.
+ *
+ * @example
+ * ```ts
+ * import { champEntries, champOf } from 'meldkit/collections'
+ *
+ * Array.from(champEntries(champOf([['tea', 1]]))) // => [['tea', 1]]
+ * ```
+ */
 export function* champEntries<Key extends Scalar, Value>(map: Champ<Key, Value>): IterableIterator<[Key, Value]> {
   const data = dataLength(map)
   for (let i = 0; i < data; i += 2) yield [map.slots[i] as Key, map.slots[i + 1] as Value]
@@ -186,7 +223,18 @@ interface Editable {
   size: number
 }
 
-/** The map of some entries; a later entry of the same key replaces an earlier one. O(n), with a transient builder. */
+/**
+ * Creates an immutable hash map from entries. If a key repeats, its last entry wins. O(n).
+ *
+ * @example
+ * ```ts
+ * import { champOf } from 'meldkit/collections'
+ *
+ * champOf([['tea', 1], ['jam', 2]]).size // => 2
+ * ```
+ *
+ * @see docs/internals/collections.md
+ */
 export function champOf<Key extends Scalar, Value>(entries: Iterable<readonly [Key, Value]>): Champ<Key, Value> {
   const owner = {}
   let map = emptyChamp<Key, Value>()
@@ -195,10 +243,19 @@ export function champOf<Key extends Scalar, Value>(entries: Iterable<readonly [K
 }
 
 /**
- * The map with the value of `key` replaced by `change(value)`; undefined stands for absence, before and after.
+ * Returns a map with the value of `key` replaced by `change(value)`, or the same map if nothing changes. O(log n).
  *
- * The same reference when nothing changes. With an `owner`, nodes that carry the token are changed in place: the caller
- * made the token, gave it to no other map, and drops it before anybody else sees the result. O(log n).
+ * `undefined` means that the key is absent, both as the argument and as the result of `change`.
+ *
+ * @param owner A token for batch edits. Nodes that carry it are mutated in place. Use it for one map only, and discard it before
+ * sharing the result.
+ *
+ * @example
+ * ```ts
+ * import { champGet, champOf, champUpdate } from 'meldkit/collections'
+ *
+ * champGet(champUpdate(champOf([['tea', 1]]), 'tea', (amount = 0) => amount + 1), 'tea') // => 2
+ * ```
  */
 export function champUpdate<Key extends Scalar, Value>(
   map: Champ<Key, Value>,
@@ -219,12 +276,30 @@ export function champUpdateAt(
   return updateNode(node, level, level % 7 === 0 ? 0 : hashKey(key, Math.floor(level / 7)), key, change, null)
 }
 
-/** The map with `key` set to `value`. O(log n). */
+/**
+ * Returns a map with `key` set to `value`. O(log n).
+ *
+ * @example
+ * ```ts
+ * import { champGet, champSet } from 'meldkit/collections'
+ *
+ * champGet(champSet(emptyChamp<string, number>(), 'tea', 1), 'tea') // => 1
+ * ```
+ */
 export function champSet<Key extends Scalar, Value>(map: Champ<Key, Value>, key: Key, value: Value): Champ<Key, Value> {
   return champUpdate(map, key, () => value)
 }
 
-/** The map without `key`. O(log n). */
+/**
+ * Returns a map without `key`. O(log n).
+ *
+ * @example
+ * ```ts
+ * import { champDelete, champOf } from 'meldkit/collections'
+ *
+ * champDelete(champOf([['tea', 1]]), 'tea').size // => 0
+ * ```
+ */
 export function champDelete<Key extends Scalar, Value>(map: Champ<Key, Value>, key: Key): Champ<Key, Value> {
   return champUpdate(map, key, () => undefined)
 }

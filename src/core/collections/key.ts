@@ -1,12 +1,11 @@
 /**
- * Keys of persistent maps: scalars, their hash and their total order.
+ * The keys of persistent maps: scalars, their hash and their total order.
  *
- * The hash is unseeded, because equal content must give equal shape on every replica; so an attacker can craft keys that
- * collide. The answer is another hash of the same key for the levels below, see `champ.ts`: a flood costs levels, not a
- * pile. Keys are equal when `===` says so: -0 is 0, NaN is refused where keys enter.
+ * The hash is unseeded, because equal content must have an equal shape on every replica. An attacker can therefore craft collisions.
+ * `champ.ts` handles them by rehashing on deeper levels. Keys are compared with `===`: -0 equals 0, and NaN is rejected on input.
  */
 
-/** What can be a key or a set element. */
+/** A value that can be a map key or a set element. */
 export type Scalar = string | number | boolean | null
 
 /** From this round on the hash is the key itself, one code unit a round, so that different keys part at last. */

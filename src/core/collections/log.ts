@@ -9,15 +9,15 @@
  */
 import { invariant, show } from '../base/error'
 
-/** An immutable list of entries, the first `dropped` of which are gone. */
+/** An immutable list that grows at the end and can drop entries at the start. */
 export interface Log<Entry> {
-  /** How many entries it holds. */
+  /** The number of entries. */
   readonly length: number
-  /** How many were dropped at the front: entry `i` was the `dropped + i`th that was pushed. */
+  /** The number of entries dropped from the start. Entry `i` originally had the index `dropped + i`. */
   readonly dropped: number
-  /** Chunks of exactly 512 entries, from the one on that holds the first entry. */
+  /** The full chunks of 512 entries, starting with the chunk that holds the first entry. */
   readonly full: readonly (readonly Entry[])[]
-  /** The last chunk. It may hold entries of other versions beyond those of this one. */
+  /** The last chunk. It may also hold later entries that belong to other versions. */
   readonly tail: readonly Entry[]
 }
 
@@ -25,7 +25,7 @@ export interface Log<Entry> {
 const chunkSize = 512
 
 /**
- * The log without entries. O(1).
+ * Creates an empty log.
  *
  * @example
  * ```ts
@@ -39,7 +39,7 @@ export function emptyLog<Entry>(): Log<Entry> {
 }
 
 /**
- * The log of some entries. O(n).
+ * Creates a log from entries. O(n).
  *
  * @example
  * ```ts
@@ -54,11 +54,9 @@ export function logFrom<Entry>(entries: Iterable<Entry>): Log<Entry> {
   return log
 }
 
+// Copying the array of full chunks adds n/512² per push. A second push to the same version copies up to 512 entries.
 /**
- * The log with one entry more.
- *
- * O(1) amortised, plus n/512² for the row of full chunks; when this version was appended to before, up to 512 entries
- * are copied.
+ * Returns a log with one entry appended, in amortized O(1). The original log does not change.
  *
  * @example
  * ```ts
@@ -82,7 +80,7 @@ export function logPush<Entry>(log: Log<Entry>, entry: Entry): Log<Entry> {
 }
 
 /**
- * The entry at an index, 0 being the first one not dropped, or undefined outside. O(1).
+ * Returns the entry at an index, or `undefined` if it is out of range. Index 0 is the first remaining entry. O(1).
  *
  * @example
  * ```ts
@@ -97,9 +95,9 @@ export function logGet<Entry>(log: Log<Entry>, index: number): Entry | undefined
 }
 
 /**
- * The entries from one index up to another, lazily.
+ * Iterates over the entries from `from` up to but not including `to`.
  *
- * @throws InvariantError `argument` at the first step unless `0 <= from <= to <= length`.
+ * @throws InvariantError `argument` on the first step unless `0 <= from <= to <= length`.
  *
  * @example
  * ```ts
@@ -117,13 +115,11 @@ export function* logItems<Entry>(log: Log<Entry>, from = 0, to: number = log.len
   for (let i = from; i < to; i++) yield entryAt(log, start + i) as Entry
 }
 
+// Returns the same log for 0. Chunks are released whole, so up to 511 dropped entries stay in memory.
 /**
- * The log without its first `count` entries; the same reference for 0. Indexes start at 0 again, `dropped` grows.
+ * Returns a log without its first `count` entries, in amortized O(1). Indexes restart at 0.
  *
- * O(1) amortised, for windows that push at one end and drop at the other. Chunks are let go whole: up to 511 dropped
- * entries stay in memory.
- *
- * @throws InvariantError `argument` when `count` is not a whole number from 0 to the length.
+ * @throws InvariantError `argument` if `count` is not a whole number from 0 to the length.
  *
  * @example
  * ```ts
@@ -155,9 +151,9 @@ export function logRelease<Entry>(log: Log<Entry>): Log<Entry> {
 }
 
 /**
- * The index of the last entry that satisfies `isUpTo`, or -1 when none does. O(log n) calls.
+ * Returns the index of the last entry that satisfies `isUpTo`, or -1 if none does. O(log n).
  *
- * @param isUpTo must be monotone: once false, false for every later entry.
+ * @param isUpTo Must be monotonic: once false, it stays false for every later entry.
  *
  * @example
  * ```ts

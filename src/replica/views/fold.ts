@@ -10,7 +10,7 @@ import { type AnyChamp, dataLength } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import { type Entries, mapped } from './incremental'
 
-/** How entries are summed up: a monoid. `plus` is associative and `zero` its neutral element. */
+/** A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its identity. */
 export interface Fold<Value, Sum, Key extends Scalar = string> {
   readonly zero: Sum
   readonly of: (value: Value, key: Key) => Sum
@@ -21,28 +21,23 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
 const rememberedMin = 16
 
 /**
- * A function from a map's or a set's view to the sum of all entries, in hash order.
+ * Creates a function that reduces a replicated map or set to one value, and recomputes only changed entries.
  *
- * `of` and `plus` must be pure, and `of` never undefined. `of` is called for the entries whose value is not `===` to the
- * one before. When all parts are `===` to those before, the sum is the same object.
+ * `of` and `plus` must be pure, and `of` must not return `undefined`. Entries are combined in hash order.
  *
- * Cost: n calls of `of` and of `plus` for the first input; then, for a version in which d entries differ, d calls of `of`
- * and O(32 d log n) of `plus`. The two newest inputs are kept with their parts, others as long as they live.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
  * ```ts
- * import { change, fold, orMap, pnCounter, replica, view } from 'meldkit'
+ * import { fold, orMap, pnCounter, reconcile, replica, view } from 'meldkit'
  *
  * const Votes = orMap(pnCounter())
  * const most = fold({ zero: 0, of: (votes: number) => votes, plus: (a, b) => Math.max(a, b) })
- * const [votes] = change(Votes, replica(Votes, 'alice'), (edit) => {
- *   edit.at('tea').increment(2)
- *   edit.at('jam').increment(5)
- * })
+ * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 5 })
  * most(view(Votes, votes)) // => 5
  * ```
+ *
+ * @see docs/views.md
  */
 export function fold<Value, Sum, Key extends Scalar = string>({
   zero,
@@ -66,25 +61,21 @@ export function fold<Value, Sum, Key extends Scalar = string>({
 }
 
 /**
- * A function from a map's or a set's view to the sum of a number for each entry; {@link fold} with costs as there.
+ * Creates a function that sums a number over a replicated map or set, and recomputes only changed entries.
  *
- * Equal content gives the same bits on every replica, also where rounding makes the order of additions matter.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
+ * Equal content has exactly the same sum on every replica, including floating-point rounding. Throws like {@link fold}.
  *
  * @example
  * ```ts
- * import { change, lwwRegister, orMap, replica, struct, sum, view } from 'meldkit'
+ * import { orMap, pnCounter, reconcile, replica, sum, view } from 'meldkit'
  *
- * const Lines = orMap(struct({ price: lwwRegister(0), pieces: lwwRegister(1) }))
- * const total = sum((line: { price: number, pieces: number }) => line.price * line.pieces)
- * const [lines] = change(Lines, replica(Lines, 'till'), (edit) => {
- *   edit.at('tea').price.set(3)
- *   edit.at('jam').price.set(4)
- *   edit.at('jam').pieces.set(2)
- * })
- * total(view(Lines, lines)) // => 11
+ * const Cart = orMap(pnCounter())
+ * const total = sum((amount: number) => amount)
+ * const [cart] = reconcile(Cart, replica(Cart, 'alice'), { tea: 2, jam: 5 })
+ * total(view(Cart, cart)) // => 7
  * ```
+ *
+ * @see docs/views.md
  */
 export function sum<Value, Key extends Scalar = string>(
   amountOf: (value: Value, key: Key) => number,
@@ -93,19 +84,20 @@ export function sum<Value, Key extends Scalar = string>(
 }
 
 /**
- * A function from a map's or a set's view to how many entries `counts` is true for; {@link fold} with costs as there.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
+ * Creates a function that counts the matching entries of a replicated map or set, and rechecks only changed entries. Throws like
+ * {@link fold}.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, count, replica, view } from 'meldkit'
+ * import { addWinsSet, count, reconcile, replica, view } from 'meldkit'
  *
  * const Tags = addWinsSet<string>()
- * const short = count((tag: string) => tag.length < 4)
- * const [tags] = change(Tags, replica(Tags, 'alice'), (edit) => ['tea', 'jam', 'bread'].forEach(edit.add))
- * short(view(Tags, tags)) // => 2
+ * const countShort = count((tag: string) => tag.length < 4)
+ * const [tags] = reconcile(Tags, replica(Tags, 'alice'), ['tea', 'jam', 'bread'])
+ * countShort(view(Tags, tags)) // => 2
  * ```
+ *
+ * @see docs/views.md
  */
 export function count<Value, Key extends Scalar = string>(
   counts: (value: Value, key: Key) => boolean,

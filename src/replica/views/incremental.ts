@@ -13,10 +13,10 @@ import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import { behindView, type Show } from '../../types/champ-view'
 
-/** What incremental views are computed from: the view of a map or a set. Of a set, each element is its own key. */
+/** The input of an incremental view: the value of a replicated map or set. In a set, each element is its own key. */
 export type Entries<Key extends Scalar, Value> = ReadonlyMap<Key, Value> | ReadonlySet<Value>
 
-/** The keys of such a view. */
+/** The key type of a map, or the element type of a set. */
 export type KeyOfEntries<Input> =
   Input extends ReadonlyMap<infer Key, unknown> ? Key : Input extends ReadonlySet<infer Element> ? Element : never
 

@@ -23,27 +23,23 @@ const mapOf = /* @__PURE__ */ mapView<Scalar, unknown, unknown>(show, size)
 const setOf = /* @__PURE__ */ setView<Scalar, unknown>(show, size)
 
 /**
- * A function from a map's view to the map of what `compute` makes of each entry.
+ * Creates a function that maps the values of a replicated map, and recomputes only changed entries.
  *
- * `compute` must be pure. It is called for the entries whose value is not `===` to the one before; when all results are
- * `===` to those before, the map that comes out is the same object. Order: hash order, as that of every map.
+ * `compute` must be pure. If no result changed (`===`), the function returns the same map as before.
  *
- * Cost: n calls for the first map; then, for a version in which d entries differ, d calls and O(d log n). The two newest
- * inputs and their results are kept, others as long as their inputs live.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
  * ```ts
- * import { change, mapValues, orMap, pnCounter, replica, view } from 'meldkit'
+ * import { mapValues, orMap, pnCounter, reconcile, replica, view } from 'meldkit'
  *
  * const Votes = orMap(pnCounter())
  * const stars = mapValues((votes: number) => '*'.repeat(votes))
- * const [one] = change(Votes, replica(Votes, 'alice'), votes => votes.at('tea').increment(2))
- * const [two] = change(Votes, one, votes => votes.at('jam').increment())
- * stars(view(Votes, two)) // => { tea: '**', jam: '*' }
- * stars(view(Votes, two)) === stars(view(Votes, two)) // => true
+ * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 1 })
+ * stars(view(Votes, votes)) // => { tea: '**', jam: '*' }
  * ```
+ *
+ * @see docs/views.md
  */
 export function mapValues<Value, Result, Key extends Scalar = string>(
   compute: (value: Value, key: Key) => Result,
@@ -53,28 +49,24 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
 }
 
 /**
- * A function from a map's or a set's view to the one of the entries that `keeps` is true for.
+ * Creates a function that filters a replicated map or set, and rechecks only changed entries.
  *
- * `keeps` must be pure; for a set, it gets the element as value and as key. It is called for the entries whose value is
- * not `===` to the one before; when all that stay are the same, the view that comes out is the same object. Order: hash
- * order, as that of every map, and so not always the input's.
+ * `keeps` must be pure. For a set, it receives the element as both value and key. The result is in hash order, which may differ from
+ * the input's order.
  *
- * Cost: n calls for the first input; then, for a version in which d entries differ, d calls and O(d log n). The two
- * newest inputs and their results are kept, others as long as their inputs live.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
  * ```ts
- * import { change, filter, orMap, pnCounter, replica, view } from 'meldkit'
+ * import { filter, orMap, pnCounter, reconcile, replica, view } from 'meldkit'
  *
  * const Votes = orMap(pnCounter())
  * const popular = filter((votes: number) => votes >= 10)
- * const [one] = change(Votes, replica(Votes, 'alice'), votes => votes.at('tea').increment(12))
- * const [two] = change(Votes, one, votes => votes.at('jam').increment())
- * popular(view(Votes, two)) // => { tea: 12 }
- * popular(view(Votes, two)) === popular(view(Votes, one)) // => true
+ * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 12, jam: 1 })
+ * popular(view(Votes, votes)) // => { tea: 12 }
  * ```
+ *
+ * @see docs/views.md
  */
 export function filter<Value, Key extends Scalar = string>(
   keeps: (value: Value, key: Key) => boolean,

@@ -1,9 +1,8 @@
 /**
- * The entries of a map or a set in an order that the reader wants, with access by position.
+ * Sorts the entries of a map or set, with access by index.
  *
- * A B+tree holds them; from one version to the next, those that changed are taken out and put where they belong. Ties are
- * broken by key, so the order is a function of the content and not of the versions that came before. Left out: two orders
- * at a time; make two.
+ * A B+tree holds the entries, and only changed entries move between versions. Ties are broken by key, so the order depends only on
+ * the content. For two orders, create two views.
  */
 
 import { invariant } from '../../core/base/error'
@@ -16,23 +15,23 @@ import { eachDifference } from '../../core/collections/champ-diff'
 import { compareKeys, type Scalar } from '../../core/collections/key'
 import { type Entries, incremental, type KeyOfEntries, mapped } from './incremental'
 
-/** Entries in order. A light array: immutable, made lazily, read by position. */
+/** The result of `sortBy`: an immutable, array-like list of `[key, value]` entries. */
 export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Key, Value]> {
   readonly length: number
-  /** The entry at an index, the same object as long as its value is; from the end if negative. O(log n). */
+  /** Returns the entry at an index. A negative index counts from the end. An unchanged entry keeps its identity. O(log n). */
   at(index: number): readonly [Key, Value] | undefined
-  /** A new array of the entries from one index up to another, as `Array.prototype.slice`. O(entries + log n). */
+  /** Returns a range of entries as a new array, like `Array.prototype.slice`. O(entries + log n). */
   slice(from?: number, to?: number): readonly (readonly [Key, Value])[]
-  /** The index of a key, -1 if it is not there. O(log n). */
+  /** Returns the index of a key, or -1 if it is absent. O(log n). */
   indexOf(key: Key): number
   toJSON(): readonly (readonly [Key, Value])[]
 }
 
-/** How {@link sortBy} sorts. */
+/** Options for {@link sortBy}. */
 export interface SortOptions<R extends Rank> {
-  /** Largest ranks first; entries of equal rank are ascending by key all the same. */
+  /** True to sort the largest ranks first. Ties still ascend by key. Default: false. */
   readonly descending?: boolean
-  /** A total order of the ranks; by type, numbers by size, text by UTF-16 code units, arrays item by item if left out. */
+  /** A total order of ranks. Default: by type, then numbers by value, strings by UTF-16 code units, and arrays item by item. */
   readonly compare?: (a: R, b: R) => number
 }
 
@@ -53,36 +52,23 @@ interface Made {
 const measure = { zero: null, of: () => null, plus: () => null, minus: () => null }
 
 /**
- * A function from a map's or a set's view to its entries, ascending by the rank that `rankOf` gives to each.
+ * Creates a function that sorts a replicated map or set by `rankOf`, and moves only changed entries.
  *
- * Entries of equal rank are ascending by key, so equal content is in equal order on every replica. `rankOf` must be pure;
- * it is called for the entries whose value is not `===` to the one before. When none differs, the result is the same
- * object.
+ * `rankOf` must be pure. Ties are broken by key, so every replica has the same order.
  *
- * Cost: O(n log n) for the first input; then, for a version in which d entries differ, d calls of `rankOf` and O(d log n)
- * comparisons. The two newest inputs and their results are kept, others as long as their inputs live.
- *
- * @throws InvariantError `argument` when the input is not the view of a map or set, such as a plain `Map`.
- * @throws InvariantError `argument` when `compare` is seen to contradict itself.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, or if `compare` is found to be inconsistent.
  *
  * @example
  * ```ts
- * import { change, orMap, pnCounter, replica, sortBy, view } from 'meldkit'
+ * import { orMap, pnCounter, reconcile, replica, sortBy, view } from 'meldkit'
  *
  * const Votes = orMap(pnCounter())
  * const ranking = sortBy((votes: number) => votes, { descending: true })
- * const [one] = change(Votes, replica(Votes, 'alice'), (votes) => {
- *   votes.at('tea').increment(2)
- *   votes.at('jam').increment(7)
- *   votes.at('rye').increment(2)
- * })
- * const top = ranking(view(Votes, one))
- * top.slice(0, 2) // => [['jam', 7], ['rye', 2]]
- * top.at(-1) // => ['tea', 2]
- * top.indexOf('tea') // => 2
- * const [two] = change(Votes, one, (votes) => votes.at('tea').increment())
- * ranking(view(Votes, two)).at(0) === top.at(0) // => true
+ * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 7, rye: 1 })
+ * ranking(view(Votes, votes)).slice(0, 2) // => [['jam', 7], ['tea', 2]]
  * ```
+ *
+ * @see docs/views.md#sort
  */
 export function sortBy<Value, R extends Rank, Key extends Scalar = string>(
   rankOf: (value: Value, key: Key) => R,
@@ -197,7 +183,7 @@ function clamp(index: number, length: number): number {
 // It is total: also among types, and for what compares oddly in JavaScript. Left out: text as people sort it, which
 // depends on their language; pass `compare` for that.
 
-/** A scalar, or several: the second decides where the first are equal, and so on. */
+/** A sort key: a scalar, or an array of scalars in which later items break ties. */
 export type Rank = Scalar | readonly Scalar[]
 
 /** Null, booleans, numbers with NaN last, text by UTF-16 code units; arrays item by item, a start of another one first. */

@@ -1,6 +1,4 @@
-/**
- * Reading: the value of a version, lazily and once.
- */
+/** Reads the value of a version, lazily and with memoization. */
 
 import { memoByIdentity } from '../../core/base/memo'
 import type { AnyCrdt, Value } from '../../types/contract'
@@ -8,44 +6,42 @@ import { shownState } from '../../types/contract'
 import type { Delta } from '../replica'
 
 /**
- * What an application reads: the same reference as long as the state is the same, part by part.
+ * Returns the read-only value of a replica or delta. Unchanged parts keep their identity (`===`) between versions.
  *
- * Maps and sets are facades over the persistent structure, made in O(1); structs are plain objects made of their parts'
- * views; counters and registers are plain values.
+ * Maps and sets are a `ReadonlyMap` or `ReadonlySet`, structs are plain objects, and counters and registers are plain values.
  *
  * @example
  * ```ts
- * import { change, orMap, lwwRegister, replica, struct, view } from 'meldkit'
+ * import { change, lwwRegister, orMap, replica, struct, view } from 'meldkit'
  *
- * const Todo = struct({ title: lwwRegister('') })
- * const Todos = orMap(Todo)
- * const [one] = change(Todos, replica(Todos, 'alice'), (todos) => todos.at('a').title.set('tea'))
- * const [two] = change(Todos, one, (todos) => todos.at('b').title.set('milk'))
- * view(Todos, two).get('a') // => { title: 'tea' }
- * view(Todos, two).get('a') === view(Todos, one).get('a') // => true
+ * const Todos = orMap(struct({ title: lwwRegister('') }))
+ * const [todos] = change(Todos, replica(Todos, 'alice'), todos => todos.at('t1').title.set('tea'))
+ * view(Todos, todos).get('t1') // => { title: 'tea' }
  * ```
+ *
+ * @see docs/verbs.md
  */
 export function view<T extends AnyCrdt>(type: T, version: Delta<T>): Value<T> {
   return type.view(shownState(type, version.state)) as Value<T>
 }
 
 /**
- * A function of a version that runs again only when the part of the view that it reads has changed.
+ * Creates a memoized selector for replicas. `compute` runs again only when the part that `pick` returns has changed.
  *
- * `pick` chooses the part; `compute` runs when that part is not `===` to the part of the call before with the same
- * part object. Parts that are objects are remembered as long as they live; for scalars `compute` just runs.
+ * Results are cached in a `WeakMap` by that part. If the part is a scalar, `compute` runs on every call.
  *
  * @example
  * ```ts
  * import { addWinsSet, change, pnCounter, replica, select, struct } from 'meldkit'
  *
  * const Shop = struct({ cart: addWinsSet<string>(), visits: pnCounter() })
- * const cartSize = select(Shop, (shop) => shop.cart, (cart) => [cart.size])
- * const [one] = change(Shop, replica(Shop, 'till'), (shop) => shop.cart.add('milk'))
- * const [two] = change(Shop, one, (shop) => shop.visits.increment())
- * cartSize(two) // => [1]
- * cartSize(two) === cartSize(one) // => true
+ * const sortedCart = select(Shop, shop => shop.cart, cart => [...cart].sort())
+ * const [one] = change(Shop, replica(Shop, 'till'), shop => shop.cart.add('milk'))
+ * const [two] = change(Shop, one, shop => shop.visits.increment())
+ * sortedCart(two) === sortedCart(one) // => true
  * ```
+ *
+ * @see docs/views.md
  */
 export function select<T extends AnyCrdt, Part, Result>(
   type: T,
@@ -60,22 +56,21 @@ export function select<T extends AnyCrdt, Part, Result>(
 }
 
 /**
- * A value computed from several objects, again only when one of them is another object.
+ * Memoizes a function by the identity of its arguments, which must be objects such as views or replicas.
  *
- * It remembers results by the identity of its inputs, so it serves any number of versions at a time and keeps none of
- * them alive. Inputs must be objects, such as the views of maps, sets, structs, or whole versions.
+ * The cache is weak, so it serves any number of versions and keeps none of them in memory.
  *
  * @example
  * ```ts
- * import { addWinsSet, change, derive, replica, view } from 'meldkit'
+ * import { addWinsSet, derive, replica, view } from 'meldkit'
  *
  * const Tags = addWinsSet<string>()
- * const total = derive((a: ReadonlySet<string>, b: ReadonlySet<string>) => [a.size + b.size])
- * const [one] = change(Tags, replica(Tags, 'alice'), (tags) => tags.add('x'))
- * const tags = view(Tags, one)
- * total(tags, tags) // => [2]
- * total(tags, tags) === total(tags, tags) // => true
+ * const union = derive((a: ReadonlySet<string>, b: ReadonlySet<string>) => new Set([...a, ...b]))
+ * const tags = view(Tags, replica(Tags, 'alice'))
+ * union(tags, tags) === union(tags, tags) // => true
  * ```
+ *
+ * @see docs/views.md
  */
 export function derive<Inputs extends readonly object[], Result>(
   compute: (...inputs: Inputs) => Result,
