@@ -20,22 +20,19 @@ const carol = merge(Tags, early, adds)
 toJson(Tags, carol).state // => [["jam", [["2@alice"]]]]
 carol.ahead.ids // => []
 
-// #region function-of-seen
+// #endregion
+
 import { encode, equal } from 'meldkit'
 
 const late = merge(Tags, merge(Tags, replica(Tags, 'dave'), adds), removes)
 equal(Tags, late, carol) // => true
 Buffer.compare(encode(Tags, late), encode(Tags, carol)) // => 0
 Buffer.compare(encode(Tags, bob), encode(Tags, carol)) // => 0
-// #endregion
 
-// #region nothing-new
 merge(Tags, carol, adds) === carol // => true
 merge(Tags, carol, removes) === carol // => true
 merge(Tags, carol, bob) === carol // => true
-// #endregion
 
-// #region marks
 alice.chains.values[0]?.length // => 1
 alice.chains.values[0]?.[0]?.counter // => 2
 let long = alice
@@ -43,16 +40,11 @@ for (let n = 0; n < 1000; n++) long = change(Tags, long, tags => tags.add(`t${n}
 const counters = long.chains.values[0]?.map(mark => mark.counter) ?? []
 counters.length <= 9 // => true
 counters.at(-1) === long.seen.values[0]?.at(-1) // => true
-// #endregion
 
-// #region change-takes-a-dot
 const [emptied, emptying] = change(Tags, alice, tags => tags.clear())
 emptying.seen // => { ids: ['alice'], values: [[3, 3]] }
 emptied.seen // => { ids: ['alice'], values: [[1, 3]] }
-// #endregion
 
-// #region persistent
 view(Tags, alice).size // => 2
 view(Tags, emptied).size // => 0
 view(Tags, long).size // => 1002
-// #endregion

@@ -1,16 +1,36 @@
 // The code of docs/drafts.md.
 
-const messageOf = (run: () => unknown): string => {
+// #region store
+import { enableWinsFlag, eventual, lwwRegister, orMap, struct } from 'meldkit'
+import { editing } from 'meldkit/edit'
+import { open } from 'meldkit/store'
+
+const Task = struct({ done: enableWinsFlag(), title: lwwRegister('') })
+const store = await open({ tasks: eventual(orMap(Task)) })
+const tasks = editing(store.tasks)
+
+tasks.reconcile([{ id: 't1', title: 'tea' }], { key: 'id' })
+tasks.draft(all => {
+  for (const task of all.values()) task.done = true
+})
+tasks.value.get('t1') // => { done: true, title: 'tea' }
+// #endregion
+await store.close()
+
+// The rest checks the rules that the page states.
+
+import { addWinsSet, draft, InvariantError, pnCounter, replica, view } from 'meldkit'
+
+/** Runs an edit that must throw the code `value`, and returns the path at the start of the message. */
+function rejectedAt(run: () => unknown): string {
   try {
     run()
   } catch (error) {
-    return (error as Error).message
+    if (error instanceof InvariantError && error.code === 'value') return /^At (\S+): /.exec(error.message)?.[1] ?? ''
+    throw error
   }
   return 'nothing was thrown'
 }
-
-// #region draft
-import { addWinsSet, draft, enableWinsFlag, lwwRegister, orMap, pnCounter, replica, struct, view } from 'meldkit'
 
 const Todo = struct({ done: enableWinsFlag(), tags: addWinsSet<string>(), title: lwwRegister('') })
 const Board = struct({ likes: pnCounter(), title: lwwRegister(''), todos: orMap(Todo) })
@@ -29,9 +49,6 @@ const [two, delta] = draft(Board, one, board => {
 view(Board, two).todos.get('t1') // => { done: true, tags: ['loose', 'green'], title: 'tea' }
 view(Board, two).likes // => 2
 
-// #endregion
-
-// #region concurrent
 import { merge } from 'meldkit'
 
 const bob = replica(Board, 'bob', one)
@@ -43,27 +60,19 @@ const both = merge(Board, merge(Board, bob, praise), delta)
 view(Board, both).likes // => 3
 view(Board, both).title // => 'Groceries'
 view(Board, both).todos.get('t1')?.done // => true
-// #endregion
 
-// #region laws
 draft(Board, two, () => undefined)[0] === two // => true
 const touched = draft(Board, two, board => {
   board.likes += 1
 })[0]
 view(Board, touched).todos === view(Board, two).todos // => true
 
-// #endregion
-
-// #region struct
 const renamed = draft(Board, two, board => {
   board.title = 'Groceries'
 })[1]
 renamed.seen // => { ids: ['alice'], values: [[8, 8]] }
-messageOf(() => draft(Board, two, board => Object.assign(board, { colour: 'red' }))) // => 'Expected only the fields likes, title, todos, got "colour". Nothing was written.'
+rejectedAt(() => draft(Board, two, board => Object.assign(board, { colour: 'red' }))) // => ''
 
-// #endregion
-
-// #region map
 const [changed] = draft(Board, two, ({ todos }) => {
   todos.set('t2', { done: false, tags: new Set(), title: 'jam' })
   todos.set('t3', todos.get('t1') ?? { done: false, tags: new Set(), title: '' })
@@ -73,19 +82,13 @@ view(Board, changed).todos.get('t2')?.title // => 'jam'
 view(Board, changed).todos.get('t3')?.title // => 'tea'
 view(Board, changed).todos.has('t1') // => false
 
-// #endregion
-
-// #region counter
 const [down, less] = draft(Board, two, board => {
   board.likes = 0
 })
 view(Board, down).likes // => 0
 view(Board, merge(Board, merge(Board, bob, praise), less)).likes // => 1
-messageOf(() => draft(Board, two, board => Object.assign(board, { likes: 0.5 }))) // => 'At likes: Expected a safe integer, got 0.5. Nothing was written.'
+rejectedAt(() => draft(Board, two, board => Object.assign(board, { likes: 0.5 }))) // => 'likes'
 
-// #endregion
-
-// #region set
 const [, tags] = draft(Board, two, ({ todos }) => {
   const tea = todos.get('t1')
   tea?.tags.add('green')
@@ -95,9 +98,6 @@ const [, tags] = draft(Board, two, ({ todos }) => {
 tags.seen // => { ids: ['alice'], values: [[8, 8]] }
 view(Board, merge(Board, two, tags)).todos.get('t1')?.tags // => ['green', 'hot']
 
-// #endregion
-
-// #region registers
 import { type Json, maxRegister, mvRegister } from 'meldkit'
 
 const Sheet = struct({
@@ -118,13 +118,10 @@ const [same] = draft(Sheet, sheet, sheet => {
   sheet.on = true
 })
 same === sheet // => true
-messageOf(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { best: 3 }))) // => 'At best: A maxRegister cannot go back from 7 to 3. Remove its key, or use an lwwRegister.'
-messageOf(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { on: 'yes' }))) // => 'At on: Expected a boolean, got "yes". Nothing was written.'
-messageOf(() => draft(Sheet, sheet, sheet => void sheet.owner.push('bob'))) // => 'At owner: Expected an array with one value, got ["alice","bob"]. Nothing was written.'
+rejectedAt(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { best: 3 }))) // => 'best'
+rejectedAt(() => draft(Sheet, sheet, sheet => Object.assign(sheet, { on: 'yes' }))) // => 'on'
+rejectedAt(() => draft(Sheet, sheet, sheet => void sheet.owner.push('bob'))) // => 'owner'
 
-// #endregion
-
-// #region counts
 import { boundedCounter, disableWinsFlag, gCounter, minRegister, register, resettableCounter } from 'meldkit'
 
 const Shop = struct({
@@ -150,13 +147,10 @@ const [sold] = draft(Shop, shop, shop => {
   shop.unread = 0
 })
 view(Shop, sold) // => { consent: false, fastest: 9, mode: 'closed', stock: { value: 3, rights: { alice: 3 } }, unread: 0, visits: 1 }
-messageOf(() => draft(Shop, sold, shop => Object.assign(shop, { visits: 0 }))).startsWith('At visits: ') // => true
-messageOf(() => draft(Shop, sold, shop => Object.assign(shop, { fastest: 10 }))).startsWith('At fastest: ') // => true
-messageOf(() => draft(Shop, sold, shop => void Object.assign(shop.stock, { value: -1 }))).startsWith('At stock: ') // => true
+rejectedAt(() => draft(Shop, sold, shop => Object.assign(shop, { visits: 0 }))) // => 'visits'
+rejectedAt(() => draft(Shop, sold, shop => Object.assign(shop, { fastest: 10 }))) // => 'fastest'
+rejectedAt(() => draft(Shop, sold, shop => void Object.assign(shop.stock, { value: -1 }))) // => 'stock'
 
-// #endregion
-
-// #region collections
 import { causalLengthSet, growOnlySet, lwwMap, mvMap, presence, removeWinsSet, replicaId } from 'meldkit'
 
 const Room = struct({
@@ -183,31 +177,22 @@ const [left] = draft(Room, room, room => {
   room.starred.delete('m1')
 })
 view(Room, left) // => { admins: [], here: {}, seats: { '12A': ['Ben'] }, seen: ['m1'], settings: {}, starred: [] }
-messageOf(() => draft(Room, left, room => void room.seen.delete('m1'))).startsWith('At seen: ') // => true
-messageOf(() => draft(Room, left, room => void room.here.set(replicaId('bob'), 'x'))).startsWith('At here: ') // => true
+rejectedAt(() => draft(Room, left, room => void room.seen.delete('m1'))) // => 'seen'
+rejectedAt(() => draft(Room, left, room => void room.here.set(replicaId('bob'), 'x'))) // => 'here'
 
-// #endregion
-
-// #region lattice
 import { latticeRegister, unionLattice } from 'meldkit/types'
 
 const Features = latticeRegister(unionLattice<string>())
 const [features] = draft(Features, replica(Features, 'alice'), () => ['chat', 'video'])
 view(Features, features) // => ['chat', 'video']
-messageOf(() => draft(Features, features, () => ['chat'])) // => 'Expected a state that is not below ["chat","video"], as lattices only grow, got ["chat"]. Nothing was written.'
+rejectedAt(() => draft(Features, features, () => ['chat'])) // => ''
 
-// #endregion
-
-// #region root
 const Likes = pnCounter()
 const [likes] = draft(Likes, replica(Likes, 'alice'), likes => likes + 1)
 view(Likes, likes) // => 1
 const [empty] = draft(Board, two, board => ({ ...board, todos: new Map() }))
 view(Board, empty).todos.size // => 0
 
-// #endregion
-
-// #region reconcile
 import { reconcile } from 'meldkit'
 
 const [form, edits] = reconcile(Board, two, { likes: 5, title: 'Shopping' })
@@ -215,24 +200,16 @@ view(Board, form).likes // => 5
 view(Board, form).todos === view(Board, two).todos // => true
 edits.seen // => { ids: ['alice'], values: [[8, 8]] }
 reconcile(Board, form, { likes: 5, title: 'Shopping' })[0] === form // => true
-messageOf(() => reconcile(Board, two, { todos: { t1: { title: null, tag: 'x' } } })) // => 'At todos.t1: Expected only the fields done, tags, title, got "tag". Nothing was written.'
+rejectedAt(() => reconcile(Board, two, { todos: { t1: { title: null, tag: 'x' } } })) // => 'todos.t1'
 
-// #endregion
-
-// #region keys
 const rows = [
   { id: 't1', title: 'tea', done: true },
   { id: 't4', title: 'salt' },
 ]
 const [listed] = reconcile(Board, two, { todos: rows }, { key: 'id' })
 view(Board, listed).todos // => { t4: { done: false, tags: [], title: 'salt' }, t1: { done: true, tags: ['loose', 'green'], title: 'tea' } }
-messageOf(() => reconcile(Board, two, { todos: [rows[0], rows[0]] }, { key: 'id' })) // => 'At todos: Expected records with different keys, got "t1". Nothing was written.'
-messageOf(() => reconcile(Board, two, { todos: rows })) // => 'At todos: Expected records with a string key (see the option "key"), got {"id":"t1","title":"tea","done":true}. Nothing was written.'
+rejectedAt(() => reconcile(Board, two, { todos: [rows[0], rows[0]] }, { key: 'id' })) // => 'todos'
+rejectedAt(() => reconcile(Board, two, { todos: rows })) // => 'todos'
 
-// #endregion
-
-// #region back
 const [restored] = reconcile(Board, changed, view(Board, one))
 view(Board, restored).todos // => { t1: { done: false, tags: ['green'], title: 'tea' } }
-
-// #endregion

@@ -1,6 +1,5 @@
 // The worked example of docs/internals/codec.md: one message, byte by byte.
 
-// #region message
 import { addWinsSet, change, encode, replica } from 'meldkit'
 
 const Tags = addWinsSet<string>()
@@ -11,22 +10,18 @@ const [alice] = change(Tags, replica(Tags, 'alice'), tags => {
 const bytes = encode(Tags, alice)
 const hex = (from: number, to: number): string => Buffer.from(bytes.subarray(from, to)).toString('hex')
 bytes.length // => 44
-// #endregion
 
-// #region frame
-hex(0, 1) // => '4d'
-hex(1, 2) // => '01'
-hex(2, 6) // => '1e7004ac'
-hex(6, 10) // => 'a5c417fa'
-// #endregion
-
-// #region writers
-hex(10, 11) // => '00'
-hex(11, 19) // => '010005616c696365'
+// #region bytes
+// Magic, version, fingerprint, checksum
+hex(0, 10) // => '4d011e7004aca5c417fa'
+// A snapshot (00) with one writer (01): the new id "alice"
+hex(10, 19) // => '00010005616c696365'
+// Two numbers for one run: dots 1 to 2
 hex(19, 22) // => '020101'
+// One mark: counter 2, a 6-byte hash, stamp 1
 hex(22, 31) // => '0102e48be2c0f36001'
-// #endregion
-
-// #region state
-hex(31, 44) // => '02137465614201246f61737440'
+// Two entries. Key "tea", head 42 (new writer, counter + 1), first id
+hex(31, 38) // => '02137465614201'
+// Key with one shared unit and "oast", head 40 (counter + 1)
+hex(38, 44) // => '246f61737440'
 // #endregion

@@ -36,7 +36,8 @@ export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: Versio
   invariant(
     contextLeq(seen, version.seen),
     'argument',
-    () => 'at: the version vector includes changes that this version has not seen. Pass the vector of an earlier version.',
+    () =>
+      'at: the version vector includes changes that this version has not seen. Pass the vector of an earlier version.',
   )
   if (type.at === undefined)
     throw new InvariantError(

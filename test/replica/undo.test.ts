@@ -391,7 +391,7 @@ describe('record', () => {
       [start, branch(Tags, one, 'carol')],
       [bob, both],
     ] as const)
-      expect(() => record(Tags, history, before, after)).toThrow(/before and after a change of its own/)
+      expect(() => record(Tags, history, before, after)).toThrow(/before and after a local change/)
     expect(record(Tags, history, start, one).undos).toHaveLength(1)
   })
 })

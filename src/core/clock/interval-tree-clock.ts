@@ -110,7 +110,11 @@ export function itcPeek(stamp: ItcStamp): ItcStamp {
  * ```
  */
 export function itcEvent(stamp: ItcStamp): ItcStamp {
-  invariant(stamp.id !== 0, 'argument', () => 'Interval tree clock: expected a stamp that owns a part, got a message stamp.')
+  invariant(
+    stamp.id !== 0,
+    'argument',
+    () => 'Interval tree clock: expected a stamp that owns a part, got a message stamp.',
+  )
   invariant(maxOf(stamp.event) < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
     return `Interval tree clock: expected a height below 2^53 - 1, got ${show(maxOf(stamp.event))}.`
   })

@@ -46,6 +46,7 @@ const nothing: ReplicaMap<never> = { ids: [], values: [] }
  *
  * @example
  * ```ts
+ * import { emptyReplicaMap } from 'meldkit/clocks'
  *
  * emptyReplicaMap<number>().ids // => []
  * ```
@@ -204,7 +205,7 @@ export function firstReplica(map: ReplicaMap<unknown>, id: ReplicaId): ReplicaId
  * @example
  * ```ts
  * import { replicaId } from 'meldkit'
- * import { setOf } from 'meldkit/clocks'
+ * import { emptyReplicaMap, setOf } from 'meldkit/clocks'
  *
  * setOf(emptyReplicaMap<number>(), replicaId('alice'), 3) // => { ids: ['alice'], values: [3] }
  * ```

@@ -271,8 +271,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
     if (told === 0) return checkedStamp(sameDrift)
     const sameStamp = lastStamp
     const of = told === 1 ? checkedStamp(sameStamp) : stamp()
-    if (of === sameDrift || (told === 2 && of === sameStamp))
-      fail('non-canonical', 'a stamp in its shortest form', of)
+    if (of === sameDrift || (told === 2 && of === sameStamp)) fail('non-canonical', 'a stamp in its shortest form', of)
     return of
   }
 

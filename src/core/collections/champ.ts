@@ -67,6 +67,7 @@ const empty: AnyChamp = /* @__PURE__ */ champNode(0, 0, [], 0, null)
  *
  * @example
  * ```ts
+ * import { emptyChamp } from 'meldkit/collections'
  *
  * emptyChamp<string, number>().size // => 0
  * ```
@@ -281,7 +282,7 @@ export function champUpdateAt(
  *
  * @example
  * ```ts
- * import { champGet, champSet } from 'meldkit/collections'
+ * import { champGet, champSet, emptyChamp } from 'meldkit/collections'
  *
  * champGet(champSet(emptyChamp<string, number>(), 'tea', 1), 'tea') // => 1
  * ```
