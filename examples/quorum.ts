@@ -41,7 +41,7 @@ counted.kind === 'ok' && counted.value // => 3
 // #region level
 const worth = quorumLevel(schema.notice, members)
 worth.level // => 'regular'
-worth.missing // => 'What a read found on few, the next may not find. Repair `awaited`, before a read answers.'
+worth.missing // => 'A read can miss a value that an earlier read returned. Use repair `awaited`.'
 quorumLevel(quorum(register(''), { repair: 'awaited' }), members).level // => 'linearizable'
 quorumLevel(quorum(pnCounter(), { repair: 'awaited' }), members).level // => 'monotonic'
 quorumLevel(quorum(register(''), { read: 1, write: 2 }), members).missing // => 'Use read: 2 or write: 3.'

@@ -88,14 +88,15 @@ export function applyOnce<Value, Result>(
   if (known !== undefined && known.number > number) {
     return {
       kind: 'lost',
-      reason: `A later operation of ${writer} was done, so this one never will be, but it may have been.`,
+      reason: `This operation may have been applied, but ${writer} has made a later one since. Read the value to find out.`,
     }
   }
-  // Without a row, whoever may have been done before the newest dropped row cannot be told from who was not.
+  // The operation may be among the dropped rows. Stores report this reason too, so it names no option. A later `since` is no
+  // remedy either: it could apply the operation twice.
   if (known === undefined && state.dropped > since) {
     return {
       kind: 'lost',
-      reason: `The register no longer knows whether it did this. Read it, and give its place as "since".`,
+      reason: 'This operation may have been applied, but too many writers came after it. Read the value to find out.',
     }
   }
   const { value, result, rows: trim } = change(state.value, state.version)

@@ -72,7 +72,7 @@ export function configuration(system: QuorumSystem, epoch = 1): Configuration {
 export function jointConfiguration(current: Configuration, next: QuorumSystem): Configuration {
   const { epoch, system } = current
   invariant(current.next === undefined, 'argument', () => {
-    return `Configuration: epoch ${epoch} is joint already. Settle it before the next change.`
+    return `Configuration: epoch ${epoch} is already joint. Call settledConfiguration before the next change.`
   })
   return { ...configuration(joint(system, next), epoch + 1), next }
 }
@@ -112,8 +112,8 @@ export function canSettle({ next }: Configuration, transferred: MemberSet): bool
 export function settledConfiguration(current: Configuration, transferred: MemberSet): Configuration {
   const { epoch, next } = current
   invariant(next !== undefined && canSettle(current, transferred), 'argument', () => {
-    if (next === undefined) return `Configuration: epoch ${epoch} is not joint. Begin with jointConfiguration.`
-    return `Configuration: epoch ${epoch} cannot end, too few of ${show(next.members)} hold the transfer. Transfer first.`
+    if (next === undefined) return `Configuration: epoch ${epoch} is not joint. Call jointConfiguration first.`
+    return `Configuration: epoch ${epoch} cannot end, too few of ${show(next.members)} hold the data. Transfer it first.`
   })
   return configuration(next, epoch + 1)
 }
@@ -182,7 +182,7 @@ export function standingOf({ epoch, system }: Configuration, from: string, their
 export function newerConfiguration(ours: Configuration, theirs: Configuration): Configuration {
   if (ours.epoch !== theirs.epoch) return ours.epoch < theirs.epoch ? theirs : ours
   invariant(ruleText(ours) === ruleText(theirs), 'argument', () => {
-    return `Configuration: epoch ${ours.epoch} is two: ${ruleText(ours)} and ${ruleText(theirs)}. One decider gives each epoch once.`
+    return `Configuration: epoch ${ours.epoch} has two definitions: ${ruleText(ours)} and ${ruleText(theirs)}. Let one process assign all epochs.`
   })
   return ours
 }

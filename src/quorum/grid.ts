@@ -39,7 +39,7 @@ export function checkApart(groups: readonly (readonly string[])[]): void {
   const seen = new Set<string>()
   for (const member of groups.flat()) {
     invariant(!seen.has(member), 'argument', () => {
-      return `Quorums: ${show(member)} stands twice in ${show(groups)}. Put each member into one group.`
+      return `Quorums: ${show(member)} appears twice in ${show(groups)}. Put each member into one group.`
     })
     seen.add(member)
   }

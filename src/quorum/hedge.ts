@@ -77,9 +77,9 @@ export function hedgePolicy(options: Partial<HedgePolicy> = {}): HedgePolicy {
   const { quantile = 0.97, extraPerThousand = 50, burst = 10, extrasMax = 1, riseFactor = 2 } = options
   return {
     quantile: checkNumber('Hedge: the quantile', quantile, 0.5, 0.9999),
-    extraPerThousand: checkWhole('Hedge: extra asks per thousand', extraPerThousand, 0, 1000),
+    extraPerThousand: checkWhole('Hedge: extra requests per thousand', extraPerThousand, 0, 1000),
     burst: checkWhole('Hedge: the burst', burst, 1, 1000),
-    extrasMax: checkWhole('Hedge: extra asks of one read', extrasMax, 1, 10),
+    extrasMax: checkWhole('Hedge: extra requests of one read', extrasMax, 1, 10),
     riseFactor: checkNumber('Hedge: the rise factor', riseFactor, 1, 1000),
   }
 }

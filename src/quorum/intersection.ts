@@ -67,7 +67,7 @@ export function flexible({ reads, writes }: { readonly reads: Quorums; readonly 
   const missed = disjointQuorums({ reads, writes })
   invariant(missed === undefined, 'argument', () => {
     const [read, write] = [missed?.read.join(', '), missed?.write.join(', ')]
-    return `Quorums: expected every read (phase 1) to meet every write (phase 2), but ${read} and ${write} do not. Ask more of either.`
+    return `Quorums: expected every read (phase 1) to overlap every write (phase 2), but ${read} and ${write} do not. Use larger quorums.`
   })
   return pairOf(reads, writes)
 }

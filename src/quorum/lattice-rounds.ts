@@ -114,7 +114,11 @@ function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
     return { state, end: { value: found as unknown as A }, note: asked === undefined ? 'read at once' : undefined }
   }
   if (round.call < run.roundsMax) return asking(state, found, 1, asked === undefined ? undefined : 'read looks again')
-  return { state, end: { reason: `Others were writing in all ${round.call} rounds.` }, note: 'read contended' }
+  return {
+    state,
+    end: { reason: `Concurrent writes interrupted all ${round.call} rounds. Retry the read.` },
+    note: 'read contended',
+  }
 }
 
 /** A read has no effect; what it stores others have written. */

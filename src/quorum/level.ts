@@ -73,28 +73,32 @@ export interface Level {
  * const system = majorities(['ann', 'bob', 'cy'])
  * levelOf({ system, versioning: 'client stamp', repair: 'awaited' }).level // => 'monotonic'
  * levelOf({ system, versioning: 'query phase', repair: 'awaited' }).level // => 'linearizable'
- * levelOf({ system, versioning: 'join', repair: 'awaited' }).missing // => 'Two reads may hold different halves of concurrent updates. Repair `until equal`.'
+ * levelOf({ system, versioning: 'join', repair: 'awaited' }).missing // => 'Two reads can each miss a different concurrent update. Use `latticeRead`, or a `strong` field.'
  * ```
  */
 export function levelOf({ system, versioning, repair, counting = 'strict' }: LevelOptions): Level {
   if (counting === 'sloppy') {
-    return { level: 'stale', because: 'Stand-ins count, whom nobody reads.', missing: 'Count members only (`strict`).' }
+    return {
+      level: 'stale',
+      because: 'Writes to stand-ins count, but reads can miss them.',
+      missing: 'Count members only (`strict`).',
+    }
   }
   const { writes } = system
   const reads = repair === 'until equal' ? quorumsOf(bothRules(system.reads.rule, writes.rule)) : system.reads
   const missed = disjointQuorums({ reads, writes })
   if (missed !== undefined) {
     const because = `A read of ${missed.read.join(', ')} misses a write to ${missed.write.join(', ')}.`
-    return { level: 'stale', because, missing: 'Ask more for reads or writes, until any two meet.' }
+    return { level: 'stale', because, missing: 'Use larger quorums, so that reads and writes overlap.' }
   }
-  const meet = 'Every read meets every acknowledged write.'
+  const meet = 'Every read overlaps every acknowledged write.'
   // What one replica holds, a read of everyone sees, and nobody forgets: nothing is left to repair.
   const isAll = asksEveryone(reads, writes)
   if ((repair === 'none' || repair === 'background') && !isAll) {
-    const missing = 'What a read found on few, the next may not find. Repair `awaited`, before a read answers.'
+    const missing = 'A read can miss a value that an earlier read returned. Use repair `awaited`.'
     return { level: 'regular', because: meet, missing }
   }
-  const because = `${meet} ${isAll ? 'Every read asks everyone.' : 'What a read returns is on a write quorum before.'}`
+  const because = `${meet} ${isAll ? 'Every read queries all replicas.' : 'A read returns only values that a write quorum holds.'}`
   return orderedLevel(versioning, repair === 'until equal', intersects(system), because)
 }
 
@@ -106,17 +110,17 @@ function orderedLevel(
   because: string,
 ): Level {
   if (versioning === 'join') {
-    const shared = `${because} Any two reads share a replica, which only grows.`
+    const shared = `${because} Any two reads share a replica, whose state only grows.`
     if (isUntilEqual) return { level: 'linearizable', because: shared }
-    const missing = 'Two reads may hold different halves of concurrent updates. Repair `until equal`.'
+    const missing = 'Two reads can each miss a different concurrent update. Use `latticeRead`, or a `strong` field.'
     return { level: 'monotonic', because, missing }
   }
   if (versioning === 'client stamp') {
-    const missing = 'A slow clock stamps a write older than one that ended before it. Take versions by a `query phase`.'
+    const missing = 'A slow clock can order a write before an earlier one. Use versioning `query phase`.'
     return { level: 'monotonic', because, missing }
   }
   if (isQueried) return { level: 'linearizable', because: `${because} Versions follow real time.` }
-  const missing = 'The query phase of a write misses other writes. Ask more for reads, until they meet all writes.'
+  const missing = 'The query phase of a write misses other writes. Use a read quorum that overlaps all writes.'
   return { level: 'monotonic', because, missing }
 }
 

@@ -79,7 +79,7 @@ function hear<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, even
       else if (event.timer === 'deadline') end(work, parts, `No quorum answered within ${parts.plan.deadlineMs} ms.`)
       return true
     case 'abort':
-      end(work, parts, 'It was aborted.')
+      end(work, parts, 'The operation was aborted.')
       return true
   }
 }
@@ -119,7 +119,7 @@ function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mo
     else finish(work, parts, answersOf(work, parts))
   } else if (!suffices(membersFrom(work.slots, 'idle'))) {
     note(work, 'impossible early')
-    end(work, parts, 'Too many replicas refused or failed for a quorum.')
+    end(work, parts, 'No quorum: too many replicas refused or failed.')
   }
 }
 

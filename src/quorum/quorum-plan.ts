@@ -95,7 +95,7 @@ export function quorumPlan(policy: QuorumPolicy): QuorumPlan {
     order.length === members.length && isDistinct(order) && order.every(member => members.includes(member))
   checkThat(isOrder, `Quorum plan: the order must name each of the members ${show(members)} once`, order)
   const areOthers = isDistinct(standIns) && !standIns.some(standIn => members.includes(standIn))
-  checkThat(areOthers, `Quorum plan: stand-ins must be distinct and no members`, standIns)
+  checkThat(areOthers, `Quorum plan: stand-ins must be distinct and not members`, standIns)
   const plan: QuorumPlan = {
     configuration,
     order,

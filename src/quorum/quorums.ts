@@ -51,7 +51,7 @@ export const quorumMembersMax = 64
  *
  * O(rule) for each question, without a table: five members answer in well under a microsecond.
  *
- * @throws InvariantError `argument` when a member is no text, is empty, or stands twice in one threshold.
+ * @throws InvariantError `argument` when a member is no text, is empty, or appears twice in one threshold.
  * @throws InvariantError `argument` when a threshold has no parts, votes that are not whole numbers from 1, not one for
  *   each part or too many to add, or needs none or more than there are.
  * @throws InvariantError `argument` when there are more than 64 members.
@@ -118,7 +118,7 @@ function collect(rule: QuorumRule, found: Set<string>): void {
   const direct = new Set<QuorumRule>()
   for (const part of rule.of) {
     invariant(!(typeof part === 'string' && direct.has(part)), 'argument', () => {
-      return `Quorums: ${show(part)} stands twice among ${show(rule.of)}, and would count twice. Name each member once.`
+      return `Quorums: ${show(part)} appears twice in ${show(rule.of)}, and would count twice. Name each member once.`
     })
     direct.add(part)
     collect(part, found)
@@ -132,5 +132,5 @@ function checkVotes(rule: QuorumThreshold): void {
   checkThat(isWhole, `Quorums: expected a whole number of votes from 1 for each of ${of.length} parts`, votes)
   const total = of.reduce((sum, _, part) => sum + votesOf(rule, part), 0)
   const isFair = Number.isSafeInteger(total) && Number.isInteger(needed) && needed >= 1 && needed <= total
-  checkThat(isFair, `Quorums: needed must be a whole number from 1 to ${total}, all votes there are`, needed)
+  checkThat(isFair, `Quorums: needed must be a whole number from 1 to ${total}, the total of all votes`, needed)
 }

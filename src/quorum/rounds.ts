@@ -84,7 +84,7 @@ function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
 ): Turn<State, Value> {
   const { phase, round } = state
   if (phase === 'done') return { state }
-  if (event.kind === 'abort') return { state, end: { reason: 'It was aborted.' } }
+  if (event.kind === 'abort') return { state, end: { reason: 'The operation was aborted or timed out.' } }
   if (event.kind === 'begin') return phase === 'new' ? rounds.begin(run, state) : { state }
   if (phase === 'new') return { state }
   if (event.kind === 'timer') {

@@ -55,6 +55,27 @@ test('data of one group change together, and those of several where the engine h
   await Promise.all([a.close(), b.close()])
 })
 
+test('an update that is resumed after 128 other writers stays unknown, with advice that a store can follow', async () => {
+  const engine = memoryEngine()
+  const store = await openOne(engine, 'a')
+  await store.stock.update(n => n + 1)
+  engine.stall()
+  const first = await store.stock.update(n => n + 1, { deadline: 50 })
+  engine.heal()
+  if (first.kind !== 'unknown') throw new Error(`expected unknown, got ${first.kind}`)
+  for (let i = 0; i < 128; i++) {
+    const other = await openOne(engine, `other-${i}`)
+    await other.stock.update(n => n + 1)
+    await other.close()
+  }
+  expect(await store.stock.update(n => n + 1, { operation: first.operation })).toMatchObject({
+    kind: 'unknown',
+    reason: 'This operation may have been applied, but too many writers came after it. Read the value to find out.',
+  })
+  expect(await store.stock.read()).toMatchObject({ kind: 'ok', value: 10 + 2 + 128 })
+  await store.close()
+})
+
 test('an engine that keeps one key at a time refuses several groups, and says who could', async () => {
   const engine = memoryEngine()
   const store = await open(schema, { replica: 'a', engine: { strong: { ...engine.strong(), isTransactional: false } } })

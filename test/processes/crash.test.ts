@@ -101,7 +101,7 @@ test('a second process is told who is in the way and what to do, and may come in
   await new Promise<void>(resolve => child.stdout.on('data', data => /\d/.test(String(data)) && resolve()))
   const opened = classicLevelStorage(database).open()
   await expect(opened).rejects.toMatchObject({ code: 'locked' })
-  await expect(opened).rejects.toThrow(/held by another process.*End that one/)
+  await expect(opened).rejects.toThrow(/held by another process.*Close that store/)
   const free = new Promise<StorageSession>(resolve => {
     // Only who has found it held waits for it: killed earlier, the first would leave nothing to wait for.
     void classicLevelStorage(database, { whenLocked: 'wait', retryMs: 10 })

@@ -127,7 +127,7 @@ describe('what is not answered', () => {
   test('ends after so many attempts', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')({ attemptsMax: 3 })))
     for (let i = 0; i < 3; i++) change.hear({ kind: 'timer', timer: 'attempt' })
-    expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'No agreement in 3 attempts.' })
+    expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'The replicas did not agree in 3 attempts.' })
     expect(change.asks.map(({ ask }) => ask.ballot.counter)).toEqual([1, 1, 1, 2, 2, 2, 3, 3, 3])
   })
 
@@ -192,7 +192,11 @@ describe('an operation is done once', () => {
     const { place } = answerOf(done(add, 'alice', 1, replicas, runs('a')(few)).outcome())
     for (const name of ['bob', 'carol', 'dave']) done(add, name, 1, replicas, runs(name)(few))
     const again = done(add, 'alice', 1, replicas, runs('b')({ ...few, isResumed: true }))
-    expect(again.outcome()).toMatchObject({ kind: 'unknown' })
+    // Advice to resume with a later `since` would apply the operation twice.
+    expect(again.outcome()).toMatchObject({
+      kind: 'unknown',
+      reason: expect.stringMatching(/Read the value to find out\.$/),
+    })
     expect(again.notes).toContain('operation forgotten')
     // Who knows that it cannot have been among those that were dropped is done.
     const { place: now } = answerOf(done('read', 'alice', 2, replicas, runs('c')(few)).outcome())

@@ -48,9 +48,9 @@ test('a joint epoch ends when a write quorum of the next system has everything',
   expect(canSettle(moving, new Set(['a', 'b', 'c']))).toBe(false)
   expect(canSettle(moving, new Set(['c', 'e']))).toBe(true)
   expect(canSettle(first, new Set(['a', 'b', 'c']))).toBe(false)
-  expect(() => settledConfiguration(moving, new Set(['e']))).toThrow('Transfer first')
+  expect(() => settledConfiguration(moving, new Set(['e']))).toThrow('Transfer it first')
   expect(() => settledConfiguration(first, new Set(['a']))).toThrow('epoch 7 is not joint')
-  expect(() => jointConfiguration(moving, old)).toThrow('Settle it before the next change')
+  expect(() => jointConfiguration(moving, old)).toThrow('Call settledConfiguration before the next change')
 })
 
 test('who lost its state returns as another', () => {
@@ -68,7 +68,7 @@ test('of two configurations the larger epoch holds, and one epoch is one configu
   expect(newerConfiguration(first, moving)).toBe(moving)
   expect(newerConfiguration(moving, first)).toBe(moving)
   expect(newerConfiguration(first, configuration(majorities(['a', 'b', 'c']), 7))).toBe(first)
-  expect(() => newerConfiguration(first, configuration(next, 7))).toThrow('epoch 7 is two')
+  expect(() => newerConfiguration(first, configuration(next, 7))).toThrow('epoch 7 has two definitions')
   expect(() => configuration(old, 0)).toThrow('whole number from 1 to 9007199254740991, got 0')
 })
 

@@ -78,7 +78,10 @@ describe('step by step', () => {
       on.states.set('a', (on.states.get('a') ?? 0) | (1 << i))
       read.reach(on, 'a', 'b')
     }
-    expect(read.outcome()).toMatchObject({ kind: 'failed', reason: 'Others were writing in all 4 rounds.' })
+    expect(read.outcome()).toMatchObject({
+      kind: 'failed',
+      reason: 'Concurrent writes interrupted all 4 rounds. Retry the read.',
+    })
     expect(read.notes.at(-1)).toBe('read contended')
   })
 

@@ -288,9 +288,9 @@ describe('nonsense is refused', () => {
 
   test('the text says what came and what to do', () => {
     expect(() => counts(['a', 'b'], { read: 3, write: 1 })).toThrow(
-      'Quorums: needed must be a whole number from 1 to 2, all votes there are, got 3.',
+      'Quorums: needed must be a whole number from 1 to 2, the total of all votes, got 3.',
     )
-    expect(() => majorities(['a', 'b', 'a'])).toThrow('"a" stands twice among ["a","b","a"]')
+    expect(() => majorities(['a', 'b', 'a'])).toThrow('"a" appears twice in ["a","b","a"]')
   })
 })
 

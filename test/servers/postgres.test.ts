@@ -51,7 +51,7 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
       const engine = postgresStrong(pool)
       const read = await engine.read(['x'], { deadlineMs: 30_000 })
       expect(read).toMatchObject({ kind: 'failed' })
-      expect(read.kind === 'failed' && read.reason).toContain('Connect to the primary one')
+      expect(read.kind === 'failed' && read.reason).toContain('Connect to the primary.')
       await engine.close()
       await pool.end()
     })

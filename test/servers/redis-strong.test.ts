@@ -85,17 +85,17 @@ describe.skipIf(!isHere)('servers that are killed', () => {
     await nodes[1]?.start()
     const engine = redisStrong(named(nodes.map(({ address }) => address)))
     const read = await engine.read(['x'], { deadlineMs: 5000 })
-    expect(read).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/b is new, or was restarted/) })
+    expect(read).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/b is new or was restarted/) })
     await engine.close()
   })
 
   test('who holds registers is not introduced again, and a lost one must be silent', async () => {
     const instances = named(nodes.map(({ address }) => address))
     await nodes[2]?.start()
-    await expect(introduceRedis(instances)).rejects.toThrow(/holds registers already/)
+    await expect(introduceRedis(instances)).rejects.toThrow(/already holds registers/)
     await nodes[4]?.kill()
     const by = { name: 'e2', address: instances.b as string }
-    await expect(replaceRedis({ instances, lost: 'e', by })).rejects.toThrow(/then say isGone: true/)
+    await expect(replaceRedis({ instances, lost: 'e', by })).rejects.toThrow(/then pass isGone: true/)
     await expect(replaceRedis({ instances, lost: 'e', by: { ...by, name: 'b' } })).rejects.toThrow(/no member has had/)
   })
 })
@@ -151,7 +151,7 @@ test('one Redis is refused, whatever stands behind it, and it is said what to ta
   expect(() => redisStrong({ a: 'redis://127.0.0.1:1' })).toThrow(
     /also with replicas and WAIT. Use more servers, or etcd/,
   )
-  expect(() => redisStrong('redis://127.0.0.1:1' as never)).toThrow(/need three or five servers/)
+  expect(() => redisStrong('redis://127.0.0.1:1' as never)).toThrow(/needs three or five servers/)
 })
 
 test.skipIf(!isHere)('the script answers as the function does that it is made after', async () => {

@@ -290,7 +290,7 @@ describe('levels', () => {
     const failed = session.write([{ key: 'a', value: bytes(1) }])
     const later = session.write([{ key: 'b', value: bytes(2) }])
     later.catch(() => {})
-    await expect(failed).rejects.toThrow('The storage level did not take a write: disk full.')
+    await expect(failed).rejects.toThrow('The storage level failed to write: disk full.')
     await expect(failed).rejects.toBeInstanceOf(StorageError)
     fails = false
     await expect(later).rejects.toThrow('disk full')

@@ -201,7 +201,7 @@ describe('who was not let in yet', () => {
     send(await enter(url))
     await until('it is ended', () => seen[1]!.closed !== undefined)
     // The package ws gives up those that send many pings at once.
-    expect(seen[1]!.closed).toMatch(/^(more than 20480 bytes before the handshake was over|the connection was lost)$/)
+    expect(seen[1]!.closed).toMatch(/^(more than 20480 bytes before the handshake finished|the connection was lost)$/)
     expect(seen[1]!.frames).toEqual([])
     await until('the other one is heard', () => seen[0]!.frames.length === 1)
   })

@@ -139,7 +139,7 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
     const leftMs = () => endMs - performance.now()
     // A server that hangs leaves time for another one, where that does no harm.
     const shareMs = () => (servers.length > 1 ? Math.max(leftMs() / 2, Math.min(leftMs(), 50)) : leftMs())
-    let reason = 'The time was over before anything was sent.'
+    let reason = 'The deadline passed before the request was sent.'
     for (let tried = 1; ; tried++) {
       if (isClosed()) return failed('The engine is closed.')
       if (leftMs() <= (tried > 1 ? retryMsMin : 0) || tried > roundsMax * servers.length) return failed(reason)

@@ -106,7 +106,7 @@ export function memcachedServer({ address, username, password }: MemcachedServer
     },
     drop() {
       // To close it would wait for the server to end the connection, too, and one that hangs does not.
-      for (const server of client?.servers ?? []) server.error(new Error('The connection was given up.'))
+      for (const server of client?.servers ?? []) server.error(new Error('The connection was closed.'))
       client = undefined
     },
   }

@@ -51,7 +51,7 @@ const restMs = 200
 export function memcached({ servers: addresses, username, password }: MemcachedOptions): CacheEngine {
   const shown = addresses.map(publicAddress)
   if (addresses.length === 0 || new Set(addresses).size < addresses.length) {
-    const message = `memcached: expected different servers, as ["127.0.0.1:11211"], got ${show(shown)}.`
+    const message = `memcached: expected a list of distinct servers, such as ["127.0.0.1:11211"], got ${show(shown)}.`
     throw new InvariantError('argument', message, shown)
   }
   const places = placement({ members: addresses.map(id => ({ id })), replicas: 1 })

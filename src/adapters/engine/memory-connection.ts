@@ -43,7 +43,7 @@ export function wayOver(net: Net): Way {
   async function write<T>(run: () => T, { deadlineMs }: EngineDeadline): Promise<EngineOutcome<T>> {
     if (isClosed) return failed('The engine is closed.')
     if (net.state === 'cut') return failed('The engine cannot be reached.')
-    if (deadlineMs <= 0) return failed('The time was over before anything was sent.')
+    if (deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
     const broke: EngineUnknown = { kind: 'unknown', reason: 'The connection broke.' }
     const answered = async (): Promise<EngineOutcome<T>> => {
       if (!(await pass())) return broke

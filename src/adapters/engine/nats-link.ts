@@ -143,7 +143,7 @@ export function natsLink(options: NatsOptions): NatsLink {
   ): Promise<EngineOutcome<T>> {
     const endMs = performance.now() + deadlineMs
     const leftMs = () => endMs - performance.now()
-    let reason = 'The time was over before anything was sent.'
+    let reason = 'The deadline passed before the request was sent.'
     let isServersReason = false
     // A late answer still counts: on a slow connection each retry waits behind it.
     let answered: (answer: T) => void

@@ -144,10 +144,10 @@ export function snapshotsOver(
         if (isLost) return failed(lostText(stream))
         missing = head.id
       }
-      return failed('NATS: the snapshot was replaced each time before it was read.')
+      return failed('NATS: the snapshot was replaced during every attempt to read it.')
     },
   }
 }
 
 const lostText = (stream: string) =>
-  `NATS has lost parts of the snapshots of ${stream}. The next one that a running store makes is whole; when none runs, give \`natsRelay\` another \`name\` in all.`
+  `NATS has lost parts of the snapshots of ${stream}. A running store will write a new one. If none is running, pass a new \`name\` to \`natsRelay\` in every store.`

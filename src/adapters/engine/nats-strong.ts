@@ -110,7 +110,8 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     const written = { seq: appended.value, replaces, value }
     const counts = await link.read(client => isCounting(client, place, written), left())
     if (counts.kind !== 'ok') return { kind: 'unknown', reason: counts.reason }
-    if (counts.value === undefined) return { kind: 'unknown', reason: 'NATS: others have written since.' }
+    if (counts.value === undefined)
+      return { kind: 'unknown', reason: 'NATS: later writes have hidden the result of this one.' }
     if (!counts.value) return ok({ kind: 'changed' })
     learn(now, key, written)
     const count = (writes.get(key) ?? 0) + 1
@@ -157,7 +158,9 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     async compareAndSet(writes, deadline) {
       const [write] = writes
       if (write === undefined || writes.length > 1)
-        return failed(`NATS changes one key at a time, got ${writes.length}. Take etcd or PostgreSQL for several.`)
+        return failed(
+          `NATS changes one key at a time, got ${writes.length}. Put the fields in one group, or use etcd or PostgreSQL.`,
+        )
       return swap({ ...write, value: write.value?.slice() }, deadline)
     },
     watch,

@@ -34,7 +34,8 @@ export function copiesOver(primary: Asking, standbys: readonly Asking[]): Engine
         }, left())
         if (outcome.kind === 'ok' && outcome.value !== undefined) return { kind: 'ok', value: outcome.value }
         if (performance.now() >= endMs || !standby.isOpen()) {
-          const reason = outcome.kind === 'failed' ? outcome.reason : 'No standby has what was seen before.'
+          const reason =
+            outcome.kind === 'failed' ? outcome.reason : 'No standby caught up with this session before the deadline.'
           return { kind: 'failed', reason }
         }
         const waitMs = Math.min(pauseMs.least << Math.min(tries, 10), pauseMs.most, left().deadlineMs)

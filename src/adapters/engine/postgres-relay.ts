@@ -71,9 +71,7 @@ export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngin
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const saved = await write(({ ask }) => ask(save, [bytesOfName(stream), upTo, bytes]), deadline)
       if (saved.kind !== 'ok') return saved
-      return saved.value.length > 0
-        ? ok(undefined)
-        : failed('PostgreSQL has lost the stream that this is a snapshot of.')
+      return saved.value.length > 0 ? ok(undefined) : failed('PostgreSQL has lost the stream of this snapshot.')
     },
     loadSnapshot: (stream, deadline) =>
       read(async ({ ask }) => {

@@ -24,7 +24,7 @@ const lock: Statement = { name: 'meldkit_lock', text: 'SELECT pg_advisory_xact_l
 
 /** What a standby is told that was taken for the primary server: nothing was done. */
 export function followsOnly(): Error {
-  const text = 'This server only follows another, so what it has may be old. Connect to the primary one.'
+  const text = 'This server is a standby, so its data may be stale. Connect to the primary.'
   return Object.assign(new Error(text), { code: '25006', severity: 'ERROR' })
 }
 

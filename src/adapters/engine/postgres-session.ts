@@ -89,13 +89,13 @@ export function asking(database: Database, prepare: (session: Session) => Promis
       call.end = () => session.end(true)
       if (call.isOver) {
         session.end(false)
-        return failed('The time was over before anything was sent.')
+        return failed('The deadline passed before the request was sent.')
       }
       try {
         for (;;) {
           try {
             await ready(session)
-            if (call.isOver) return failed('The time was over before anything was sent.')
+            if (call.isOver) return failed('The deadline passed before the request was sent.')
             call.isSent = true
             return ok(await work(session))
           } catch (error) {

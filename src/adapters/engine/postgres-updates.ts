@@ -83,7 +83,14 @@ export function updatesOn(pool: object, kind: unknown, make: () => Asking, work:
         const giveUp = (reason: string) => finish(each.isSent ? { kind: 'unknown', reason } : failed(reason))
         const timer = setTimeout(() => giveUp(`PostgreSQL did not answer within ${deadlineMs} ms.`), deadlineMs)
         const endMs = performance.now() + deadlineMs
-        const each: Waiting = { make, answer: failed('It was not tried.'), isSent: false, isOver: false, endMs, finish }
+        const each: Waiting = {
+          make,
+          answer: failed('The update was not attempted.'),
+          isSent: false,
+          isOver: false,
+          endMs,
+          finish,
+        }
         own.add(giveUp)
         const name = JSON.stringify(keys)
         const line = lines.get(name)

@@ -215,7 +215,8 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
         text: isWrite ? `${text} WHERE (${settings}) <> ''` : text,
         values: [...values],
       })
-      if (known.isDoubtful) throw new Error('The write is on the primary server, and not known to be on its standbys.')
+      if (known.isDoubtful)
+        throw new Error('The write is on the primary server, but the standbys have not confirmed it.')
       return rows as never
     } catch (error) {
       if (isFromPooler(error)) unprepared.add(pool)
@@ -231,7 +232,7 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
         const result = await work(ask)
         await plain('COMMIT')
         if (known.isDoubtful)
-          throw new Error('The writes are on the primary server, and not known to be on its standbys.')
+          throw new Error('The writes are on the primary server, but the standbys have not confirmed them.')
         return result
       } catch (error) {
         await plain('ROLLBACK').catch(() => {})

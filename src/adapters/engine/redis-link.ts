@@ -177,7 +177,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   async function write([name = '', ...rest]: readonly RedisArgument[], { deadlineMs }: EngineDeadline) {
     const endMs = performance.now() + deadlineMs
     if (isClosed()) return failed('The engine is closed.')
-    if (deadlineMs <= 0) return failed('The time was over before anything was sent.')
+    if (deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
     try {
       await within(deadlineMs, connected)
     } catch (error) {

@@ -60,12 +60,12 @@ async function nameServer(link: RedisLink, name: string, floor: number): Promise
   const [, evicts] = /maxmemory_policy:(allkeys-\S+)/.exec(memory) ?? []
   refuse(
     evicts !== undefined,
-    `Redis ${link.label}: a member must forget nothing. Set maxmemory-policy to noeviction, got ${evicts}.`,
+    `Redis ${link.label}: a member must not evict keys. Set maxmemory-policy to noeviction, got ${evicts}.`,
   )
   const answer = String(await tell(link, nameScript, name, floor))
   refuse(
     answer === 'used',
-    `Redis ${link.label}: a new member must be empty, and this one has registers or another name. Run FLUSHALL on it if nobody needs them.`,
+    `Redis ${link.label}: a new member must be empty, and this one has registers or another name. Run FLUSHALL on it if you do not need its data.`,
   )
 }
 
@@ -82,7 +82,7 @@ export async function introduce(instances: RedisInstances): Promise<void> {
       const count = await answerOf(link, ['HLEN', memberKeys[1] as string])
       refuse(
         count !== 0,
-        `Redis ${link.label}: it holds registers already, so the members are not new. To let another one in, use replaceRedis.`,
+        `Redis ${link.label}: this server already holds registers. To add a server to an existing set, use replaceRedis.`,
       )
     }
     for (const [name, link] of links) await nameServer(link, name, 0)
@@ -109,7 +109,7 @@ export async function replaceMember({
 }: RedisReplacement): Promise<RedisInstances> {
   checkInstances(instances)
   const { [lost]: address, ...others } = instances
-  refuse(address === undefined, `Redis: the lost one must be a member, got ${lost}.`)
+  refuse(address === undefined, `Redis: "lost" must be the name of a member, got ${lost}.`)
   refuse(by.name in instances, `Redis: a new member needs a name that no member has had, got ${by.name}.`)
   if (!isGone) await silence(lost, address as RedisAddress)
   const floor = await linked(others, links => settleAll(links, Object.keys(instances).length))
@@ -125,7 +125,7 @@ async function silence(lost: string, address: RedisAddress): Promise<void> {
       await answerOf(link, ['DEL', ...memberKeys])
     } catch (error) {
       throw new Error(
-        `${(error as Error).message} If ${lost} came back with what it knew, it would contradict its successor. Make sure that it never does, then say isGone: true.`,
+        `${(error as Error).message} If ${lost} returned with its data, it could contradict its replacement. Shut it down permanently, then pass isGone: true.`,
       )
     }
   })
@@ -141,7 +141,7 @@ async function settleAll(links: ReadonlyMap<string, RedisLink>, size: number): P
   const lists = found.flatMap(one => (one.status === 'fulfilled' ? [one.value as readonly Buffer[]] : []))
   // Whatever a majority has heard of, one of these has.
   if (lists.length < needed)
-    throw new Error(`Redis: ${lists.length} of the other members answer, and ${needed} are needed.`)
+    throw new Error(`Redis: ${lists.length} of the other members answered, but ${needed} are needed.`)
   const registers = redisRegisters(links, counts(names, { read: needed, write: needed }))
   const keys = new Set(lists.flatMap(list => list.filter((_, at) => at % 2 === 0).map(String)))
   for (const key of keys) {

@@ -54,7 +54,11 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
     const outcome = await askMember(links.get(to) as RedisLink, to, key, asked, deadline)
     const isStranger = outcome.kind === 'ok' && outcome.value.kind === 'stranger'
     if (outcome.kind !== 'ok') problems.set(to, outcome.reason)
-    else if (isStranger) problems.set(to, `${to} is new, or was restarted and may have forgotten. See replaceRedis.`)
+    else if (isStranger)
+      problems.set(
+        to,
+        `${to} is new or was restarted. Call introduceRedis for a new set of servers, or replaceRedis after a restart.`,
+      )
     else problems.delete(to)
     if (outcome.kind === 'ok' && !isStranger) return outcome.value
     throw Object.assign(new Error(problems.get(to)), { isCertain: outcome.kind !== 'unknown' })

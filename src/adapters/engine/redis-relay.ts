@@ -94,7 +94,7 @@ export function relayOver(address: RedisAddress): RelayEngine {
       const command = ['EVAL', saveScript, 2, ...keysOf(stream), upTo, Buffer.from(bytes)]
       const saved = await apart(own => own.write(command, deadline))
       if (saved.kind !== 'ok') return saved
-      return saved.value === 1 ? ok(undefined) : failed('Redis has lost the stream that this is a snapshot of.')
+      return saved.value === 1 ? ok(undefined) : failed('Redis has lost the stream of this snapshot.')
     },
     async loadSnapshot(stream, deadline) {
       const loaded = await apart(own => own.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline))

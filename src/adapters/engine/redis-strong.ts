@@ -31,7 +31,7 @@ export function checkInstances(instances: RedisInstances | undefined): void {
   }
   throw new InvariantError(
     'argument',
-    `Redis: strong data need three or five servers that know nothing of each other, as { a: 'redis://…', b: …, c: … }, got ${count}. One Redis loses acknowledged writes when it fails over or restarts, also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.`,
+    `Redis: strong data needs three or five independent servers, such as { a: 'redis://…', b: …, c: … }, got ${count}. One Redis loses acknowledged writes when it fails over or restarts, also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.`,
     count,
   )
 }
@@ -58,11 +58,14 @@ export function strongOver(instances: RedisInstances): StrongEngine {
     async compareAndSet(writes, deadline): Promise<EngineOutcome<EngineSwap>> {
       const [write, ...others] = writes
       if (write === undefined) return ok({ kind: 'swapped', entries: [] })
-      if (others.length > 0) return failed('Redis: a compare-and-set concerns one key; each is a register of its own.')
+      if (others.length > 0)
+        return failed(
+          'Redis: a compare-and-set can change only one key. Put the fields in one group, or use etcd or PostgreSQL.',
+        )
       const { key, revision, value } = write
       if (value !== undefined && value.length > valueBytesMax)
         return failed(`A value has at most ${valueBytesMax} bytes, got ${value.length} for ${key}.`)
-      if (deadline.deadlineMs <= 0) return failed('The time was over before anything was sent.')
+      if (deadline.deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
       const outcome = await registers.replace(key, Number(revision), value?.slice(), deadline)
       if (outcome.kind === 'failed') return failed(`${outcome.reason} ${registers.problems()}`)
       if (outcome.kind === 'unknown') return { kind: 'unknown', reason: `${outcome.reason} ${registers.problems()}` }

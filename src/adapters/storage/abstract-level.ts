@@ -92,7 +92,7 @@ async function writeBatch(level: LevelLike, label: string, operations: LevelOper
   try {
     await level.batch(operations, { ...encodings, sync: true })
   } catch (cause) {
-    throw new StorageError('failed', `The storage ${label} did not take a write: ${textOf(cause)}.`, cause)
+    throw new StorageError('failed', `The storage ${label} failed to write: ${textOf(cause)}.`, cause)
   }
 }
 

@@ -57,7 +57,7 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
       }
       throw new StorageError(
         'failed',
-        `The storage ${label} cannot be opened: ${textOf(cause)}. Is the folder there and ours to write?`,
+        `The storage ${label} cannot be opened: ${textOf(cause)}. Check that the path is a folder that this process can write to.`,
         cause,
       )
     }
@@ -71,7 +71,7 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
       if (whenLocked === 'wait' && whenFree !== undefined) return tryAgain(attempt, whenFree, retryMs)
       throw new StorageError(
         'locked',
-        `The storage ${label} is held by another process, or by another store of this one. End that one, give this one a folder of its own, or use { whenLocked: 'wait' }.`,
+        `The storage ${label} is held by another process, or by another store in this process. Close that store, use another folder, or pass { whenLocked: 'wait' }.`,
       )
     },
   }
@@ -90,7 +90,7 @@ async function openWhileThere(level: LevelLike, folder: string, label: string): 
     if (now?.ino === lock?.ino) return
     // Strong data is not written again, so the new folder must say that it lacks writes.
     await markLost(folder).catch(() => {})
-    const problem = `The storage ${label} did not keep a write: its folder was deleted while it was open.`
+    const problem = `The storage ${label} lost a write: its folder was deleted while it was open.`
     throw new StorageError('failed', problem)
   })
   lock = await find()

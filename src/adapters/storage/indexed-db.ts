@@ -75,14 +75,17 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
       if (options.openLevel === undefined && !('indexedDB' in globalThis))
         throw new StorageError(
           'failed',
-          `The storage ${label} needs IndexedDB, which only browsers have. While a server renders a page, open no store with it: open it in an effect, as docs/react.md shows under "Next.js".`,
+          `The storage ${label} needs IndexedDB, which only browsers have. With server rendering, open the store in an effect. See docs/frameworks/next.md.`,
         )
       const locks = locksOf(options, label)
       const lock = `meldkit ${name}`
       const release = await takeLock(locks, lock)
       if (release !== undefined) return session(release)
       if (whenFree !== undefined) return waitForLock(locks, lock, session, whenFree)
-      throw new StorageError('locked', `The storage ${label} is held by another tab. Close that one, or wait for it.`)
+      throw new StorageError(
+        'locked',
+        `The storage ${label} is held by another tab. Close that tab, or wait until it releases the storage.`,
+      )
     },
   }
 }

@@ -120,7 +120,7 @@ export function memoryStorage(label = 'memory'): MemoryStorage {
     async open(whenFree) {
       if (holder === 0) return session()
       if (whenFree === undefined)
-        throw new StorageError('locked', `The storage ${label} is held by another store. Close that one first.`)
+        throw new StorageError('locked', `The storage ${label} is held by another store. Close that store first.`)
       return waiting(whenFree)
     },
     records: () => new Map(records),

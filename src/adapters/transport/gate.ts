@@ -24,7 +24,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
   if (allowedOrigins !== undefined && isOriginAllowed !== undefined)
     throw new InvariantError(
       'argument',
-      'webSocketServer takes either allowedOrigins or isOriginAllowed, and not both.',
+      'webSocketServer accepts either allowedOrigins or isOriginAllowed, but not both.',
     )
   const check = allowedOrigins === undefined ? isOriginAllowed : originIn(allowedOrigins)
   /** What was logged already; undefined if nothing was. */
@@ -72,7 +72,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
         if (typeof at !== 'object' || at === null || /^(127\.|::1$|::ffff:127\.)/.test(at.address)) return
         once('open', () =>
           logWarning(
-            `Meldkit: a server listens on ${at.address} port ${at.port} without authorize, so everybody who reaches it can read and change all data. Pass authorize to open, or listen on 127.0.0.1.`,
+            `Meldkit: a server listens on ${at.address} port ${at.port} without authorize, so any client that reaches it can read and change all data. Pass authorize to open, or listen on 127.0.0.1.`,
           ),
         )
       }

@@ -22,7 +22,7 @@ export function limitStranger(socket: Duplex, isStranger: () => boolean, exceede
     bytes += chunk.length
     if (isStranger() && bytes <= strangerBytesMax) return
     socket.off('data', count)
-    if (isStranger()) exceeded(`more than ${strangerBytesMax} bytes before the handshake was over`)
+    if (isStranger()) exceeded(`more than ${strangerBytesMax} bytes before the handshake finished`)
   }
   socket.prependListener('data', count)
 }

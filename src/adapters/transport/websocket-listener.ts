@@ -62,7 +62,7 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
   if ((port === undefined) === (server === undefined))
     throw new InvariantError(
       'argument',
-      `${subpaths ? 'rooms' : 'webSocketServer'} needs either port or server, and not both.`,
+      `${subpaths ? 'rooms' : 'webSocketServer'} needs either port or server, but not both.`,
     )
   const label = port === undefined ? `websocket-server ${path ?? '/'}` : `websocket-server ${host}:${port}`
   const requests = gate(options.allowedOrigins, options.isOriginAllowed)
