@@ -1,8 +1,8 @@
 /**
- * The servers of an etcd cluster: which of them is asked, what is asked again, and what an error means.
+ * Chooses a server of an etcd cluster, decides what to retry, and classifies errors.
  *
- * The client's own way of trying again is switched off. It repeats writes that may have been done, and a compare-and-set that is done
- * a second time finds its own first one and calls it somebody else's.
+ * The client's own retries are off. They repeat writes that may have been applied, and a repeated compare-and-set mistakes its first
+ * attempt for a conflict.
  */
 import * as client from 'etcd3'
 import { invariant } from '../../core/base/error'
@@ -10,13 +10,13 @@ import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import { answers } from './answers'
 
-/** How to reach a cluster. */
+/** Connection options of `etcd`. */
 export interface EtcdOptions {
-  /** Its servers, as `127.0.0.1:2379` or `https://etcd.example:2379`; one is asked, and another when that one does not answer. */
+  /** The servers, such as `127.0.0.1:2379` or `https://etcd.example:2379`. List them all, so that the engine can fail over. */
   readonly hosts: readonly string[]
-  /** Where etcd asks for it. */
+  /** The login, if authentication is on. With simple and JWT tokens, the engine logs in again when its token is stale. */
   readonly auth?: { readonly username: string; readonly password: string }
-  /** For https, PEM files: the authority, if it is an own one, and what shows who we are. */
+  /** The bytes of PEM files for https: a private certificate authority, and the client's key and certificate. */
   readonly credentials?: {
     readonly rootCertificate: Buffer
     readonly privateKey?: Buffer

@@ -21,22 +21,20 @@ const [fullMs, fullWriteMs] = [2000, 500]
 /** How long a watch waits for one read. */
 const watchReadMs = 3000
 
+// Cost: a read is one round trip and a confirmation among the servers. A write is one round trip and a synced disk write on a
+// majority. A watch holds a stream and reads its keys every 5 s.
 /**
- * An etcd cluster for `strong` data.
- *
- * It connects when it is first asked. Of several servers one is asked, and another when that one fails. One operation names at most 128 keys, as etcd has it by default.
- *
- * Cost: a read is one round trip and a confirmation among the servers, a write one round trip and a synced disk write at a majority.
- * A watch holds a stream, and reads its keys every 5 s.
+ * Creates an engine that keeps `strong` data in an etcd cluster. It connects on first use.
  *
  * @example
  * ```ts
  * import { etcd } from 'meldkit/engine/etcd'
+ * import { open } from 'meldkit/store'
  *
- * const engine = etcd({ hosts: ['127.0.0.1:2379'] })
- * engine.isTransactional // => true
- * await engine.close()
+ * const openShop = schema => open(schema, { engine: { strong: etcd({ hosts: ['127.0.0.1:2379'] }) } })
  * ```
+ *
+ * @see docs/engines/etcd.md
  */
 export function etcd(options: EtcdOptions): StrongEngine {
   const cluster = etcdCluster(options)

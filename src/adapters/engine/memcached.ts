@@ -11,12 +11,13 @@ import type { CacheEngine } from '../../store/engine-adapter'
 import { answers } from './answers'
 import { type MemcachedServer, memcachedServer } from './memcached-server'
 
-/** How to reach the servers. */
+/** Connection options of `memcached`. */
 export interface MemcachedOptions {
-  /** As `127.0.0.1:11211` or `[::1]:11211`. Each key is at one of them; all clients must name the same, in any order. */
+  /** The servers, such as `127.0.0.1:11211` or `[::1]:11211`. All stores must list the same ones, in any order. */
   readonly servers: readonly string[]
-  /** Where the servers ask for it (SASL). */
+  /** The SASL user name, if the servers require one. */
   readonly username?: string
+  /** The SASL password. */
   readonly password?: string
 }
 
@@ -27,26 +28,21 @@ const expireSMax = 30 * 24 * 3600
 /** How long a server that did not answer is left alone. */
 const restMs = 200
 
+// Cost: a get is one round trip. An update is a compare-and-set of two, plus two for each conflict.
 /**
- * Servers of memcached for `weak` data.
+ * Creates an engine that shares `weak` data through memcached. An unreachable server causes cache misses, never errors.
  *
- * A server that is gone is a miss, never an error: what was there is said again by its writers, and the keys of the other servers stay
- * where they are. Updates at once are merged, as each is made by compare-and-set. A value goes up to two seconds after its time, and
- * after 30 days at most.
- *
- * Cost: a get is one round trip, an update two, and two more whenever somebody else was faster.
- *
- * @throws InvariantError `argument` when no server is named, one is named twice, or an address cannot be read.
+ * @throws InvariantError `argument` if `servers` is empty, or has a duplicate or an invalid address.
  *
  * @example
  * ```ts
  * import { memcached } from 'meldkit/engine/memcached'
+ * import { open } from 'meldkit/store'
  *
- * // Nobody is there, so nothing is.
- * const engine = memcached({ servers: ['127.0.0.1:9'] })
- * await engine.get('where', { deadlineMs: 100 }) // => undefined
- * await engine.close()
+ * const openGame = schema => open(schema, { engine: { cache: memcached({ servers: ['127.0.0.1:11211'] }) } })
  * ```
+ *
+ * @see docs/engines/memcached.md
  */
 export function memcached({ servers: addresses, username, password }: MemcachedOptions): CacheEngine {
   const shown = addresses.map(publicAddress)

@@ -1,43 +1,61 @@
-/**
- * An engine in memory, for tests of applications: it does what etcd, Redis or PostgreSQL do, and breaks when it is told to.
- *
- * Nothing outlives the process, and nothing leaves it. For data that matter, take a real one.
- */
+/** An in-memory engine for application tests. It behaves like etcd, Redis or PostgreSQL, and can simulate faults. */
 import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { type CacheServer, cacheClient } from './memory-cache'
 import type { Net, WayState } from './memory-connection'
 import { loseStream, type RelayServer, relayClient } from './memory-relay'
 import { type StrongServer, strongClient } from './memory-strong'
 
-/** How the network is at first. */
+/** Options of `memoryEngine`. */
 export interface MemoryEngineOptions {
-  /** How long a request and its answer take together; 0 if left out. */
+  /** The round-trip time in milliseconds. Default: 0. */
   readonly delayMs?: number
 }
 
-/** A server that is only played, and the network to it. */
+/** A simulated server, with controls for its network. */
 export interface MemoryEngine {
-  /** A new client for `strong` data; each store needs one of its own. */
+  /**
+   * Creates a client for `strong` data. Each store needs its own.
+   *
+   * @example
+   * ```ts
+   * import { memoryEngine } from 'meldkit/engine/memory'
+   *
+   * const server = memoryEngine()
+   * const options = { engine: { strong: server.strong(), relay: server.relay(), cache: server.cache() } }
+   * ```
+   */
   readonly strong: () => StrongEngine
-  /** A new client for `eventual` and `causal` data. */
+  /** Creates a client for `eventual` and `causal` data. Each store needs its own. */
   readonly relay: () => RelayEngine
-  /** A new client for `weak` data. */
+  /** Creates a client for `weak` data. Each store needs its own. */
   readonly cache: () => CacheEngine
-  /** How long a request and its answer take together from now on. */
+  /** Sets the round-trip time of later requests, in milliseconds. */
   readonly setDelay: (delayMs: number) => void
-  /** Breaks all connections, and lets none come, until `heal`. */
+  /**
+   * Breaks all connections and blocks new ones until `heal` is called.
+   *
+   * @example
+   * ```ts
+   * import { memoryEngine } from 'meldkit/engine/memory'
+   *
+   * const server = memoryEngine()
+   * server.cut()
+   * const read = await server.strong().read(['stock'], { deadlineMs: 10 })
+   * read.kind // => 'failed'
+   * ```
+   */
   readonly cut: () => void
-  /** Requests are carried out from now on, but their answers are lost, until `heal`. */
+  /** Applies requests but drops their responses until `heal` is called. Use it to test `unknown` outcomes. */
   readonly stall: () => void
+  /** Ends `cut` and `stall`. */
   readonly heal: () => void
-  /** Forgets everything, as a server without a disk does when it starts again. */
+  /** Deletes all data, like the restart of a server without a disk. */
   readonly lose: () => void
 }
 
+// All values and messages are in memory once, and are copied on the way in and out.
 /**
- * Makes an engine in memory.
- *
- * Cost: all values and messages are in memory once, and copied on the way in and out.
+ * Creates an in-memory engine for tests. Its data ends with the process.
  *
  * @example
  * ```ts
@@ -45,17 +63,13 @@ export interface MemoryEngine {
  * import { memoryEngine } from 'meldkit/engine/memory'
  * import { open } from 'meldkit/store'
  *
- * const engine = memoryEngine()
- * const schema = { stock: strong(register(10)) }
- * const shop = await open(schema, { replica: 'till-1', engine: { strong: engine.strong() } })
- * const sellOne = (left: number) => {
- *   if (left === 0) throw new Error('sold out')
- *   return left - 1
- * }
- * const sold = await shop.stock.update(sellOne)
+ * const shop = await open({ stock: strong(register(10)) }, { engine: { strong: memoryEngine().strong() } })
+ * const sold = await shop.stock.update(stock => stock - 1)
  * sold.kind === 'ok' && sold.value // => 9
  * await shop.close()
  * ```
+ *
+ * @see docs/engines.md
  */
 export function memoryEngine({ delayMs = 0 }: MemoryEngineOptions = {}): MemoryEngine {
   const net: Net = { state: 'whole', delayMs, changed: new Set() }

@@ -1,6 +1,4 @@
-/**
- * The connection to a NATS cluster: when it is made, what is asked again, and what an error means.
- */
+/** Connects to a NATS cluster, decides what to retry, and classifies errors. */
 import {
   JetStreamApiError,
   type JetStreamClient,
@@ -18,24 +16,33 @@ import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import { answers } from './answers'
 
-/** How to reach a cluster, and what to make there. */
+/** Options of `natsRelay` and `natsStrong`. */
 export interface NatsOptions {
-  /** Its servers, as `127.0.0.1:4222` or `tls://nats.example:4222`. */
+  /** The servers, such as `127.0.0.1:4222` or `tls://nats.example:4222`. List them all. */
   readonly servers: readonly string[]
-  /** What the names of its streams begin with: letters, digits, `-` and `_`. Default `meldkit`. */
+  /** The prefix of the engine's stream names: letters, digits, `-` and `_`. Default: `meldkit`. */
   readonly name?: string
   /**
-   * On how many servers each message and value is kept: 3 survive the loss of one. Counts when a stream is made, which is left as it is
-   * afterwards. Default 3; a server that is alone takes 1 only.
+   * The number of servers that keep each message and value. Default: 3, which survives the loss of one.
+   *
+   * A single server needs 1. The option applies only when a stream is created.
    */
   readonly replicas?: number
-  /** The largest message to send. Default 1 MiB. A smaller `max_payload` or `max_msg_size` of the servers is respected. */
+  /**
+   * The size of the largest message to send, in bytes. Default: 1 MiB.
+   *
+   * The engine respects a smaller `max_payload` of the server or `max_msg_size` of a stream. Keep both at 64 KiB or more.
+   */
   readonly payloadBytesMax?: number
-  /** What else the client takes: user, token, TLS, authenticator. */
+  /**
+   * Further options of the NATS client, such as a user, a token, TLS or an authenticator.
+   *
+   * The engine sets `reconnect`, `maxReconnectAttempts` and `noEcho` itself.
+   */
   readonly connection?: ConnectionOptions
 }
 
-/** What is asked. */
+/** The clients that the engine sends its requests through. */
 export interface NatsClient {
   readonly connection: NatsConnection
   readonly jetstream: JetStreamClient

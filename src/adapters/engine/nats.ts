@@ -14,39 +14,38 @@ export type { NatsOptions } from './nats-link'
 
 const labelOf = ({ servers }: NatsOptions): string => `nats ${servers.map(publicAddress).join(' ')}`
 
+// Cost: a message is one round trip and a majority of its replicas. A follower fetches it in one or two more.
 /**
- * A stream for `eventual` and `causal` data.
- *
- * Cost: a message is one round trip and a majority of its replicas; who follows asks for it in one or two more.
+ * Creates an engine that syncs `eventual` and `causal` data through a NATS JetStream stream.
  *
  * @example
  * ```ts
  * import { natsRelay } from 'meldkit/engine/nats'
+ * import { open } from 'meldkit/store'
  *
- * const engine = natsRelay({ servers: ['127.0.0.1:4222'] })
- * engine.label // => 'nats 127.0.0.1:4222'
- * await engine.close()
+ * const openShop = schema => open(schema, { engine: { relay: natsRelay({ servers: ['127.0.0.1:4222'] }) } })
  * ```
+ *
+ * @see docs/engines/nats.md
  */
 export function natsRelay(options: NatsOptions): RelayEngine {
   return relayOver(natsLink(options), labelOf(options))
 }
 
+// Cost: a write and a read are each one round trip to a majority of the replicas and one to the leader. The revisions are our own,
+// because those of NATS key-value buckets let two concurrent writers win.
 /**
- * Streams as registers for `strong` data. It changes one key at a time, so data that are strong together in one `group` are fine, and transactions over
- * several are refused.
- *
- * Cost: a write and a read are each one round trip to a majority of the replicas and one to the leader. The revisions are our own, not those
- * of NATS's key-value buckets, which let two writers win at once.
+ * Creates an engine that keeps `strong` data in NATS JetStream. Fields that change together must be in one `group`.
  *
  * @example
  * ```ts
  * import { natsStrong } from 'meldkit/engine/nats'
+ * import { open } from 'meldkit/store'
  *
- * const engine = natsStrong({ servers: ['127.0.0.1:4222'] })
- * engine.isTransactional // => false
- * await engine.close()
+ * const openShop = schema => open(schema, { engine: { strong: natsStrong({ servers: ['127.0.0.1:4222'] }) } })
  * ```
+ *
+ * @see docs/engines/nats.md
  */
 export function natsStrong(options: NatsOptions): StrongEngine {
   return strongOver(natsLink(options), labelOf(options))

@@ -16,7 +16,7 @@ import { strongOver, updateAll } from './postgres-strong'
 import { updatesOn } from './postgres-updates'
 import { notificationsOf, type Wake, wake } from './postgres-wake'
 
-/** What of a pool of the package `pg` is used. */
+/** The part of `pg.Pool` that the engine uses. */
 export interface PostgresPool {
   readonly options?: { readonly max?: number | undefined }
   connect(): Promise<PostgresClient>
@@ -24,7 +24,7 @@ export interface PostgresPool {
   removeListener(event: 'error', listener: (error: Error) => void): unknown
 }
 
-/** What of a client of such a pool is used. */
+/** The part of a `pg` pool client that the engine uses. */
 export interface PostgresClient {
   query(statement: { name?: string; text: string; values?: unknown[] }): Promise<{ readonly rows: unknown[] }>
   release(isBroken?: boolean): void
@@ -34,7 +34,7 @@ export interface PostgresClient {
   on(event: 'end', listener: () => void): unknown
 }
 
-/** What of a PGlite is used. */
+/** The part of a PGlite database that the engine uses. */
 export interface PostgresInProcess {
   query(text: string, values?: unknown[]): Promise<{ readonly rows: unknown[] }>
   transaction<T>(
@@ -43,51 +43,44 @@ export interface PostgresInProcess {
   listen(channel: string, heard: (text: string) => void): Promise<() => Promise<void>>
 }
 
-/** How PostgreSQL is used. */
+/** Options of `postgresRelay` and `postgresStrong`. */
 export interface PostgresOptions {
   /**
-   * When a write counts as done, as the setting `synchronous_commit` of PostgreSQL says: on the disk of the primary server alone, or
-   * received, written or shown by its synchronous standbys, too. What the server is set to if left out; `off` would promise what may
-   * be lost, and is none of these. It applies to Meldkit's own transactions only.
+   * The `synchronous_commit` setting of Meldkit's own transactions. Default: the server's setting, even if that is `off`.
+   *
+   * `local` waits for the primary's disk. `remote_write`, `on` and `remote_apply` also wait until the synchronous standbys have
+   * received, flushed or applied the write. `off` is not offered, because it can lose acknowledged writes.
    */
   readonly synchronousCommit?: 'local' | 'remote_write' | 'on' | 'remote_apply'
-  /** How often it is looked for changes when no notification comes, as behind a pooler that does not pass them on; 1,000 if left out. */
+  /** The interval in milliseconds at which the engine polls for changes when no notification arrives. Default: 1,000. */
   readonly lookMs?: number
-  /** Set it to `false` behind a pooler in transaction mode: the engine then only polls, and holds no connection. Default `true`. */
+  /** Set to `false` behind a pooler in transaction mode. The engine then only polls and holds no connection. Default: `true`. */
   readonly listen?: boolean
-  /** What follows `postgres` in status and messages, such as the name of the server; nothing if left out. */
+  /** A name that follows `postgres` in the status and in messages, such as the server's name. Default: none. */
   readonly label?: string
 }
 
-/** How strong data are kept. */
+/** Options of `postgresStrong`. */
 export interface PostgresStrongOptions extends PostgresOptions {
-  /**
-   * Pools on standby servers of the same cluster, for `readCopy`: they take reads off the primary one, and lag behind it. They stay open
-   * when the store is closed.
-   */
+  /** Pools on standbys of the same cluster, from which `readCopy` reads. They stay open when the store closes. */
   readonly copies?: readonly PostgresPool[]
 }
 
+// An uncontended update costs one round trip, and each conflict one more. All engines on a pool share one listening connection.
 /**
- * Strong data in PostgreSQL: linearizable on its primary server, also over several keys at once.
+ * Creates an engine that keeps `strong` data in PostgreSQL, with transactions across fields.
  *
- * An update that nobody else came before costs one round trip, else one more for each who did. All engines on a pool share
- * one listening connection.
- *
- * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
+ * @param database A `pg` pool or a PGlite database. It stays open when the store closes.
  *
  * @example
  * ```ts
- * import pg from 'pg'
  * import { postgresStrong } from 'meldkit/engine/postgres'
+ * import { open } from 'meldkit/store'
  *
- * const pool = new pg.Pool({ host: '127.0.0.1', port: 9 })
- * const engine = postgresStrong(pool)
- * // Nobody is there.
- * const read = await engine.read(['stock'], { deadlineMs: 1000 })
- * read.kind // => 'failed'
- * await engine.close()
+ * const openShop = (schema, pool) => open(schema, { engine: { strong: postgresStrong(pool) } })
  * ```
+ *
+ * @see docs/engines/postgres.md
  */
 export function postgresStrong(
   database: PostgresPool | PostgresInProcess,
@@ -111,21 +104,19 @@ export function postgresStrong(
 }
 
 /**
- * A stream in PostgreSQL, for eventual and causal data. All engines on a pool share one listening connection.
+ * Creates an engine that stores and syncs `eventual` and `causal` data through PostgreSQL.
  *
- * @param database a pool of `pg`, or a PGlite. It stays open when the store is closed.
+ * @param database A `pg` pool or a PGlite database. It stays open when the store closes.
  *
  * @example
  * ```ts
- * import pg from 'pg'
  * import { postgresRelay } from 'meldkit/engine/postgres'
+ * import { open } from 'meldkit/store'
  *
- * const pool = new pg.Pool({ host: '127.0.0.1', port: 9 })
- * const engine = postgresRelay(pool)
- * const sent = await engine.publish('orders', Uint8Array.of(1), { deadlineMs: 1000 })
- * sent.kind // => 'failed'
- * await engine.close()
+ * const openShop = (schema, pool) => open(schema, { engine: { relay: postgresRelay(pool) } })
  * ```
+ *
+ * @see docs/engines/postgres.md
  */
 export function postgresRelay(database: PostgresPool | PostgresInProcess, options: PostgresOptions = {}): RelayEngine {
   const from = databaseOf(database, options)

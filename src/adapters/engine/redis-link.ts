@@ -1,9 +1,8 @@
 /**
- * A connection to one Redis server, through the package ioredis, that never sends a command twice.
+ * An ioredis connection to one Redis server that never sends a command twice.
  *
- * The client would keep commands while there is no connection and repeat those that broke with one; both are switched off, so
- * that a server which is gone fails at once, and a write is done once at most. A connection is used only after the server has
- * reported what it is: Redis Cluster is rejected, and so is a replica.
+ * The client's offline queue and resending are off. So a call to an unreachable server fails immediately, and a write is applied at
+ * most once. A connection is used only after the server has reported its mode and role. Clusters and replicas are rejected.
  */
 import { Redis, type RedisOptions } from 'ioredis'
 import { InvariantError } from '../../core/base/error'

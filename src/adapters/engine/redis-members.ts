@@ -89,14 +89,15 @@ export async function introduce(instances: RedisInstances): Promise<void> {
   })
 }
 
-/** Who goes, and who comes. */
+/** The argument of `replaceRedis`. */
 export interface RedisReplacement {
+  /** The current members, including the lost one. */
   readonly instances: RedisInstances
-  /** The name of the member that is lost. */
+  /** The name of the member to replace. */
   readonly lost: string
-  /** An empty server, which may be the lost one after a restart, and a name that no member has had. */
+  /** The new member: an empty server, which may be the restarted one, and a name that no member has had. */
   readonly by: { readonly name: string; readonly address: RedisAddress }
-  /** Says that the lost one will never answer again, where it cannot be asked to be silent. */
+  /** Set to `true` if the lost server is unreachable and will never run again with its data. Default: `false`. */
   readonly isGone?: boolean
 }
 

@@ -9,7 +9,7 @@ import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './re
 import { type RedisRegisters, redisRegisters, type Versioned } from './redis-register'
 import { watchRegisters } from './redis-watch'
 
-/** The servers by the names that they were given; a name is for one life of a server. */
+/** The addresses of the servers, by member name. A name is valid only until its server restarts. */
 export type RedisInstances = Readonly<Record<string, RedisAddress>>
 
 const valueBytesMax = 1024 * 1024

@@ -1,6 +1,4 @@
-/**
- * Redis as an engine, through the package ioredis: as a cache, as a relay, and five of them as one register.
- */
+/** Redis as a cache, a relay and a strong engine, through the package ioredis. */
 import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { cacheOver } from './redis-cache'
 import type { RedisAddress } from './redis-link'
@@ -12,101 +10,103 @@ export type { RedisAddress } from './redis-link'
 export type { RedisReplacement } from './redis-members'
 export type { RedisInstances } from './redis-strong'
 
+// An update is a compare-and-set. Listeners are notified by Redis, and read again after a lost connection. Cost: a get is one round
+// trip, an update two, plus two for each conflict. Listening needs its own connection.
 /**
- * A Redis server for `weak` data.
- *
- * Updates at once are merged: each takes effect only on what it was made from, and is made again otherwise. Who listens is told by
- * Redis, and reads what there is after a lost connection. A server that is gone is a miss, never an error.
- *
- * Cost: a get is one round trip, an update two, and two more whenever somebody else was faster. Listening takes a connection of its own.
+ * Creates an engine that shares `weak` data through Redis. An unreachable server causes cache misses, never errors.
  *
  * @example
  * ```ts
  * import { redisCache } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
  *
- * // Nobody is there, so nothing is.
- * const engine = redisCache('redis://127.0.0.1:9')
- * await engine.get('where', { deadlineMs: 100 }) // => undefined
- * await engine.close()
+ * const openGame = schema => open(schema, { engine: { cache: redisCache('redis://127.0.0.1:6379') } })
  * ```
+ *
+ * @see docs/engines/redis.md
  */
 export function redisCache(address: RedisAddress): CacheEngine {
   return cacheOver(address)
 }
 
+// Cost: a publish is one round trip. Following needs its own connection, and two round trips for up to 16 messages. The stream holds
+// the messages since the second newest snapshot.
 /**
- * A Redis server for `eventual` and `causal` data: a stream that all stores follow, and its newest snapshot.
+ * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.
  *
- * Redis may lose the end of the stream in a crash, or all of it where it keeps nothing on disk. Who follows notices, and sends again what
- * the stream lacks, so that nothing is lost which some store still has. Needs Redis 6.2.
- *
- * Cost: a publish is one round trip. Following takes a connection of its own and two round trips for up to 16 messages. The stream holds
- * what came since the last snapshot but one.
+ * If Redis loses messages in a crash, the stores send again what they still have.
  *
  * @example
  * ```ts
  * import { redisRelay } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
  *
- * const engine = redisRelay('redis://127.0.0.1:9')
- * const sent = await engine.publish('orders', Uint8Array.of(1), { deadlineMs: 100 })
- * sent.kind // => 'failed'
- * await engine.close()
+ * const openShop = schema => open(schema, { engine: { relay: redisRelay('redis://127.0.0.1:6379') } })
  * ```
+ *
+ * @see docs/engines/redis.md
  */
 export function redisRelay(address: RedisAddress): RelayEngine {
   return relayOver(address)
 }
 
+// A majority agrees on each change by CASPaxos, in scripts: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018).
+// Cost: a read is one round trip to all servers. A change is two, or one if the same client changed the key last. Watching needs
+// another connection to each server.
 /**
- * Three or five Redis servers as one register for each key, for `strong` data.
+ * Creates an engine that keeps `strong` data on three or five independent Redis servers.
  *
- * They know nothing of each other: a majority agrees on each change by CASPaxos, in scripts, and as many as are less than half may be gone. What was
- * acknowledged is in the memory of a majority, and lost with it. A server that was restarted may have forgotten what it promised, so it refuses
- * everything until {@link replaceRedis} lets it in under another name. Each key is a register of its own, so data that are
- * strong together in one `group` are fine, and transactions over several are refused. Once before the first use, {@link introduceRedis} gives the servers their names.
+ * Call {@link introduceRedis} once before the first use, and {@link replaceRedis} after a server restarts. Fields that change
+ * together must be in one `group`.
  *
- * Cost: a read is one round trip to all; a change two, or one if the same client changed the key last. Watching takes another connection to each.
- *
- * @throws InvariantError `argument` when there are fewer than three: one Redis is no strong engine, also with replicas and WAIT.
+ * @throws InvariantError `argument` if there are fewer than three servers.
  *
  * @example
  * ```ts
  * import { redisStrong } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
  *
- * const engine = redisStrong({ a: 'redis://127.0.0.1:9', b: 'redis://127.0.0.1:9', c: 'redis://127.0.0.1:9' })
- * const read = await engine.read(['stock'], { deadlineMs: 100 })
- * read.kind // => 'failed'
- * await engine.close()
- * redisStrong({ a: 'redis://127.0.0.1:9' }) // => throws InvariantError
+ * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
+ * const openShop = schema => open(schema, { engine: { strong: redisStrong(instances) } })
  * ```
  *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018).
+ * @see docs/engines/redis.md#strong-data-on-several-servers
  */
 export function redisStrong(instances: RedisInstances): StrongEngine {
   return strongOver(instances)
 }
 
 /**
- * Gives new, empty servers the names under which {@link redisStrong} asks them. Done once, before any store uses them; to do it again does no harm
- * until then.
+ * Assigns member names to new, empty servers for {@link redisStrong}. It is safe to repeat until a store has used them.
  *
- * @throws InvariantError `argument` when there are fewer than three, or one holds registers, has another name, or evicts keys.
- * @throws Error when one of them does not answer.
+ * @throws InvariantError `argument` if there are fewer than three servers, or one holds registers, has another name, or evicts keys.
+ * @throws Error if a server does not answer.
+ *
+ * @example
+ * ```ts
+ * import { introduceRedis } from 'meldkit/engine/redis'
+ *
+ * const install = () => introduceRedis({ a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' })
+ * ```
  */
 export function introduceRedis(instances: RedisInstances): Promise<void> {
   return introduce(instances)
 }
 
 /**
- * Lets an empty server take the place of a member that is lost, or was restarted. Gives the members from now on.
+ * Replaces a lost or restarted member of {@link redisStrong} with an empty server, and resolves to the new members.
  *
- * Stores may go on meanwhile. Those that know the members of before work on with the others, and can be restarted with the new ones at any time; but all
- * must be, before another member is replaced.
+ * Stores can keep running. Restart them all with the new members before you replace another one. It reads and writes every key once.
  *
- * Cost: a read and a write of every key.
+ * @throws InvariantError `argument` if `lost` is not a member, the new name is in use, or the new server is not empty.
+ * @throws Error if the lost server does not answer and `isGone` is not set, or if the remaining servers are not a majority.
  *
- * @throws InvariantError `argument` when the lost one is no member, the new name was one, or the new server is not empty.
- * @throws Error when the lost one does not answer and `isGone` is not said, or fewer than a majority of the others do.
+ * @example
+ * ```ts
+ * import { replaceRedis } from 'meldkit/engine/redis'
+ *
+ * const readmit = instances => replaceRedis({ instances, lost: 'c', by: { name: 'c2', address: instances.c } })
+ * ```
  */
 export function replaceRedis(replacement: RedisReplacement): Promise<RedisInstances> {
   return replaceMember(replacement)

@@ -8,7 +8,7 @@
 import { checksum } from '../../core/codec/checksum'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
 
-/** What this needs of a database; `AbstractLevel` has it. */
+/** The part of `AbstractLevel` that the storage uses. */
 export interface LevelLike {
   open(): Promise<void>
   close(): Promise<void>
@@ -21,36 +21,49 @@ export type LevelOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string }
 
-/** How keys and values are kept. */
+/** The key and value encodings that the storage passes to the database. */
 export interface LevelEncodings {
   readonly keyEncoding: 'utf8'
   readonly valueEncoding: 'view'
 }
 
+// Format: key → checksum of key and value (4 bytes), value. Opening reads everything, and a write is one batch.
 /**
- * A storage over a database, all of whose keys belong to it. It is opened with the storage, and closed with it.
+ * Creates a storage on any `abstract-level` database. The storage opens and closes the database.
  *
- * State: key → checksum of key and value (4 bytes), value. Cost: opening reads everything; a write is one batch.
+ * It owns all keys, so pass a sublevel or a dedicated database.
  *
  * @example
  * ```ts
+ * import { eventual, gCounter } from 'meldkit'
  * import { levelStorage } from 'meldkit/storage/abstract-level'
+ * import { open } from 'meldkit/store'
  * import { MemoryLevel } from 'memory-level'
  *
- * const level = new MemoryLevel()
- * const session = await levelStorage(level).open()
- * if ('write' in session) await session.write([{ key: 'a', value: new Uint8Array([1]) }])
- * await level.keys().all() // => ['a']
+ * const shop = await open({ visits: eventual(gCounter()) }, { storage: levelStorage(new MemoryLevel()) })
+ * await shop.close()
  * ```
+ *
+ * @see docs/storage.md#other-databases
  */
 export function levelStorage(level: LevelLike, label = 'level'): Storage {
   return { label, open: () => openLevel(level, label) }
 }
 
 /**
- * Opens the database and reads it; what it rejects with is not wrapped, so that a caller can see who holds it.
+ * Opens and reads a database, for storage adapters. Its errors are not wrapped, so the caller can recognize a held lock.
  *
- * @param check is awaited after each write, which fails if it throws.
+ * @param check Awaited after each write. The write fails if it throws.
+ *
+ * @example
+ * ```ts
+ * import { openLevel } from 'meldkit/storage/abstract-level'
+ * import { MemoryLevel } from 'memory-level'
+ *
+ * const session = await openLevel(new MemoryLevel(), 'memory')
+ * session.records.size // => 0
+ * await session.close()
+ * ```
  */
 export async function openLevel(
   level: LevelLike,
@@ -122,7 +135,16 @@ async function readAll(level: LevelLike) {
 
 const sumBytes = 4
 
-/** Adds the checksum to a record. */
+/**
+ * Converts a record change into a batch operation, and prefixes the value with its checksum.
+ *
+ * @example
+ * ```ts
+ * import { operationOf } from 'meldkit/storage/abstract-level'
+ *
+ * operationOf({ key: 'a', value: undefined }) // => { type: 'del', key: 'a' }
+ * ```
+ */
 export function operationOf({ key, value }: RecordChange): LevelOperation {
   if (value === undefined) return { type: 'del', key }
   const bytes = new Uint8Array(sumBytes + value.length)
@@ -131,7 +153,19 @@ export function operationOf({ key, value }: RecordChange): LevelOperation {
   return { type: 'put', key, value: bytes }
 }
 
-/** The value of a record; undefined when it is not what was written. A copy: the database may reuse its buffers. */
+// It copies because the database may reuse its buffers.
+/**
+ * Returns a copy of a stored record's value, or `undefined` if its checksum does not match.
+ *
+ * @example
+ * ```ts
+ * import { operationOf, valueIn } from 'meldkit/storage/abstract-level'
+ *
+ * const { value } = operationOf({ key: 'a', value: Uint8Array.of(1) })
+ * valueIn('a', value) // => Uint8Array.of(1)
+ * valueIn('b', value) // => undefined
+ * ```
+ */
 export function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < sumBytes) return undefined
   const sum = new DataView(bytes.buffer, bytes.byteOffset, sumBytes).getUint32(0)
@@ -143,13 +177,32 @@ function sumOf(key: string, bytes: Uint8Array): number {
   return checksum(bytes, sumBytes, bytes.length, keySeed(key))
 }
 
+/**
+ * Returns the seed of a record's checksum, which is a hash of its key.
+ *
+ * @example
+ * ```ts
+ * import { keySeed } from 'meldkit/storage/abstract-level'
+ *
+ * keySeed('a') === keySeed('b') // => false
+ * ```
+ */
 export function keySeed(key: string): number {
   let seed = key.length
   for (let i = 0; i < key.length; i++) seed = Math.imul(seed ^ key.charCodeAt(i), 0x01000193)
   return seed
 }
 
-/** What an error says, with the reason that it gives. */
+/**
+ * Returns the message of an error, including that of its cause.
+ *
+ * @example
+ * ```ts
+ * import { textOf } from 'meldkit/storage/abstract-level'
+ *
+ * textOf(new Error('disk full')) // => 'disk full'
+ * ```
+ */
 export function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message

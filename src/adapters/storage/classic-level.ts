@@ -8,34 +8,36 @@ import { type Storage, StorageError, type StorageSession, type WaitingForLock } 
 import { type LevelLike, openLevel, textOf } from './abstract-level'
 import { audited, markLost } from './classic-level-audit'
 
-/** What to do when another process holds the folder, or when its files are damaged. */
+/** Options of `classicLevelStorage`. */
 export interface ClassicLevelOptions {
   /**
-   * `fail` rejects at once, since two processes on one folder are mostly a mistake. `wait` tries again until it is free, as when
-   * a new version of a server starts while the old one ends. Default `fail`.
+   * The behavior when another store or process holds the folder. Default: `fail`, which rejects with the code `locked`.
+   *
+   * `wait` retries until the folder is free. Use it when a new server starts while the old one is still shutting down.
    */
   readonly whenLocked?: 'fail' | 'wait'
-  /** The time between two attempts. Default 500. */
+  /** The interval between attempts to get the lock, in milliseconds. Default: 500. */
   readonly retryMs?: number
   /**
-   * `fail` rejects with code `damaged` if LevelDB cannot read its files. `rebuild` moves them into a subfolder `damaged-…` and starts
-   * empty, so that the store gets its data from its peers. Default `fail`.
+   * The behavior when LevelDB cannot read its files. Default: `fail`, which rejects with the code `damaged`.
+   *
+   * `rebuild` moves the files into a subfolder `damaged-…` and starts empty, so that the store gets its data from its peers.
    */
   readonly whenDamaged?: 'fail' | 'rebuild'
 }
 
 /**
- * A storage in the folder, which is made when it is missing.
- *
- * What `write` has resolved for has been synced to the disk, and survives the death of the process and of the machine, as far as the
- * disk keeps its word.
+ * Creates a storage in a folder, for Node. It creates the folder if needed and syncs every write to disk.
  *
  * @example
  * ```ts
  * import { classicLevelStorage } from 'meldkit/storage/classic-level'
+ * import { open } from 'meldkit/store'
  *
- * classicLevelStorage('data/shop').label // => 'classic-level data/shop'
+ * const openShop = schema => open(schema, { storage: classicLevelStorage('data/shop') })
  * ```
+ *
+ * @see docs/storage.md
  */
 export function classicLevelStorage(folder: string, options: ClassicLevelOptions = {}): Storage {
   const label = `classic-level ${folder}`

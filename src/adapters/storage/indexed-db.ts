@@ -1,13 +1,12 @@
 /**
- * A storage in the browser's IndexedDB, held by one tab at a time through a Web Lock. Needs no package.
+ * A storage in IndexedDB. One tab at a time holds it through a Web Lock, and a waiting tab takes over when the lock is released.
  *
- * The tab that comes second waits and takes over when the first is closed, crashes, or lets go; the browser sees to that. Left out:
- * browser-level, which needs a bundler that brings Node's `events`, and does not ask the browser to sync to the disk.
+ * It does not use browser-level, which needs a polyfill for Node's `events` and does not request a sync to disk.
  */
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 
-/** What this needs of Web Locks. */
+/** The part of the Web Locks API that the storage uses. */
 export interface LocksLike {
   request(
     name: string,
@@ -16,34 +15,38 @@ export interface LocksLike {
   ): Promise<unknown>
 }
 
-/** How the database is kept. */
+/** Options of `indexedDbStorage`. */
 export interface IndexedDbOptions {
   /**
-   * `strict` asks the browser to sync each write to the disk; `relaxed` lets it do so when it likes, which is several times as fast, and may
-   * lose the last moments when the machine loses power, though not when the tab or the browser dies. Default `strict`.
+   * `strict` requests a sync to disk for each write. Default: `strict`.
+   *
+   * `relaxed` is several times as fast, but can lose the latest writes in a power failure. Both survive a crash of the tab or
+   * browser.
    */
   readonly durability?: 'strict' | 'relaxed'
-  /** In place of `navigator.locks`. */
+  /** The lock manager. Default: `navigator.locks`. */
   readonly locks?: LocksLike
-  /** In place of IndexedDB, for tests: what holds the records. */
+  /** Opens a database to use instead of IndexedDB, for tests. */
   readonly openLevel?: (name: string) => LevelLike
 }
 
+// Format: one object store, key → checksum of key and value (4 bytes), value. Opening reads everything, and a write is one
+// transaction. `Storage.open` without a callback rejects with `locked` while another tab holds the storage.
 /**
- * A storage in the database of this name, which is made when it is missing.
+ * Creates a storage in the IndexedDB database `name`, so that data survives a reload. It creates the database if needed.
  *
- * State: one object store, key → checksum of key and value (4 bytes), value. Cost: opening reads everything; a write is one
- * transaction. A browser may delete the data of a site that it thinks little of: ask for `navigator.storage.persist()`.
- *
- * `open` rejects with a `StorageError`: `locked` when another tab holds it and nobody waits; `failed` when the browser has no Web Locks,
- * or gives no database, as in some private windows, and on a server that renders a page.
+ * Opening rejects with the `StorageError` code `failed` without Web Locks or IndexedDB, as in some private windows and in server
+ * rendering. Call `navigator.storage.persist()` so that the browser does not evict the data.
  *
  * @example
  * ```ts
  * import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+ * import { open } from 'meldkit/store'
  *
- * indexedDbStorage('shop').label // => 'indexed-db shop'
+ * const openShop = schema => open(schema, { storage: indexedDbStorage('shop') })
  * ```
+ *
+ * @see docs/storage.md
  */
 export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): Storage {
   const label = `indexed-db ${name}`

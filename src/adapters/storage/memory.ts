@@ -1,8 +1,7 @@
 /**
- * A storage in memory: as long as this value lives, so that tests can crash a store and open it again.
+ * An in-memory storage that outlasts its store, so that tests can crash a store and reopen it.
  *
- * It behaves as a disk does at its worst: a write is safe only when its promise has resolved, what was under way at a crash
- * is lost or torn, and writes can be made to fail or to take their time.
+ * It behaves like a disk at its worst: a write is safe only after its promise resolves, and a crash loses or tears pending writes.
  */
 import {
   type RecordChange,
@@ -12,19 +11,41 @@ import {
   type WaitingForLock,
 } from '../../store/adapter'
 
-/** A storage that a test can hold, crash and fill. */
+/** A storage for tests, which can delay, fail and damage writes. */
 export interface MemoryStorage extends Storage {
-  /** What would be found if it were opened now. */
+  /** Returns the records that a store would find if it opened now. */
   readonly records: () => ReadonlyMap<string, Uint8Array>
-  /** Writes wait from now on, until `release`. */
+  /** Delays all writes until `release` is called. */
   readonly hold: () => void
-  /** Carries out the writes that wait, and goes on as usual. */
+  /** Completes the delayed writes and ends the delay. */
   readonly release: () => void
-  /** Lets every write fail with this error, until called with undefined and opened again. */
+  /**
+   * Makes every write fail with this error. To recover, call it with `undefined` and reopen the storage.
+   *
+   * @example
+   * ```ts
+   * import { memoryStorage } from 'meldkit/storage/memory'
+   *
+   * const disk = memoryStorage()
+   * disk.failWith(new Error('no space left'))
+   * disk.failWith(undefined)
+   * ```
+   */
   readonly failWith: (error: Error | undefined) => void
   /**
-   * The holder dies: its session is dead, the lock is free, and writes that wait are lost; with `torn`, the records that the
-   * first of them writes are damaged, and those that it deletes are still there.
+   * Simulates a crash of the store that holds the storage: the lock is released and delayed writes are lost.
+   *
+   * With `torn`, the first delayed write damages the records that it writes, and deletes nothing.
+   *
+   * @example
+   * ```ts
+   * import { memoryStorage } from 'meldkit/storage/memory'
+   *
+   * const disk = memoryStorage()
+   * disk.hold() // writes from here on are lost in the crash
+   * disk.crash()
+   * disk.release()
+   * ```
    */
   readonly crash: (torn?: boolean) => void
   /** Damages a record, as a failing disk does. */
@@ -38,21 +59,24 @@ interface Waiting {
 }
 
 /**
- * Makes an empty storage in memory. One holder at a time; who opens it meanwhile waits, if it can.
- *
- * Cost: a write is O(changes); everything is kept in memory once.
+ * Creates an empty in-memory storage for tests. One store at a time holds it, and a second one waits.
  *
  * @example
  * ```ts
+ * import { eventual, register } from 'meldkit'
  * import { memoryStorage } from 'meldkit/storage/memory'
+ * import { open } from 'meldkit/store'
  *
- * const storage = memoryStorage()
- * const session = await storage.open()
- * if ('write' in session) await session.write([{ key: 'a', value: new Uint8Array([1]) }])
- * storage.crash()
- * const again = await storage.open()
- * 'records' in again && again.records.get('a') // => new Uint8Array([1])
+ * const [schema, storage] = [{ title: eventual(register('')) }, memoryStorage()]
+ * const before = await open(schema, { storage })
+ * before.title.change(title => title.set('Plan'))
+ * await before.close()
+ * const after = await open(schema, { storage })
+ * after.title.value // => 'Plan'
+ * await after.close()
  * ```
+ *
+ * @see docs/storage.md#in-tests
  */
 export function memoryStorage(label = 'memory'): MemoryStorage {
   const records = new Map<string, Uint8Array>()

@@ -1,14 +1,12 @@
-/**
- * How long to wait before connecting again: longer after each failure, and never all at the same moment.
- */
+/** Exponential backoff with jitter for reconnecting. */
 
-/** The waits between attempts. */
+/** The delays between connection attempts. Each is a quarter longer than the last, and randomly shortened by up to half. */
 export interface Backoff {
-  /** After the first failure. Default 250. */
+  /** The delay after the first failure, in milliseconds. Default: 250. */
   readonly firstMs?: number
-  /** At most. Default 30 000. */
+  /** The longest delay, in milliseconds. Default: 30,000. */
   readonly mostMs?: number
-  /** A connection that lasted this long was a good one: the next wait is the first one again. Default 5000. */
+  /** The time in milliseconds that a connection must last to reset the delay to `firstMs`. Default: 5,000. */
   readonly stableMs?: number
 }
 

@@ -14,14 +14,14 @@ import { type PortWay, portWay } from './port-connection'
 export type { Backoff } from './backoff'
 export type { LifeLockOptions } from './liveness-lock'
 
-/** What this needs of a channel: that of browsers and of Node have it. */
+/** The part of `BroadcastChannel` that the transport uses. Browsers and Node both provide it. */
 export interface BroadcastChannelLike {
   onmessage: ((event: never) => void) | null
   postMessage(message: unknown): void
   close(): void
 }
 
-/** How the channel is used. */
+/** Options of `broadcastChannel`. */
 export interface BroadcastChannelOptions extends Backoff, LifeLockOptions {
   /** The class to use instead of the global one. */
   readonly BroadcastChannel?: new (
@@ -41,32 +41,25 @@ interface Post {
 /** Ways that are not open are forgotten when there are more than this: the tabs that they led to are gone. */
 const closedWaysMax = 64
 
+// A full mesh: n tabs have n × (n - 1) / 2 connections. The platform copies each frame to every participant, not only to its
+// recipient.
 /**
- * A transport among all that use the same name in one origin. `name` should say which data it is, such as the store's name.
+ * Creates a transport that syncs all tabs, frames and workers of an origin that use the same `name`. Use one name per document or
+ * store.
  *
- * Cost: each frame is copied by the platform once for every participant, also those that it is not for. A full mesh: with n tabs,
- * n × (n - 1) / 2 connections.
- *
- * @throws InvariantError `argument` when there is no global `BroadcastChannel` and none was given.
+ * @throws InvariantError `argument` if there is no global `BroadcastChannel` and none was passed.
  *
  * @example
  * ```ts
+ * import { eventual, text } from 'meldkit'
+ * import { open } from 'meldkit/store'
  * import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
  *
- * const heard: string[] = []
- * const host = (name: string) => ({
- *   frameBytesMax: 1024,
- *   random: () => (name === 'a' ? 1 : 2),
- *   connected: (connection: { send(frame: Uint8Array): void }) => {
- *     connection.send(new Uint8Array([1, 2]))
- *     return { frame: (frame: Uint8Array) => heard.push(`${name} got ${frame.length}`), closed: () => {} }
- *   },
- * })
- * const stops = [await broadcastChannel('shop').start(host('a')), await broadcastChannel('shop').start(host('b'))]
- * while (heard.length < 2) await new Promise(resolve => setTimeout(resolve, 1))
- * heard.sort() // => ['a got 2', 'b got 2']
- * for (const stop of stops) await stop()
+ * const notes = await open({ body: eventual(text()) }, { peers: [broadcastChannel('notes')] })
+ * await notes.close()
  * ```
+ *
+ * @see docs/transports.md#tabs
  */
 export function broadcastChannel(name: string, options: BroadcastChannelOptions = {}): Transport {
   const Channel =

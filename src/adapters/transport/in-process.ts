@@ -1,32 +1,42 @@
 /**
- * A hub that connects stores of one process: for tests, examples, and workers of one program that need no network.
+ * A hub that connects the stores of one process, and can simulate a slow, cut or lossy network.
  *
- * It can be slow, cut, and silently lossy, so that a test can say what the network does. Left out: bytes are not copied; who
- * sends a frame must not write into it afterwards.
+ * It does not copy bytes, so a sender must not modify a frame afterwards.
  */
 import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
 import { backoffMs } from './backoff'
 import { later } from './later'
 
-/** How the hub behaves. */
+/** Options of `inProcessHub`. */
 export interface InProcessOptions {
-  /** How long a frame takes. Default 0: it arrives in a microtask. */
+  /** The delivery time of a frame, in milliseconds. Default: 0, which delivers it in a microtask. */
   readonly delayMs?: number
-  /** The first wait before a lost connection is made again; it doubles up to 100 times as much. Default 10. */
+  /** The first delay before a reconnect, in milliseconds. It doubles, up to 100 times this value. Default: 10. */
   readonly reconnectMs?: number
 }
 
-/** A network within one process. */
+/** A simulated network within one process. */
 export interface InProcessHub {
-  /** The transport of one participant; it is connected with all others that have started. Names must differ. */
+  /** Returns a transport that connects to all other participants. Each participant needs a unique name. */
   readonly transport: (name: string) => Transport
-  /** Frames sent from now on take so long. */
+  /** Sets the delivery time of later frames, in milliseconds. */
   readonly setDelay: (delayMs: number) => void
-  /** Closes the connection of the two, and keeps them apart until `heal`. */
+  /**
+   * Disconnects two participants until `heal` is called.
+   *
+   * @example
+   * ```ts
+   * import { inProcessHub } from 'meldkit/transport/in-process'
+   *
+   * const hub = inProcessHub()
+   * hub.cut('alice', 'bob')
+   * hub.heal('alice', 'bob')
+   * ```
+   */
   readonly cut: (a: string, b: string) => void
-  /** Frames between the two are lost and nobody is told, as behind a router that died, until `heal`. */
+  /** Silently drops all frames between two participants until `heal` is called, like a dead router. */
   readonly stall: (a: string, b: string) => void
-  /** Undoes `cut` and `stall` of the two. */
+  /** Ends `cut` and `stall` for two participants. */
   readonly heal: (a: string, b: string) => void
 }
 
@@ -41,27 +51,21 @@ interface Way {
 }
 
 /**
- * Makes a hub.
+ * Creates a hub that connects stores in one process, for tests and examples.
  *
  * @example
  * ```ts
+ * import { eventual, text } from 'meldkit'
+ * import { open } from 'meldkit/store'
  * import { inProcessHub } from 'meldkit/transport/in-process'
  *
- * const hub = inProcessHub()
- * const heard: string[] = []
- * const host = (name: string) => ({
- *   frameBytesMax: 1024,
- *   random: () => 0,
- *   connected: (connection: { label: string; send(frame: Uint8Array): void }) => {
- *     connection.send(new Uint8Array([1, 2]))
- *     return { frame: (frame: Uint8Array) => heard.push(`${name} got ${frame.length}`), closed: () => {} }
- *   },
- * })
- * await hub.transport('a').start(host('a'))
- * await hub.transport('b').start(host('b'))
- * await new Promise(resolve => setTimeout(resolve, 5))
- * heard.sort() // => ['a got 2', 'b got 2']
+ * const [schema, hub] = [{ body: eventual(text()) }, inProcessHub()]
+ * const alice = await open(schema, { peers: [hub.transport('alice')] })
+ * const bob = await open(schema, { peers: [hub.transport('bob')] })
+ * await Promise.all([alice.close(), bob.close()])
  * ```
+ *
+ * @see docs/transports.md#in-one-process
  */
 export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions = {}): InProcessHub {
   const hosts = new Map<string, TransportHost>()

@@ -1,13 +1,13 @@
 /**
- * Shows that a tab or worker is gone that could not say so: it crashed, or was terminated.
+ * Detects a tab or worker that crashed or was terminated.
  *
- * Each holds a Web Lock while it lives, and the browser hands the lock to those who wait for it when it is gone. Left out: platforms
- * without Web Locks, such as pages that are neither on https nor on localhost; there only silence shows it.
+ * Each holds a Web Lock while it runs, and the browser grants the lock to the waiting peers when it stops. Without Web Locks, only a
+ * timeout detects it.
  */
 
-/** By what it is noticed that another side has crashed. */
+/** Options for detecting a crashed tab or worker. */
 export interface LifeLockOptions {
-  /** Web Locks to use in place of `navigator.locks`. */
+  /** The lock manager. Default: `navigator.locks`. */
   readonly locks?: {
     request(
       name: string,

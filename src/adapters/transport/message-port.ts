@@ -1,8 +1,8 @@
 /**
- * Connects two contexts through a `MessagePort`: a page and its worker, frames and windows, threads of Node.
+ * Connects two contexts through a `MessagePort`: a page and its worker, frames and windows, or Node threads.
  *
- * A port of a browser does not tell that its other side is gone; a Web Lock does, if both sides are of one origin, else silence, see
- * `keepAliveMs` of the links. Left out: how the ports came to the two sides; whoever gave the other one away is trusted.
+ * A browser port does not report that its peer has stopped. Within one origin a Web Lock detects it, and otherwise `keepAliveMs`
+ * does. The transport trusts the holder of the other port.
  */
 import type { Transport } from '../../store/adapter'
 import type { Backoff } from './backoff'
@@ -12,7 +12,7 @@ import { portWay } from './port-connection'
 export type { Backoff } from './backoff'
 export type { LifeLockOptions } from './liveness-lock'
 
-/** What this needs of a port: that of browsers and of Node's `worker_threads` have it, and so has a `Worker`. */
+/** The part of `MessagePort` that the transport uses. Browser ports, `worker_threads` ports and a `Worker` all provide it. */
 export interface MessagePortLike {
   postMessage(message: unknown): void
   addEventListener(type: string, listener: (event: object) => void): void
@@ -20,40 +20,32 @@ export interface MessagePortLike {
   start?(): void
 }
 
-/** How the port is used. */
+/** Options of `messagePort`. */
 export interface MessagePortOptions extends Backoff, LifeLockOptions {
-  /** For status and messages. Default `message-port`. */
+  /** The name shown in the status and in messages. Default: `message-port`. */
   readonly label?: string
 }
 
+// The platform copies each frame once. A port does not report its queue, so `bufferedBytes` counts the frames that the peer has not
+// confirmed.
 /**
- * A transport over one port. The other side runs the same on the other port of the channel; who starts first waits.
+ * Creates a transport over a `MessagePort`, for example between a page and its worker.
  *
- * The port stays open at the end, so that it can be used again; it is the application's to close.
- *
- * Cost: each frame is copied once by the platform. A port has no notion of what waits: `bufferedBytes` counts frames that the
- * other side has not confirmed.
+ * Call it on both ports of the channel, in any order. The port stays open when the store closes.
  *
  * @example
  * ```ts
+ * import { eventual, text } from 'meldkit'
+ * import { open } from 'meldkit/store'
  * import { messagePort } from 'meldkit/transport/message-port'
  *
- * const { port1, port2 } = new MessageChannel()
- * const heard: number[] = []
- * const host = {
- *   frameBytesMax: 1024,
- *   random: () => 0,
- *   connected: (connection: { send(frame: Uint8Array): void }) => {
- *     connection.send(new Uint8Array([1, 2, 3]))
- *     return { frame: (frame: Uint8Array) => heard.push(frame.length), closed: () => {} }
- *   },
- * }
- * const stops = [await messagePort(port1).start(host), await messagePort(port2).start(host)]
- * while (heard.length < 2) await new Promise(resolve => setTimeout(resolve, 1))
- * heard // => [3, 3]
- * for (const stop of stops) await stop()
+ * const { port1 } = new MessageChannel() // send port2 to the worker
+ * const page = await open({ body: eventual(text()) }, { peers: [messagePort(port1)] })
+ * await page.close()
  * port1.close()
  * ```
+ *
+ * @see docs/transports.md#workers-and-frames
  */
 export function messagePort(port: MessagePortLike, options: MessagePortOptions = {}): Transport {
   const { label = 'message-port' } = options

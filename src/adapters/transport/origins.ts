@@ -1,12 +1,12 @@
 /**
- * Decides which web pages may connect. Browsers write the site of the page into `Origin`, and no page can change that or `Host`.
+ * Decides which web pages may connect. Browsers set `Origin` and `Host`, and a page cannot change them.
  *
- * Left out: programs, which send the headers they like, or none. `authorize` decides about them.
+ * Other programs can send any headers, so only `authorize` can check them.
  */
 import type { IncomingMessage } from 'node:http'
 import { InvariantError, show } from '../../core/base/error'
 
-/** Decides by the `Origin` of a request, which browsers send. Only `true` lets it in. */
+/** A function that checks the `Origin` header of a request. Only `true` accepts the request. */
 export type OriginCheck = (origin: string | undefined, request: IncomingMessage) => boolean
 
 /** An origin, with any scheme, such as `capacitor://localhost`. */
@@ -20,16 +20,16 @@ function normalized(origin: string): string | undefined {
 }
 
 /**
- * Lets in the pages that come from the same host and port as the server, and programs that are no browsers.
+ * Accepts pages from the server's own host and port, and clients that are not browsers. Pass it as `isOriginAllowed`.
  *
- * Behind a proxy it compares with `X-Forwarded-Host`, or with `Host` if the proxy passes it on. On a server for one machine or a local
- * network use `allowedOrigins`, since any site can point a name of its own to such an address.
+ * Behind a proxy it compares with `X-Forwarded-Host`, or with `Host` if the proxy forwards that. On localhost or a local network use
+ * `allowedOrigins`, because any site can point its own name at such an address.
  *
  * @example
  * ```ts
  * import { sameOrigin, webSocketServer } from 'meldkit/transport/websocket-server'
  *
- * webSocketServer({ port: 8080, isOriginAllowed: sameOrigin }).label // => 'websocket-server :8080'
+ * const listener = webSocketServer({ port: 8080, isOriginAllowed: sameOrigin })
  * ```
  */
 export function sameOrigin(origin: string | undefined, { headers, socket }: IncomingMessage): boolean {

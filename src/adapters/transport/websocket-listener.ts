@@ -1,9 +1,8 @@
 /**
- * Takes WebSocket connections on Node, with the package ws: on a port of its own, or on the HTTP server of an application.
+ * Accepts WebSocket connections on Node with the package ws, on its own port or on the application's HTTP server.
  *
- * Frames larger than allowed are refused before they are in memory, and nothing is compressed: compression costs memory for
- * each connection, and lets a short message unfold to a long one. Encryption is the server's (`https`) or a proxy's; whom to let in is
- * `authorize`, which sees the request's headers in `connection.info`.
+ * Oversized frames are rejected before they are buffered. Compression is off, because it costs memory per connection and lets a
+ * short message expand into a large one. Encryption is left to the HTTPS server or a proxy, and authentication to `authorize`.
  */
 import type { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
@@ -19,34 +18,52 @@ import { type Client, limitStranger, makeRoom } from './strangers'
 import { refuse, takeUpgrades } from './upgrades'
 import { closeNumbers, closeReason, codeOf, subprotocol } from './websocket'
 
-/** Where to listen. */
+/** Options of `webSocketServer`. Pass either `port` or `server`. */
 export interface WebSocketServerOptions {
-  /** Listens on a port of its own; 0 takes any free one, see `address`. */
+  /** The port to listen on. With 0, the system picks a free port and `address()` returns it. */
   readonly port?: number
-  /** With `port`: the address to listen on. Default all of them. */
+  /** The address to listen on, with `port`. Default: all addresses. */
   readonly host?: string
-  /** Takes the upgrades of an HTTP or HTTPS server that the application made, and leaves it running at the end. */
+  /** An existing HTTP or HTTPS server to accept upgrades from. It keeps running when the store closes. */
   readonly server?: EventEmitter
   /**
-   * Only requests for this path; others are left to other listeners of `server`, and refused where there are none. Without it, those
-   * listeners are left what does not name our subprotocol.
+   * The only path to accept. Other requests go to the other `upgrade` listeners of `server`, or get a 404 if there are none.
+   *
+   * Default: any path. If `server` has other listeners, only requests for the subprotocol `meldkit.1` are then accepted.
    */
   readonly path?: string
-  /** The sites whose pages can connect, such as `['https://app.example']`. If left out, pages of all sites can. */
+  /** The origins whose pages may connect, such as `['https://app.example']`. Default: all origins. */
   readonly allowedOrigins?: readonly string[]
-  /** In place of `allowedOrigins`: `sameOrigin`, or a function of your own. Only `true` lets a request in. */
+  /** An alternative to `allowedOrigins`: `sameOrigin`, or your own function. Only `true` accepts a request. */
   readonly isOriginAllowed?: OriginCheck
-  /** A client that is slower than this many waiting bytes is closed. Default 8 MiB. */
+  /** The number of unsent bytes at which a slow client is disconnected. Default: 8 MiB. */
   readonly bufferedBytesMax?: number
-  /** Connections at once; more are refused. Default 1024. A client that is not let in yet gives way to a new one. */
+  /**
+   * The maximum number of connections. At the limit, a new client displaces one that is not authorized yet, or is rejected. Default:
+   * 1,024.
+   */
   readonly connectionsMax?: number
-  /** With `port`: how long a client may take to send its request. Default 10 000. */
+  /** The time in milliseconds that a client has to send its request, with `port`. Default: 10,000. */
   readonly requestMs?: number
 }
 
-/** A server as a transport. */
+/** The transport that `webSocketServer` returns. */
 export interface WebSocketServerTransport extends Transport {
-  /** Where it listens, if it listens on a port of its own and has started. */
+  /**
+   * Returns the address that the server listens on, or `undefined` before the start and with the option `server`.
+   *
+   * @example
+   * ```ts
+   * import { open } from 'meldkit/store'
+   * import { webSocketServer } from 'meldkit/transport/websocket-server'
+   *
+   * async function listen(schema) {
+   *   const listener = webSocketServer({ port: 0, host: '127.0.0.1' })
+   *   await open(schema, { peers: [listener] })
+   *   return listener.address()?.port
+   * }
+   * ```
+   */
   readonly address: () => { readonly host: string; readonly port: number } | undefined
 }
 

@@ -1,24 +1,25 @@
-/**
- * The server of one store. Left out: the listening itself, which rooms share (`websocket-listener.ts`).
- */
+/** The WebSocket server of one store. The listener, which rooms share, is in `websocket-listener.ts`. */
 import { type WebSocketServerOptions, type WebSocketServerTransport, webSocketListener } from './websocket-listener'
 
 export { type OriginCheck, sameOrigin } from './origins'
 export type { WebSocketServerOptions, WebSocketServerTransport }
 
+// Each frame is copied once, out of the socket's buffers.
 /**
- * A transport that takes connections.
+ * Creates a transport that accepts WebSocket clients, for Node. Without `authorize` in `open`, every client can read and change all
+ * data.
  *
- * Cost: each frame is copied once, out of the buffers of the socket.
- *
- * @throws InvariantError `argument` unless exactly one of `port` and `server` is given.
+ * @throws InvariantError `argument` unless exactly one of `port` and `server` is passed.
  *
  * @example
  * ```ts
+ * import { open } from 'meldkit/store'
  * import { webSocketServer } from 'meldkit/transport/websocket-server'
  *
- * webSocketServer({ port: 8080 }).label // => 'websocket-server :8080'
+ * const serve = (schema, authorize) => open(schema, { peers: [webSocketServer({ port: 8080 })], authorize })
  * ```
+ *
+ * @see docs/transports.md#a-server-and-its-clients
  */
 export function webSocketServer(options: WebSocketServerOptions): WebSocketServerTransport {
   return webSocketListener(options)

@@ -20,7 +20,7 @@ import { later } from './later'
 
 export type { Backoff } from './backoff'
 
-/** What this needs of a WebSocket: that of browsers, of Node, and of ws have it. */
+/** The part of `WebSocket` that the transport uses. Browsers, Node and `ws` all provide it. */
 export interface WebSocketLike {
   binaryType: string
   readonly bufferedAmount: number
@@ -30,52 +30,74 @@ export interface WebSocketLike {
   onerror: ((event: never) => void) | null
   send(data: Uint8Array): void
   close(code?: number, reason?: string): void
-  /** Of ws alone: ends it without waiting for the other side. */
+  /** Closes the socket without waiting for the peer. Only `ws` has it. */
   terminate?(): void
 }
 
-/** How to connect. */
+/** Options of `webSocket`. */
 export interface WebSocketOptions extends Backoff {
-  /** The class to use, where there is no global one, or to give it options of its own: `class extends WebSocket { … }`. */
+  /** The WebSocket class. Default: the global one. On Node 20 pass that of `ws`. To set socket options, pass a subclass. */
   readonly WebSocket?: new (
     url: string,
     protocols: string[],
   ) => WebSocketLike
   /**
-   * The address for each attempt, so that a short-lived token can be part of it. Default the one that was given. When it throws, rejects, or
-   * takes longer than `connectMs`, nobody is told, and it is asked again after the usual wait.
+   * Returns the address for each attempt, so that it can contain a short-lived token. Default: the first argument of `webSocket`.
+   *
+   * If it throws, rejects or exceeds `connectMs`, the transport retries after the usual delay and reports no error.
    */
   readonly url?: () => string | Promise<string>
-  /** How long one attempt may take. Default 10 000. */
+  /** The timeout of one connection attempt, in milliseconds. Default: 10,000. */
   readonly connectMs?: number
 }
 
 const connectMsDefault = 10_000
 
-/** A client as a transport. */
+/** The transport that `webSocket` returns. */
 export interface WebSocketTransport extends Transport {
-  /** Connects now if there is no connection, also after a final refusal. Call it when the user has signed in again. */
+  /**
+   * Connects now if there is no connection, even after a final refusal. Call it when the user has signed in again.
+   *
+   * @example
+   * ```ts
+   * import { webSocket } from 'meldkit/transport/websocket'
+   * import { WebSocket } from 'ws'
+   *
+   * const socket = webSocket('wss://app.example/sync', { WebSocket })
+   * const onSignIn = () => socket.reconnect()
+   * ```
+   */
   readonly reconnect: () => void
 }
 
-/** The subprotocol that both sides name, so that a server for other things does not answer by accident. */
-export const subprotocol = 'meldkit.1'
-
 /**
- * A transport that keeps one connection to a WebSocket server.
- *
- * Cost: a frame is one binary message, not copied here.
- *
- * @throws InvariantError `argument` when there is no global `WebSocket` and none was given; and when a store is opened with it,
- *   if `url` is no address of a WebSocket.
+ * The WebSocket subprotocol of Meldkit. It keeps a client from connecting to an unrelated server by accident.
  *
  * @example
  * ```ts
- * import { webSocket } from 'meldkit/transport/websocket'
- * import { WebSocket } from 'ws'
+ * import { subprotocol } from 'meldkit/transport/websocket'
  *
- * webSocket('ws://127.0.0.1:8080', { WebSocket }).label // => 'websocket ws://127.0.0.1:8080'
+ * subprotocol // => 'meldkit.1'
  * ```
+ */
+export const subprotocol = 'meldkit.1'
+
+// A frame is one binary message, and is not copied here.
+/**
+ * Creates a transport that connects to a WebSocket server and reconnects automatically.
+ *
+ * @throws InvariantError `argument` if there is no global `WebSocket` and none was passed. `open` rejects with the same code if
+ * `url` is not a WebSocket address.
+ *
+ * @example
+ * ```ts
+ * import { open } from 'meldkit/store'
+ * import { webSocket } from 'meldkit/transport/websocket'
+ *
+ * const openShop = schema => open(schema, { peers: [webSocket('wss://app.example/sync')] })
+ * ```
+ *
+ * @see docs/transports.md#a-server-and-its-clients
  */
 export function webSocket(url: string, options: WebSocketOptions = {}): WebSocketTransport {
   const Socket = options.WebSocket ?? (globalThis as { WebSocket?: WebSocketOptions['WebSocket'] }).WebSocket
@@ -277,14 +299,41 @@ function closeSocket(socket: WebSocketLike, code: number, reason: string): void 
   }
 }
 
-/** What stands for our codes in a WebSocket, whose numbers from 4000 on are free. Earlier releases send 1000 for all. */
+/**
+ * The WebSocket close code for each `CloseCode`. Earlier releases send 1000 for all of them.
+ *
+ * @example
+ * ```ts
+ * import { closeNumbers } from 'meldkit/transport/websocket'
+ *
+ * closeNumbers.refused // => 4001
+ * ```
+ */
 export const closeNumbers: { readonly [code in CloseCode]: number } = { ended: 4000, refused: 4001, final: 4002 }
 
-/** The code that a number stands for, if it does. */
+/**
+ * Returns the `CloseCode` for a WebSocket close code, or `undefined` if there is none.
+ *
+ * @example
+ * ```ts
+ * import { codeOf } from 'meldkit/transport/websocket'
+ *
+ * codeOf(4001) // => 'refused'
+ * ```
+ */
 export const codeOf = (number: number): CloseCode | undefined =>
   (Object.keys(closeNumbers) as CloseCode[]).find(code => closeNumbers[code] === number)
 
-/** At most 123 bytes fit beside the code. Plain letters are kept, others become `?`, so that units are bytes. */
+/**
+ * Shortens a reason to the 123 bytes of a WebSocket close frame. Characters outside printable ASCII become `?`.
+ *
+ * @example
+ * ```ts
+ * import { closeReason } from 'meldkit/transport/websocket'
+ *
+ * closeReason('café closed') // => 'caf? closed'
+ * ```
+ */
 export function closeReason(reason: string): string {
   return reason.slice(0, 123).replace(/[^ -~]/g, '?')
 }
