@@ -1,15 +1,15 @@
 // The code of docs/engines/memcached.md. It runs with and without servers at these addresses.
 
-// #region open
 import { presence, weak } from 'meldkit'
 import { memcached } from 'meldkit/engine/memcached'
 import { open } from 'meldkit/store'
 
+// #region open
 const cache = memcached({ servers: ['127.0.0.1:11211', '127.0.0.1:11212'] })
 const schema = { where: weak(presence<string>(), { expire: '10s' }) }
 const game = await open(schema, { replica: 'ann', store: 'example', engine: { cache } })
+// #endregion
 
 game.where.change(where => where.set('the kitchen'))
 game.where.value.get('ann') // => 'the kitchen'
-// #endregion
 await game.close()

@@ -1,4 +1,4 @@
-// The code of docs/storage.md: a store in a folder, another that may not have it, one that waits, and one that crashes.
+// The code of docs/storage.md: storage in a browser and in a folder, locks, write failures and crashes.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,24 +6,28 @@ import { join } from 'node:path'
 
 const folder = join(mkdtempSync(join(tmpdir(), 'meldkit-')), 'shop')
 
-// #region folder
+// #region browser
 import { addWinsSet, eventual } from 'meldkit'
-import { classicLevelStorage } from 'meldkit/storage/classic-level'
+import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 
 const schema = { cart: eventual(addWinsSet<string>()) }
+export const openShop = () => open(schema, { storage: indexedDbStorage('shop') })
+
+// #endregion
+
+// #region folder
+import { classicLevelStorage } from 'meldkit/storage/classic-level'
+
 const shop = await open(schema, { storage: classicLevelStorage(folder) })
 const receipt = shop.cart.change(cart => cart.add('milk'))
 const saved = await receipt.reached('saved', { deadline: '5s' })
 saved.kind // => 'ok'
 // #endregion
 
-// #region locked
 const second = await open(schema, { storage: classicLevelStorage(folder) }).catch(error => error)
 second.code // => 'locked'
-// #endregion
 
-// #region waits
 const next = await open(schema, {
   storage: classicLevelStorage(folder, { whenLocked: 'wait', retryMs: 10 }),
 })
@@ -31,11 +35,9 @@ next.status().storage.kind // => 'waiting'
 await shop.close()
 while (next.status().storage.kind === 'waiting') await new Promise(resolve => setTimeout(resolve, 10))
 next.cart.value.has('milk') // => true
-// #endregion
 await next.close()
 rmSync(folder, { recursive: true, force: true })
 
-// #region full
 const errors: unknown[] = []
 const full = memoryStorage()
 const phone = await open(schema, { storage: full, onError: error => errors.push(error) })
@@ -47,7 +49,6 @@ full.failWith(undefined)
 const reopened = await open(schema, { storage: full })
 reopened.import(phone.export())
 reopened.cart.value.has('bread') // => true
-// #endregion
 await reopened.close()
 
 // #region crash
@@ -61,7 +62,7 @@ before.cart.change(cart => cart.add('lost'))
 disk.crash()
 disk.release()
 const after = await open(schema, { storage: disk })
-after.cart.value.has('kept') // => true
 after.cart.value.has('lost') // => false
 // #endregion
+after.cart.value.has('kept') // => true
 await after.close()

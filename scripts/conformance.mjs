@@ -20,29 +20,29 @@ export const triedEngines = {
 /** What holds, and the laws of engines that say so; `tests` are further tests, by their titles. An engine has it when all that it was asked for passed. */
 export const properties = [
   {
-    name: 'nothing hangs: by its deadline a call is ok, failed or unknown, and says the truth',
+    name: 'correct outcome by the deadline',
     laws: ['strong: deadlines hold', 'relay: deadlines hold', 'cache: never in the way'],
   },
   {
-    name: 'reads and compare-and-sets are linearizable',
+    name: 'linearizable',
     laws: ['strong: one wins', 'strong: linearizable', 'strong: reads see writes', 'strong: old revisions are refused'],
   },
-  { name: 'also while connections break', laws: ['strong: linearizable under faults'] },
+  { name: 'linearizable under faults', laws: ['strong: linearizable under faults'] },
   {
-    name: 'an unknown update is resumed, and done once',
+    name: 'retries apply once',
     laws: ['strong: stores count right', 'strong: stores count right under faults'],
   },
-  { name: 'several keys change together, or are refused', laws: ['strong: all or none'] },
-  { name: 'a watch misses no last state', laws: ['strong: a watch misses no end'] },
+  { name: 'transactions are atomic or rejected', laws: ['strong: all or none'] },
+  { name: 'watches reach the latest value', laws: ['strong: a watch misses no end'] },
   {
-    name: 'who watches or follows goes on after a cut',
+    name: 'subscriptions survive reconnects',
     laws: ['strong: a watch goes on after a cut', 'relay: goes on after a cut'],
   },
-  { name: 'a stream has one order, and no gaps', laws: ['relay: one order', 'relay: one at a time'] },
-  { name: 'who joins late gets all, from snapshots', laws: ['relay: snapshots', 'relay: stores converge'] },
-  { name: 'stores come to equal bytes while connections break', laws: ['relay: stores converge under faults'] },
+  { name: 'ordered stream without gaps', laws: ['relay: one order', 'relay: one at a time'] },
+  { name: 'new stores load snapshots', laws: ['relay: snapshots', 'relay: stores converge'] },
+  { name: 'stores converge under faults', laws: ['relay: stores converge under faults'] },
   {
-    name: 'any key, any bytes, up to the size that is promised',
+    name: 'any key and allowed size',
     laws: [
       'strong: any key',
       'strong: any size that is promised',
@@ -50,15 +50,15 @@ export const properties = [
       'cache: others see updates',
     ],
   },
-  { name: 'what several say at once is merged', laws: ['cache: updates at once are merged'] },
-  { name: 'what is not said again expires', laws: ['cache: what is not said again goes'] },
-  { name: 'who listens is told, where the engine tells', laws: ['cache: who listens is told'] },
+  { name: 'concurrent cache updates merge', laws: ['cache: updates at once are merged'] },
+  { name: 'cached values expire', laws: ['cache: what is not said again goes'] },
+  { name: 'cache notifications, if supported', laws: ['cache: who listens is told'] },
   {
-    name: 'closed is closed',
+    name: 'no calls after `close`',
     laws: ['strong: closed is closed', 'relay: closed is closed', 'cache: closed is closed'],
   },
   {
-    name: 'the promise holds while servers are killed, leaders too',
+    name: 'guarantees hold when servers are killed',
     laws: [],
     tests: [
       'loses no acknowledged write when it is killed and comes back',
@@ -117,6 +117,6 @@ export function conformanceRows(data) {
   return [
     ['', ...engines.map(engine => triedEngines[engine].title)],
     ...properties.map(property => [property.name, ...engines.map(engine => cellOf(engine, property))]),
-    ['tried with', ...engines.map(engine => data[engine]?.version ?? '')],
+    ['tested version', ...engines.map(engine => data[engine]?.version ?? '')],
   ]
 }

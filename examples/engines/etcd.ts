@@ -9,12 +9,12 @@ export async function sellOverEtcd(hosts: readonly string[]): Promise<void> {
   const schema = { stock: strong(register(10)), price: strong(register(250)) }
   const shop = await open(schema, { replica: 'till-1', engine: { strong: etcd({ hosts }) } })
 
+  // #endregion
   const sellOne = (left: number) => {
     if (left === 0) throw new Error('sold out')
     return left - 1
   }
   const sold = await shop.stock.update(sellOne)
   sold.kind === 'ok' && sold.value // => 9
-  // #endregion
   await shop.close()
 }

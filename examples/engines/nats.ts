@@ -1,5 +1,4 @@
-// Data over NATS JetStream: a stream for what everybody may change at once, strong data one key at a time. `npm run test:servers` runs
-// it on three real servers.
+// Eventual and strong data over NATS JetStream. `npm run test:servers` runs it on three real servers.
 
 import { addWinsSet, eventual, register, strong } from 'meldkit'
 import { natsRelay, natsStrong } from 'meldkit/engine/nats'
@@ -10,6 +9,7 @@ export async function sellOverNats(servers: readonly string[]): Promise<void> {
   const schema = { cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
   const openTill = (replica: string) =>
     open(schema, { replica, engine: { relay: natsRelay({ servers }), strong: natsStrong({ servers }) } })
+  // #endregion
   const [one, two] = await Promise.all([openTill('till-1'), openTill('till-2')])
 
   one.cart.change(cart => cart.add('milk'))
@@ -20,6 +20,5 @@ export async function sellOverNats(servers: readonly string[]): Promise<void> {
   }
   const sold = await two.stock.update(sellOne)
   sold.kind === 'ok' && sold.value // => 9
-  // #endregion
   await Promise.all([one.close(), two.close()])
 }

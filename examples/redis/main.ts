@@ -1,4 +1,4 @@
-// `npm run redis`: five Redis servers as one register, two of them killed on the way, and what a checker says of it.
+// `npm run redis`: five Redis servers as one register, with two of them killed and the history checked.
 
 import { checkRegister, verdictText } from 'meldkit/check'
 import { missing } from '../../scripts/servers/programs'

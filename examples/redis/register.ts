@@ -1,5 +1,5 @@
-// A register on whatever can be asked: reads and writes that end in one of three outcomes, and members that change while
-// both go on. One process decides on the configuration; where there are more, a register that CASPaxos keeps would.
+// A register on any replicas, whose members can change while reads and writes continue.
+// One process decides the configuration. With several, keep the configuration in a CASPaxos register.
 
 import { type OperationId, type Outcome, operationId } from 'meldkit'
 import {
@@ -18,7 +18,7 @@ import {
 export interface Register<Value> {
   read(id: OperationId): Promise<Outcome<Value>>
   write(id: OperationId, value: Value): Promise<Outcome<Value>>
-  /** Lets a member go and another come, and settles when the other configuration holds everything. */
+  /** Replaces a member, and resolves when the new configuration holds the data. */
   replace(lost: string, fresh: string): Promise<Configuration>
 }
 
@@ -41,18 +41,18 @@ export function openRegister<Value>({ first, ask, deadlineMs = 500, note }: Regi
   async function write(id: OperationId, value: Value): Promise<Outcome<Value>> {
     const outcome = await run(abdWrite({ id, configuration, deadlineMs, value }))
     if (outcome.kind !== 'unknown') return outcome
-    // Perhaps it was done: whoever remembers its tag proves it.
+    // Look for a replica that has the first attempt's tag.
     return run(abdWrite({ id, configuration, deadlineMs, value, resume: 'find' }))
   }
   // #endregion
 
   // #region replace
   async function replace(lost: string, fresh: string): Promise<Configuration> {
-    // From here on reads and writes need quorums of both; the lost one answers nobody.
+    // Operations now need a quorum of both configurations.
     configuration = replacedConfiguration(configuration, lost, fresh)
     const { epoch } = configuration
     for (let attempt = 1; ; attempt++) {
-      // A read in the joint epoch ends when quorums of both hold what it returns: it is the transfer.
+      // A read in the joint epoch transfers the value.
       const moved = await read(operationId(`epoch-${epoch}`, attempt))
       const holders = new Set(moved.by)
       if (moved.kind === 'ok' && canSettle(configuration, holders)) {

@@ -1,13 +1,12 @@
-// One Redis server as a replica of a register: the function `abdReplica` as a script, which Redis runs as one step.
+// One Redis server as a replica: `abdReplica` as a Lua script, which Redis runs atomically.
 //
-// A register is a hash of epoch, tag and value, and a list of the writes that were overwritten. The server knows its own name:
-// one that came back empty does not, and so refuses everything until it was given another.
+// A register is a hash of epoch, tag and value, and a list of overwritten writes. The server also stores its name.
+// A server that restarted empty has none, so it rejects all requests until it gets a new one.
 
 import type { AbdAnswer, AbdAsk } from 'meldkit/quorum'
 import type { Connection } from './resp'
 
-// #region script
-/** Asks of an earlier epoch are refused; a tag that is not larger changes nothing and is acknowledged. */
+/** Rejects requests of an earlier epoch. A tag that is not larger is acknowledged and changes nothing. */
 const script = `
   if redis.call('GET', KEYS[1]) ~= ARGV[1] then return {'nobody'} end
 
@@ -25,7 +24,7 @@ const script = `
     return {'found', seq, writer, held[4] or '', isTraced and 'yes' or 'no'}
   end
 
-  -- Not with "<", which goes by the locale of the server.
+  -- "<" would depend on the locale of the server.
   local function isLess(a, b)
     for at = 1, math.min(#a, #b) do
       local left, right = a:byte(at), b:byte(at)
@@ -45,32 +44,30 @@ const script = `
   if isNewer then redis.call('HSET', KEYS[2], 'seq', ARGV[4], 'writer', by, 'value', ARGV[6]) end
   return {'stored'}
 `
-// #endregion
 
 const nameKey = 'meldkit:name'
 
-/** Gives an empty server its name, once. */
+/** Names an empty server. Throws if it already has a name. */
 export async function introduce(connection: Connection, name: string): Promise<void> {
   if ((await connection.send('SET', nameKey, name, 'NX')) === null) throw new Error(`${name}: the server has a name.`)
 }
 
-/** How to reach a member: undefined when there is no way. */
+/** Returns the connection to a member, or undefined if there is none. */
 export type ConnectionOf = (member: string) => Connection | undefined
 
-// #region ask
-/** The way to ask a replica of one register, as `runOperation` wants it. `initial` is the value before any write. */
+/** Returns the `ask` function of one register for `runOperation`. `initial` is the value before any write. */
 export function askRedis<Value>(connectionOf: ConnectionOf, register: string, initial: Value) {
   return async (to: string, ask: AbdAsk<Value>): Promise<AbdAnswer<Value>> => {
     const connection = connectionOf(to)
-    if (connection === undefined) throw refusal(`There is no way to ${to}.`)
+    if (connection === undefined) throw refusal(`There is no connection to ${to}.`)
     const keys = ['3', nameKey, `register:${register}`, `past:${register}`]
     const [kind, ...parts] = (await connection.send('EVAL', script, ...keys, to, ...argumentsOf(ask))) as string[]
-    if (kind === 'nobody') throw refusal(`Whoever answers for ${to} is another.`)
+    if (kind === 'nobody') throw refusal(`The server at the address of ${to} has another name.`)
     return answerOf(kind, parts, initial)
   }
 }
 
-/** Nothing happened, and nothing will. */
+/** Returns the error for a request that certainly had no effect. */
 const refusal = (message: string) => Object.assign(new Error(message), { isCertain: true })
 
 function argumentsOf<Value>(ask: AbdAsk<Value>): string[] {
@@ -87,4 +84,3 @@ function answerOf<Value>(kind: string | undefined, parts: readonly string[], ini
   const held = { version: { seq: Number(seq), writer }, value: value === '' ? initial : JSON.parse(value as string) }
   return { kind: 'found', held, isTraced: isTraced === 'yes' }
 }
-// #endregion

@@ -1,12 +1,11 @@
-// A client for Redis that can do what this example needs: send a command, get its reply. Replies come in the order of the
-// commands, so a queue tells whose they are. A connection that broke stays broken; whoever wants another opens one.
+// A minimal Redis client. Replies arrive in the order of the commands, so a queue matches them. It does not reconnect.
 
 import { connect } from 'node:net'
 
 export type Reply = string | number | null | readonly Reply[]
 
 export interface Connection {
-  /** Rejects when the server answers with an error, or the connection breaks; the command may have run all the same. */
+  /** Rejects when the server answers with an error, or the connection breaks; the command may still have run. */
   send(...command: readonly string[]): Promise<Reply>
   readonly isOpen: () => boolean
   close(): void
@@ -17,7 +16,7 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** Opens a connection; what is sent before it stands is kept until then. */
+/** Opens a connection; commands are queued until it is established. */
 export function openConnection(port: number, host = '127.0.0.1'): Connection {
   const socket = connect({ port, host, noDelay: true })
   const waiting: Waiting[] = []
@@ -37,19 +36,19 @@ export function openConnection(port: number, host = '127.0.0.1'): Connection {
       else resolve(read.reply)
     }
   })
-  // The event `close` follows each error, and says enough.
+  // The event `close` follows each error and handles it.
   socket.on('error', () => {})
   socket.on('close', () => {
     isOpen = false
-    // What was never sent has no effect.
-    const error = Object.assign(new Error(`Redis at port ${port} is gone.`), { isCertain: !hasStood })
+    // A command that was never sent has no effect.
+    const error = Object.assign(new Error(`Redis at port ${port} is unreachable.`), { isCertain: !hasStood })
     for (const { reject } of waiting.splice(0)) reject(error)
   })
 
   return {
     send(...command) {
       if (!isOpen)
-        return Promise.reject(Object.assign(new Error(`Redis at port ${port} is gone.`), { isCertain: true }))
+        return Promise.reject(Object.assign(new Error(`Redis at port ${port} is unreachable.`), { isCertain: true }))
       socket.write(commandText(command))
       return new Promise((resolve, reject) => waiting.push({ resolve, reject }))
     },
@@ -67,7 +66,7 @@ interface Read<Of> {
   readonly end: number
 }
 
-/** The reply that begins there and the place after it; undefined while a part is missing. */
+/** Parses one reply and returns it with its end offset, or undefined if it is incomplete. */
 function replyAt(bytes: Buffer, start: number): Read<Reply | Error> | undefined {
   const lineEnd = bytes.indexOf('\r\n', start)
   if (lineEnd < 0) return undefined

@@ -1,5 +1,5 @@
-// Clients that read and write registers on five Redis servers while two of these are killed and come back empty. Everything is
-// recorded, and a checker says whether the registers were one copy.
+// Clients read and write registers on five Redis servers while two are killed and restart empty.
+// The history is recorded for a linearizability check.
 
 import { operationId } from 'meldkit'
 import { type History, historyRecorder } from 'meldkit/check'
@@ -20,16 +20,16 @@ export interface RunOptions {
 export interface Report {
   readonly history: History
   readonly seconds: number
-  /** How many operations ended how, as `write ok`. */
+  /** The number of operations by outcome, such as `write ok`. */
   readonly outcomes: Readonly<Record<string, number>>
-  /** How often an operation met something rare. */
+  /** The number of times that each rare state was reached. */
   readonly notes: Readonly<Record<string, number>>
   readonly configurations: readonly Configuration[]
 }
 
 export const memberNames = ['a', 'b', 'c', 'd', 'e']
 
-/** Runs and ends the servers in any case. */
+/** Runs the clients, and always stops the servers afterwards. */
 export async function runRedis(options: RunOptions): Promise<Report> {
   const cluster = await startCluster(memberNames)
   try {
@@ -74,7 +74,7 @@ async function runOn(cluster: Cluster, { seconds, clients, registers, log }: Run
   for (const lost of ['a', 'b']) {
     await pause(seconds * 200)
     configurations.push(...(await loseAndReplace(cluster, all, lost, seconds * 100)))
-    log?.(`${lost} was killed and came back empty as ${lost}2.`)
+    log?.(`${lost} was killed and restarted empty as ${lost}2.`)
   }
   await Promise.all(working)
   const took = (performance.now() - began) / 1000
@@ -97,7 +97,7 @@ async function loseAndReplace(cluster: Cluster, registers: readonly Register<Val
 }
 // #endregion
 
-/** One ask in five waits up to 5 ms, as on a network: so asks overtake each other, and each server sees another order. */
+/** Delays one request in five by up to 5 ms, so that each server sees a different order. */
 function sometimesLate<Asked, Answer>(ask: (to: string, asked: Asked) => Promise<Answer>): typeof ask {
   return async (to, asked) => {
     if (Math.random() < 0.2) await pause(Math.random() * 5)
@@ -117,7 +117,7 @@ function counter() {
   }
 }
 
-/** What a run gave, in lines. */
+/** Formats the report of a run. */
 export function reportText({ history, seconds, outcomes, notes }: Report): string {
   const rate = Math.round(history.length / seconds)
   const listed = (counts: Readonly<Record<string, number>>) =>
@@ -127,6 +127,6 @@ export function reportText({ history, seconds, outcomes, notes }: Report): strin
   return [
     `${history.length} operations in ${seconds.toFixed(1)} s, ${rate} a second`,
     `outcomes: ${listed(outcomes)}`,
-    `on the way: ${listed(notes)}`,
+    `notes: ${listed(notes)}`,
   ].join('\n')
 }

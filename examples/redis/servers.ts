@@ -1,4 +1,4 @@
-// Redis servers as members of a register: each is told its name, which may change when it comes back empty.
+// Redis servers as members of a register: each has a name, which changes when it restarts empty.
 
 import { startRedis } from '../../scripts/servers/redis'
 import { type ConnectionOf, introduce } from './replica'
@@ -6,9 +6,9 @@ import { type Connection, openConnection } from './resp'
 
 export interface Cluster {
   readonly connectionOf: ConnectionOf
-  /** Ends a server by SIGKILL; what it held is lost. */
+  /** Kills a server with SIGKILL, which loses its data. */
   crash(member: string): Promise<void>
-  /** Starts the server of a member again, empty and at its old port, as a member of this name. */
+  /** Restarts a member's server, empty and on its old port, under a new name. */
   comeBack(member: string, as: string): Promise<void>
   stop(): Promise<void>
 }
