@@ -1,8 +1,8 @@
 /**
- * The two phases of a register operation: ask a read quorum what it holds, then make a write quorum hold what comes of it.
+ * The two phases of a register operation: query a read quorum, then store the result on a write quorum.
  *
- * Who already holds the outcome of the first phase counts for the second; when they are a write quorum there is no second,
- * which is the fast path of reads. A write's tag is new, so nobody holds it.
+ * Replicas that already hold the result count for the second phase. If they form a write quorum, the phase is skipped, which is the
+ * fast path of reads. A write has a new tag, so it never skips it.
  */
 import type { OperationId } from '../core/base/operation-id'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
@@ -12,27 +12,27 @@ import { type Round, roundOf, setOf } from './round'
 import { type RoundRun, type Rounds, roundStep, type Turn } from './rounds'
 import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 
-/** What every operation of a register needs. */
+/** Options of `abdRead` and `abdWrite`. */
 export interface AbdOptions {
   readonly id: OperationId
-  /** Who is asked, and which of them suffice; in a joint epoch quorums of both systems do. */
+  /** The replicas and their quorums. A joint epoch requires a quorum of both systems. */
   readonly configuration: Configuration
-  /** After how many milliseconds there is an answer in any case; 2,000 if left out. */
+  /** The time limit of the operation, in milliseconds. Default: 2,000. */
   readonly deadlineMs?: number
-  /** After how many milliseconds those who are silent are asked again, each time; 100 if left out. */
+  /** The interval in milliseconds at which requests to silent replicas are resent. Default: 100. */
   readonly againMs?: number
 }
 
-/** Where an operation stands. */
+/** The state of a running `abdRead` or `abdWrite`. */
 export interface AbdState<Value> {
   readonly phase: 'new' | 'query' | 'store' | 'done'
   /** Call 1 is the query, 2 the store. */
   readonly round: Round
-  /** The largest tag found with its value; in the phase `store` what is stored. */
+  /** The largest tag found, with its value. In the phase `store`, the tag and value being stored. */
   readonly best: Versioned<Tag, Value> | undefined
-  /** Who is known to hold `best`. */
+  /** The replicas that are known to hold `best`. */
   readonly holders: readonly string[]
-  /** Whether an earlier attempt of this write was found to have stored something. */
+  /** True if an earlier attempt of this write was found on a replica. */
   readonly isTraced: boolean
 }
 

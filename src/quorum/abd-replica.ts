@@ -1,54 +1,52 @@
 /**
- * One replica of a multi-writer register: it tells what it holds, stores what is newer, and knows its epoch.
+ * One replica of a multi-writer register. It reports its value, stores newer ones, and tracks its epoch.
  *
- * It also remembers the ids of some writes that were overwritten, so that a write of unknown outcome can be shown to have
- * happened. To remember is evidence; not to remember proves nothing.
+ * It also remembers the ids of some overwritten writes, which proves that an `unknown` write took effect. A missing id proves
+ * nothing.
  */
 import type { OperationId } from '../core/base/operation-id'
 import type { ReplicaFunction } from './operation'
 import { firstTag, isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 
-/** What a replica of a register is asked. It enters the epoch of an ask if that is later than its own. */
+/** A request to an `abdReplica`. The replica adopts the request's epoch if that is later than its own. */
 export type AbdAsk<Value> = { readonly epoch: number } & (
   | {
       readonly kind: 'query'
-      /** A write that looks for traces of its earlier attempt. */
+      /** The id of a resumed write that is looking for its earlier attempt. */
       readonly trace?: OperationId
     }
   | { readonly kind: 'store'; readonly stored: Versioned<Tag, Value> }
 )
 
-/** What it answers. */
+/** The response of an `abdReplica`. */
 export type AbdAnswer<Value> =
   | { readonly kind: 'found'; readonly held: Versioned<Tag, Value>; readonly isTraced: boolean }
-  /** It holds this or a later tag now. */
+  /** The replica now holds this tag or a later one. */
   | { readonly kind: 'stored' }
-  /** It has gone on to a later epoch, so the ask had no effect and never will have one. */
+  /** The replica is in a later epoch, so the request had no effect and never will. */
   | { readonly kind: 'epoch'; readonly epoch: number }
 
-/** What it keeps on disk. */
+/** The state that an `abdReplica` must persist. */
 export interface AbdReplicaState<Value> {
   readonly epoch: number
   readonly held: Versioned<Tag, Value>
-  /** Writes whose tags were here and are smaller than that of `held`, oldest first. */
+  /** The ids of overwritten writes, oldest first. */
   readonly past: readonly string[]
 }
 
-/** How much a replica remembers. */
+/** Options of `abdReplica`. */
 export interface AbdReplicaOptions {
-  /** How many overwritten writes are remembered by their ids; 16 if left out. */
+  /** The number of overwritten writes whose ids are remembered. Default: 16. */
   readonly pastMax?: number
 }
 
+// The tag and the epoch never decrease. A store that is not newer is still acknowledged, since the replica holds a larger tag.
+// Source: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995), section 3. We differ:
+// many writers, epochs, and the memory of overwritten writes.
 /**
- * The function of a register's replica.
+ * Creates the replica function for `abdRead` and `abdWrite`. Requests may arrive twice and in any order.
  *
- * Its tag never decreases and its epoch never does; a store that is not newer is acknowledged all the same, since the
- * replica then holds a larger tag. Asks may come twice and in any order.
- *
- * State: the epoch, tag and value, and the ids of at most `pastMax` overwritten writes.
- *
- * @param initial the value before any write; all replicas must name the same.
+ * @param initial The value before any write. It must be the same on all replicas.
  *
  * @example
  * ```ts
@@ -62,8 +60,7 @@ export interface AbdReplicaOptions {
  * door.answer(state, { kind: 'query', epoch: 0 }).answer // => { kind: 'epoch', epoch: 1 }
  * ```
  *
- * @see Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995), section 3. We
- *   differ: many writers, epochs, and the memory of overwritten writes.
+ * @see docs/quorums.md#a-register
  */
 export function abdReplica<Value>(
   initial: Value,

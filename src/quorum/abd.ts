@@ -1,85 +1,70 @@
 /**
- * A linearizable register on quorums, without consensus: reads and writes by many, no compare-and-swap.
+ * A linearizable multi-writer register on quorums, without consensus and without compare-and-set.
  *
- * A write asks a read quorum for the largest tag and stores the value under a larger one at a write quorum; a read makes sure
- * that a write quorum holds what it returns. Each write has a tag of its own, `(seq, operation id)`, for ever.
- *
- * **A write is resumed under its tag or not at all.** Were it given a second tag, its value could be read, be overwritten and
- * be read again, and that is two writes. So only the first attempt makes a tag, and a resumed one looks for it: a replica
- * that holds the tag, or remembers that it was overwritten there, proves that the tag is at most the largest that the quorum
- * knows, and when a write quorum holds that one the write is done: it takes its place in the order of tags, at or before
- * the largest. That the tag is found nowhere proves nothing, as a message may be under way; the write stays `unknown`. A coordinator
- * that has kept the tag can give it and need not look. Left out: anything that depends on what was there; see CASPaxos.
+ * A write queries a read quorum for the largest tag, then stores its value under a larger one on a write quorum. A read ensures that
+ * a write quorum holds its result. Each write has exactly one tag, `(seq, operation id)`. docs/internals/quorum.md explains why, and
+ * how a write is resumed.
  */
 import { type AbdOptions, type AbdState, abdOperation } from './abd-operation'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
 import type { Operation } from './operation'
 import type { Tag } from './versioning'
 
-/** What a write needs. */
+/** Options of `abdWrite`. */
 export interface AbdWriteOptions<Value> extends AbdOptions {
   readonly value: Value
   /**
-   * That this is another attempt of a write that is unknown, with the same id and value: `find` looks for the tag of the first
-   * one; the tag itself, as `best.version` of its state in the phase `store` tells it, goes on from there.
+   * Resumes an `unknown` write, which must have the same id and value.
+   *
+   * `find` searches the replicas for the tag of the first attempt. If you kept that tag (`best.version` of its state in the phase
+   * `store`), pass it instead.
    */
   readonly resume?: 'find' | Tag
 }
 
-/** A read or write of a register. */
+/** An operation that `abdRead` or `abdWrite` creates. */
 export type AbdOperation<Value> = Operation<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>
 
+// Source: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995). We differ: any quorum
+// system, and replicas that hold the largest tag already count for the second phase.
 /**
- * Reads a register.
+ * Creates a linearizable read of a register. Without a quorum it is `failed`, and safe to repeat.
  *
- * Linearizable: it returns the last write that was done before it began or one concurrent with it, and no later read returns
- * an older one. Without a quorum it has `failed`; a read has no effect, so it can be made again.
- *
- * One round trip when a write quorum of those that answer first agree, else two. 2N messages a round trip.
+ * It takes one round trip if the first answers agree on a write quorum, and two otherwise.
  *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
- * import { abdRead, configuration, majorities, runMachine } from 'meldkit/quorum'
+ * import { abdRead, configuration, majorities, runOperation } from 'meldkit/quorum'
  *
- * const read = abdRead<string>({ id: operationId('alice', 1), configuration: configuration(majorities(['a', 'b', 'c'])) })
- * const now = { wallMs: 0, monotonicMs: 0, random: 0 }
- * const held = { version: { seq: 1, writer: 'bob/1' }, value: 'open' }
- * const answer = (from: string) => ({ ...now, kind: 'answer', from, call: 1, answer: { kind: 'found', held, isTraced: false } } as const)
- * const { effects } = runMachine(read, [{ ...now, kind: 'begin' }, answer('a'), answer('c')])
- * effects.at(-1) // => { kind: 'done', outcome: { kind: 'ok', value: 'open', got: 2, by: ['a', 'c'], refused: [] } }
+ * const options = { configuration: configuration(majorities(['a', 'b', 'c'])) }
+ * const read = replicas => runOperation(abdRead({ ...options, id: operationId('alice', 1) }), replicas)
  * ```
  *
- * @see Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995). We differ: any
- *   quorum system, and replicas that hold the largest tag already count for the second phase.
+ * @see docs/quorums.md#a-register
  */
 export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
   return abdOperation<Value>(options)
 }
 
+// Source: Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS 1997), for many
+// writers. We differ: the tag names the operation, not the writer, so one writer may have several writes under way.
 /**
- * Writes a register.
+ * Creates a linearizable write of a register. It takes two round trips, or one if resumed with its tag.
  *
- * Linearizable. `failed` before anything was stored; `unknown` after that, when it may take effect at any later time, even
- * much later when a reader meets it: resume it with the same id, value and `resume`. Its tag is found again as long as a replica
- * that answers holds it or remembers it among its overwritten writes.
- *
- * Two round trips of 2N messages; one when resumed with a tag.
+ * An `unknown` write can take effect at any later time. Resume it with the same id and value and the option `resume`. That succeeds
+ * while a reachable replica holds or remembers the write.
  *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
- * import { abdWrite, configuration, majorities, runMachine } from 'meldkit/quorum'
+ * import { abdWrite, configuration, majorities, runOperation } from 'meldkit/quorum'
  *
- * const write = abdWrite({ id: operationId('alice', 1), configuration: configuration(majorities(['a', 'b', 'c'])), value: 'open' })
- * const now = { wallMs: 0, monotonicMs: 0, random: 0 }
- * const held = { version: { seq: 4, writer: 'bob/1' }, value: 'shut' }
- * const answer = (from: string) => ({ ...now, kind: 'answer', from, call: 1, answer: { kind: 'found', held, isTraced: false } } as const)
- * runMachine(write, [{ ...now, kind: 'begin' }, answer('a'), answer('c')]).state.best.version // => { seq: 5, writer: 'alice/1' }
+ * const options = { configuration: configuration(majorities(['a', 'b', 'c'])), value: 'open' }
+ * const write = replicas => runOperation(abdWrite({ ...options, id: operationId('alice', 1) }), replicas)
  * ```
  *
- * @see Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS 1997), for
- *   many writers. We differ: the tag names the operation, not the writer, so one writer may have several writes under way.
+ * @see docs/quorums.md#a-register
  */
 export function abdWrite<Value>({ value, resume, ...options }: AbdWriteOptions<Value>): AbdOperation<Value> {
   if (resume === 'find') return abdOperation<Value>({ ...options, resumed: { value } })

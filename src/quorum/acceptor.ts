@@ -1,44 +1,39 @@
-/**
- * The replica of CASPaxos: it promises not to hear smaller ballots, and accepts values of those it still may hear.
- *
- * Left out: what the value is. To an acceptor it is one thing that is replaced.
- */
+/** The replica of CASPaxos. It promises to reject smaller ballots, and treats the value as opaque. */
 import { type Ballot, isBelow, isSameBallot, noBallot } from './ballot'
 import type { ReplicaFunction, Replied } from './operation'
 
-/** What an acceptor must never forget. `accepted` is at most `promised`. */
+/** The state that an `acceptor` must persist. `accepted` is at most `promised`. */
 export interface AcceptorState<Value> {
-  /** Smaller ballots are refused. */
+  /** The largest promised ballot. Smaller ones are rejected. */
   readonly promised: Ballot
-  /** The ballot that brought the value. */
+  /** The ballot with which `value` was accepted. */
   readonly accepted: Ballot
-  /** Undefined until something was accepted. */
+  /** The accepted value, or `undefined` before the first. */
   readonly value: Value | undefined
 }
 
-/** What an acceptor is asked. */
+/** A request to an `acceptor`. */
 export type AcceptorAsk<Value> =
   | { readonly kind: 'prepare'; readonly ballot: Ballot }
-  /** With `next`, acceptance is a promise for that ballot too, which spares its proposer the next `prepare`. */
+  /** With `next`, accepting also promises that ballot, which saves the proposer its next `prepare`. */
   | { readonly kind: 'accept'; readonly ballot: Ballot; readonly value: Value; readonly next?: Ballot }
 
-/** What an acceptor answers. */
+/** The response of an `acceptor`. */
 export type AcceptorAnswer<Value> =
   | { readonly kind: 'promised'; readonly accepted: Ballot; readonly value: Value | undefined }
   | { readonly kind: 'accepted' }
-  /** With the ballot that it has promised. */
+  /** A rejection, with the ballot that the acceptor has promised. */
   | { readonly kind: 'refused'; readonly ballot: Ballot }
-  /** The register is gone. Only `acceptors` say it. */
+  /** The register was erased. Only `acceptors` sends this. */
   | { readonly kind: 'erased' }
 
+// `prepare` needs a ballot above every promised one, so no ballot is prepared twice, even if a proposer reuses one. `accept` needs
+// the promised ballot or a larger one. An answer is O(1).
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2. We differ: a promise stays when a value
+// is accepted, and a repeated `accept` is answered as the first was.
 /**
- * An acceptor of CASPaxos, for one register.
- *
- * `prepare` is promised only for a ballot larger than every promised one, so that no ballot is prepared twice, even by a
- * proposer that uses one again. `accept` is accepted for the promised ballot or a larger one; asked again for a value that it has
- * accepted it says so again, though its promise may be for another ballot by now.
- *
- * State: `{ promised, accepted, value }`, all of it persisted before the answer. An answer is O(1).
+ * Creates the CASPaxos replica function for one register, for `casChange` and `casRead`. Persist its state before you send the
+ * answer.
  *
  * @example
  * ```ts
@@ -50,8 +45,7 @@ export type AcceptorAnswer<Value> =
  * answer(first.state, { kind: 'prepare', ballot: { counter: 1, proposer: 'bob' } }).answer.kind // => 'refused'
  * ```
  *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2. We differ: a promise stays when a value is
- *   accepted, and a repeated `accept` is answered as the first was.
+ * @see docs/quorums.md#compare-and-set
  */
 export function acceptor<Value>(): ReplicaFunction<AcceptorState<Value>, AcceptorAsk<Value>, AcceptorAnswer<Value>> {
   return { initial: { promised: noBallot, accepted: noBallot, value: undefined }, answer: answerOf }

@@ -1,10 +1,9 @@
 /**
- * The replica of many CASPaxos registers, by key, and the one way in which a register may go: erased, with what it left behind
- * kept in a floor under all registers.
+ * The replica of many CASPaxos registers, by key. An erased register leaves a floor that all registers share.
  *
- * To whoever asks, an erased register is as one that still has its tombstone: it refuses what the tombstone would refuse, goes on
- * from its version and place, and knows the last operations of its writers. For all erased registers together the floor needs one
- * ballot, three numbers and a bounded number of rows. Left out: when a tombstone may be erased (`cas-removal.ts`).
+ * An erased register behaves like its tombstone: it rejects the same ballots, continues its version and position, and knows its
+ * writers' last operations. The floor needs one ballot, three numbers and a bounded number of rows. `cas-removal.ts` decides when to
+ * erase.
  */
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from './acceptor'
@@ -13,55 +12,53 @@ import type { CasRow, CasState } from './cas-state'
 import type { KeyedAsk } from './keyed'
 import type { ReplicaFunction } from './operation'
 
-/** What is left of erased registers: where one that is not there begins. */
+/** The summary of all erased registers. A register that does not exist starts from it. */
 export interface AcceptorFloor {
-  /** The largest ballot that one of them had promised. Smaller ones are refused. */
+  /** The largest ballot that an erased register had promised. Smaller ones are rejected. */
   readonly promised: Ballot
-  /** The largest version of one of them. */
+  /** The largest version of an erased register. */
   readonly version: number
-  /** The largest place of one of them. */
+  /** The largest operation count of an erased register. */
   readonly places: number
-  /** The largest place of an operation of which there is no row any more; 0 when there is none. */
+  /** The position of the newest operation whose row was dropped, or 0. */
   readonly dropped: number
-  /** The rows of those that were erased last. */
+  /** The rows of the most recently erased registers. */
   readonly rows: readonly (CasRow & { readonly key: string })[]
 }
 
-/** What acceptors of many registers must never forget. */
+/** The state that `acceptors` must persist. */
 export interface AcceptorsState<Value> {
   readonly floor: AcceptorFloor
   readonly registers: Champ<string, AcceptorState<CasState<Value>>>
 }
 
-/** To erase a register whose value was brought by this ballot, and which all members have accepted. */
+/** A request to erase a register whose value all members have accepted with this ballot. */
 export interface EraseAsk {
   readonly kind: 'erase'
   readonly ballot: Ballot
 }
 
-/** What acceptors of many registers are asked of one. */
+/** A request to `acceptors` about one register. */
 export type RegisterAsk<Value> = AcceptorAsk<CasState<Value>> | EraseAsk
 
-/** What they answer. To `erase`, `refused` comes with the ballot of the value that is there now. */
+/** The response of `acceptors`. A refused `erase` carries the ballot of the current value. */
 export type RegisterAnswer<Value> = AcceptorAnswer<CasState<Value>>
 
-/** How much acceptors of many registers keep. */
+/** Options of `acceptors`. */
 export interface AcceptorsOptions {
-  /** How many rows of erased registers are kept; 1,000 if left out. */
+  /** The number of rows of erased registers to keep. Default: 1,000. */
   readonly erasedRowsMax?: number
 }
 
+// A missing register starts at the floor, so late messages are rejected and versions are never reused. That can cost a new key one
+// more round trip. An answer is O(log registers), plus O(erased rows) for a missing register.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1, where proposers have ages and acceptors
+// keep the least age of each proposer. We differ: ages are ballots, so an acceptor keeps one for all, and needs to know nobody.
 /**
- * Acceptors of CASPaxos for any number of registers, by key.
+ * Creates the CASPaxos replica function for many registers, by key. Unlike `acceptor`, it supports `casRemove`.
  *
- * Each register answers as `acceptor` does. One that is not there begins at the floor: it refuses ballots up to the largest that an
- * erased one had promised, so that nothing which was under way before comes through, and its version and places go on from the
- * largest of an erased one, so that neither ever stands for two things. A new register may cost its proposer one more round trip
- * therefore. An operation that is resumed finds its row though its register was erased. Once more than `erasedRowsMax` rows were,
- * one that has no row and comes to a key that is not there is `unknown`, unless its `since` shows that it was not done.
- *
- * State: the registers and the floor, all of it persisted before the answer; in several records the floor goes first. An answer is O(log n), n = registers, and O(erased
- * rows) for a register that is not there.
+ * Persist its state before you send the answer. If you use several records, write the floor first. After `erasedRowsMax` is
+ * exceeded, a resumed operation on a missing key can be `unknown`; see `since` in `CasOptions`.
  *
  * @example
  * ```ts
@@ -76,8 +73,7 @@ export interface AcceptorsOptions {
  * answer(state, { key: 'door', ask: { kind: 'accept', ballot, value } }).answer.kind // => 'refused'
  * ```
  *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1, where proposers have ages and acceptors
- *   keep the least age of each proposer. We differ: ages are ballots, so an acceptor keeps one for all, and needs to know nobody.
+ * @see docs/quorums.md#compare-and-set
  */
 export function acceptors<Value>({
   erasedRowsMax = 1000,

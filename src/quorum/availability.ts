@@ -6,15 +6,15 @@ import { checkThat } from './checks'
 import { foldRule } from './diagram'
 import type { Quorums } from './quorums'
 
+// Exact up to rounding, and the same on every engine. For counts it is the sum over i from `needed` to n of C(n, i) pⁱ (1 - p)ⁿ⁻ⁱ,
+// and takes O(n²) partial rules.
+// Source: Barbara, Garcia-Molina, "The Reliability of Voting Mechanisms" (IEEE Transactions on Computers, 1987). We differ in
+// expanding the rule member by member instead of a formula for each kind of system.
 /**
- * The probability that enough members are up, when each is up by itself with its own probability.
+ * Returns the probability that a quorum is up, if members fail independently. To model the loss of a zone, treat it as one member.
  *
- * Exact up to rounding, by sums of products of what is given, and so the same on every engine. For counts it is the sum
- * over i from `needed` to n of C(n, i) pⁱ (1 - p)ⁿ⁻ⁱ. Cost: O(n²) rests of the rule for counts of n members. Real
- * failures come together: treat a zone as one member to see what its loss costs.
- *
- * @param up the probability that a member is up: one for all, or a function of its name.
- * @throws InvariantError `argument` when a probability is not from 0 to 1.
+ * @param up The probability that a member is up: one number for all, or a function of its name.
+ * @throws InvariantError `argument` if a probability is not from 0 to 1.
  *
  * @example
  * ```ts
@@ -24,9 +24,6 @@ import type { Quorums } from './quorums'
  * availability(reads, 0.5) // => 0.5
  * availability(reads, member => (member === 'ann' ? 1 : 0.5)) // => 0.75
  * ```
- *
- * @see Barbara, Garcia-Molina, "The Reliability of Voting Mechanisms" (IEEE Transactions on Computers, 1987). We differ
- *   in expanding the rule member by member instead of a formula for each kind of system.
  */
 export function availability(quorums: Quorums, up: number | ((member: string) => number)): number {
   const chances = new Map(quorums.members.map(member => [member, typeof up === 'number' ? up : up(member)]))
@@ -44,7 +41,7 @@ export function availability(quorums: Quorums, up: number | ((member: string) =>
 }
 
 /**
- * How many members may fail, whichever they are. For counts N - needed.
+ * Returns how many arbitrary members can fail while a quorum remains.
  *
  * @example
  * ```ts
@@ -59,9 +56,9 @@ export function failuresTolerated({ rule }: Quorums): number {
 }
 
 /**
- * How many failures leave no quorum, whichever they are: an operation that has heard so many refusals can answer at once.
- * For counts N - needed + 1, for others sometimes more than `failuresTolerated` + 1; `isPossible` knows for the failures
- * at hand.
+ * Returns the number of failures that always leaves no quorum.
+ *
+ * For counts it is `failuresTolerated` + 1, and for other systems it can be more. Use `isPossible` to check specific members.
  *
  * @example
  * ```ts

@@ -1,10 +1,6 @@
-/**
- * Ballots: who may propose, in one order for all. Of two proposers the one with the larger ballot is heard.
- *
- * Left out: who hands out proposer names. That each is used once is what makes a ballot stand for one value.
- */
+/** Ballots order all proposals, and the larger one wins. A ballot identifies one value only because proposer names are unique. */
 
-/** A counter, and the proposer that used it; ordered by counter, then by proposer in UTF-16 code units. */
+/** A proposal number of CASPaxos, ordered by counter and then by proposer in UTF-16 code units. */
 export interface Ballot {
   readonly counter: number
   readonly proposer: string

@@ -1,12 +1,8 @@
-/**
- * The usual changes of a CASPaxos register, as pure functions.
- *
- * Left out: how they are run (`cas-paxos.ts`). Any function of the value and its version is a change as well.
- */
+/** The common changes of a CASPaxos register, as pure functions. `cas-paxos.ts` runs them. */
 import type { CasChange } from './cas-state'
 
 /**
- * Replaces the value, whatever it is.
+ * Returns a change for `casChange` that sets the value unconditionally.
  *
  * @example
  * ```ts
@@ -20,9 +16,9 @@ export function casPut<Value>(value: Value): CasChange<Value, null> {
 }
 
 /**
- * Replaces the value if the register is at this version; answers whether it was. The version of a register that was never
- * written is 0, or where others were removed (`acceptors`) what a read says; neither a delete nor a removal sets it back, so it never
- * stands for two values.
+ * Returns a change that sets the value only if the register has the expected version. Its result is true if it did.
+ *
+ * A new register has version 0, or a higher one if `acceptors` has erased other keys, so read it first. Versions are never reused.
  *
  * @example
  * ```ts
@@ -37,7 +33,7 @@ export function casIfVersion<Value>(expected: number, next: Value): CasChange<Va
 }
 
 /**
- * Gives a register its first value; answers whether it had none.
+ * Returns a change that sets the value only if the register has none. Its result is true if it did.
  *
  * @example
  * ```ts
@@ -51,9 +47,10 @@ export function casInit<Value>(first: Value): CasChange<Value, boolean> {
   return value => (value === undefined ? { value: first, result: true } : { value, result: false })
 }
 
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. The removal of the tombstone is an
+// operation of its own, `casRemove`.
 /**
- * Takes the value away; answers whether there was one. The register stays, with its version and the last operations of its
- * writers: it is its own tombstone.
+ * Returns a change that deletes the value. Its result is true if there was one. A tombstone remains until `casRemove` erases it.
  *
  * @example
  * ```ts
@@ -61,9 +58,6 @@ export function casInit<Value>(first: Value): CasChange<Value, boolean> {
  *
  * casDelete<number>()(4, 1) // => { value: undefined, result: true }
  * ```
- *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. The removal of the tombstone
- *   is an operation of its own, `casRemove`.
  */
 export function casDelete<Value>(): CasChange<Value, boolean> {
   return value => ({ value: undefined, result: value !== undefined })

@@ -1,8 +1,4 @@
-/**
- * The words of CASPaxos operations: what they are given, what they hold while they run, and what they answer.
- *
- * Left out: what they do (`cas-proposal.ts`).
- */
+/** The options, state and results of CASPaxos operations. `cas-proposal.ts` has their steps. */
 import type { Step } from '../core/base/machine'
 import type { OperationId } from '../core/base/operation-id'
 import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
@@ -12,70 +8,72 @@ import type { Operation, OperationEffect, OperationEvent } from './operation'
 import type { QuorumSystem } from './quorums'
 import type { Round } from './round'
 
-/** What one operation hands to the next of its proposer. */
+/** State that one operation passes to the proposer's next one, to save a round trip. */
 export interface CasHint<Value> {
-  /** The largest counter that was heard of. */
+  /** The largest ballot counter seen. */
   readonly counter: number
-  /** What a quorum has promised and holds. For one operation only: two that use it can both succeed, and one is lost. */
+  /** The ballot that a quorum has promised, and its state. Use it only once, or two operations can both succeed and one is lost. */
   readonly promised?: { readonly ballot: Ballot; readonly state: CasState<Value> }
 }
 
-/** What a register answers. */
+/** The value of a successful `casChange` or `casRead`. */
 export interface CasAnswer<Value, Result> {
   readonly result: Result
-  /** How often the register's value had been replaced after this operation. */
+  /** The register's version after this operation. */
   readonly version: number
-  /** How many operations the register had recorded: `since` for operations that are begun later. */
+  /** The number of operations that the register has recorded. Use it as `since` only for operations that start later. */
   readonly place: number
-  /** For the next operation of this proposer. */
+  /** The `hint` for this proposer's next operation. */
   readonly hint: CasHint<Value>
 }
 
-/** How a CASPaxos operation is run. */
+/** Options of `casChange`, `casRead` and `casRemove`. */
 export interface CasOptions<Value> {
-  /** Reads are phase 1, writes phase 2: each read quorum must meet each write quorum, and no others need meet. */
+  /** The quorums of phase 1 (`reads`) and phase 2 (`writes`). Every read quorum must overlap every write quorum. */
   readonly system: QuorumSystem
-  /** A name that no other run of any operation has: of the node, of its incarnation, and a number. */
+  /** A name that is unique to this run, such as the node's name, its instance and a counter. */
   readonly proposer: string
-  /** What the proposer's last operation left; to be dropped after any outcome but `ok`, and when the system is another. */
+  /** The hint from the proposer's last operation. Drop it after any outcome other than `ok`, and when `system` changes. */
   readonly hint?: CasHint<Value> | undefined
-  /** Of a resumed operation: a place that the register had reached before it was tried for the first time; 0 if left out. */
-  readonly since?: number
   /**
-   * Whether the operation may have been tried before, or elsewhere: then nothing that this run does not do is certain not to be
-   * done, and `failed` is never said. False if left out.
+   * For a resumed operation, a `place` that the register had reached before the first attempt. Default: 0.
+   *
+   * It lets the operation proceed although older rows were dropped. Never pass a `place` that you read after the first attempt, or
+   * the change can be applied twice.
    */
+  readonly since?: number
+  /** Set to `true` if the operation may have been attempted before, on any node. It is then never `failed`. Default: `false`. */
   readonly isResumed?: boolean
-  /** How many writers' last operations the register remembers; 128 if left out. */
+  /** The number of writers whose last operation the register remembers. Default: 128. */
   readonly rowsMax?: number
-  /** Whether accepting promises the proposer its next ballot, for operations of one round trip; true if left out. */
+  /** True if accepting also promises the next ballot, which allows operations in one round trip. Default: `true`. */
   readonly isPromising?: boolean
-  /** How long answers are awaited before another attempt; 200 if left out. */
+  /** The time to wait for answers before another attempt, in milliseconds. Default: 200. */
   readonly attemptMs?: number
-  /** How many attempts are made; 12 if left out. */
+  /** The maximum number of attempts. Default: 12. */
   readonly attemptsMax?: number
-  /** How long others are awaited at most after a refusal, doubled for each; 10 if left out. */
+  /** The longest backoff after a conflict, in milliseconds. It doubles with each conflict. Default: 10. */
   readonly backOffMs?: number
 }
 
-/** How far an operation is. */
+/** The state of a running CASPaxos operation. */
 export interface CasOperationState<Value> {
   readonly phase: 'new' | 'prepare' | 'accept' | 'erase' | 'done'
   readonly round: Round
   readonly ballot: Ballot
-  /** The largest counter heard of. */
+  /** The largest ballot counter seen. */
   readonly counter: number
   readonly attempts: number
   readonly conflicts: number
   /** The ballot of `value`, while preparing. */
   readonly accepted: Ballot
-  /** The newest value found, then what is to be accepted. */
+  /** The newest state found in phase 1, and the proposed state in phase 2. */
   readonly value: CasState<Value> | undefined
-  /** Whether acceptors were asked to accept. */
+  /** True if an `accept` request was sent. */
   readonly isSent: boolean
-  /** A place at which the operation cannot have been done, nor before. */
+  /** A position at or before which the operation cannot have been applied. */
   readonly since: number
-  /** Whether the value is that of a hint. */
+  /** True if the value came from a hint. */
   readonly isHinted: boolean
   readonly result: unknown
   readonly version: number
@@ -90,7 +88,7 @@ export function casStateWith<Value>(
   return Object.assign({ phase, round, ballot, counter, attempts, conflicts, accepted, value, isSent, since, isHinted, result, version }, parts) // biome-ignore format: one line
 }
 
-/** A CASPaxos operation. */
+/** An operation that `casChange` or `casRead` creates. */
 export interface CasOperation<Value, Result>
   extends Operation<
     CasOperationState<Value>,

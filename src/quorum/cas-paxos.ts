@@ -1,9 +1,8 @@
 /**
- * CASPaxos: a register that any pure function can change, linearizable, without a log.
+ * CASPaxos: a linearizable register without a log, which any pure function can change.
  *
- * One operation is one proposer: it prepares a ballot, takes the newest value that it hears of, changes it, and has it accepted.
- * Any number may run at once; those that meet make each other try again. Left out: asking one proposer for everything, which
- * would spare most conflicts and is up to whoever sends requests.
+ * Each operation is a proposer. It prepares a ballot, changes the newest value that it finds, and has the result accepted.
+ * Concurrent operations make each other retry. Routing a key to one proposer avoids most conflicts, and is left to the caller.
  */
 import type { OperationId } from '../core/base/operation-id'
 import { noBallot } from './ballot'
@@ -13,40 +12,32 @@ import type { CasChange, CasState } from './cas-state'
 import { roundOf } from './round'
 import { roundStep } from './rounds'
 
+// Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is `failed` until
+// an accept was sent, and `unknown` afterwards, since another operation may complete it.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman, "Flexible
+// Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once whoever retries; and a
+// promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two meets it in phase 1.
 /**
- * Changes a register by a pure function, at most once.
+ * Creates an operation that changes a register with a pure function, linearizably and at most once.
  *
- * Under concurrency: changes take effect one after another, each on the value that the one before left; a refusal by the function is
- * agreed on like any other change. Two round trips, one with a promise from the operation before; two more per conflict.
+ * Resume an `unknown` operation with the same id and `isResumed`. End the first run before that, or the change can be applied twice
+ * once its row is dropped. After `rowsMax` other writers it stays `unknown`, unless `since` shows that it was not applied.
  *
- * `failed` until acceptors were asked to accept, `unknown` afterwards: some other operation may still complete it. Resumed under the
- * same id it is found in the register, or done; end the first run before, or it may be done twice once its row is dropped. A writer's
- * operations must be begun one after another. A function that throws ends the operation, which has then `failed` unless an earlier
- * attempt of it may be accepted still.
+ * If the function throws, the outcome is `failed`, or `unknown` if an earlier attempt may still be accepted.
  *
- * State: the answers of one round and one register state. The register: its value and one row for each of the last `rowsMax`
- * writers; an operation costs O(rows) beside the function. An operation that is resumed after more writers than that, and has no row
- * any more, is `unknown`, unless its `since` shows that it cannot have been among those that were dropped.
- *
- * @param id of the operation; its replica is the writer, its number larger than those of the writer's earlier operations.
+ * @param id Its replica is the writer. A writer must run its operations one at a time, with increasing numbers.
  *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
- * import { casChange, majorities, runMachine } from 'meldkit/quorum'
+ * import { casChange, majorities, runOperation } from 'meldkit/quorum'
  *
- * const sold = casChange<number, boolean>(operationId('till', 1), (stock = 10) => ({ value: stock - 1, result: true }), {
- *   system: majorities(['a']),
- *   proposer: 'a#1',
- * })
- * const moment = { wallMs: 0, monotonicMs: 0, random: 0 }
- * const [first] = runMachine(sold, [{ kind: 'begin', ...moment }]).effects
- * first.ask // => { kind: 'prepare', ballot: { counter: 1, proposer: 'a#1' } }
+ * const sellOne = (stock = 10) => ({ value: stock - 1, result: true })
+ * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#1' }
+ * const sell = replicas => runOperation(casChange(operationId('till', 1), sellOne, options), replicas)
  * ```
  *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman, "Flexible
- *   Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once whoever retries; and a
- *   promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two meets it in phase 1.
+ * @see docs/quorums.md#compare-and-set
  */
 export function casChange<Value, Result>(
   id: OperationId,
@@ -56,10 +47,10 @@ export function casChange<Value, Result>(
   return operationOf(id, change, options)
 }
 
+// It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is returned.
+// Source: Rystsov (2018), section 2.2: a read is the identity function.
 /**
- * Reads a register, through the same rounds as a change: what a minority holds must not be told before it is agreed on.
- *
- * Takes no row in the register, and never `unknown`: a read that got no answer has had no effect.
+ * Creates a linearizable read of a CASPaxos register. It uses no row, and is never `unknown`.
  *
  * @example
  * ```ts
@@ -68,8 +59,6 @@ export function casChange<Value, Result>(
  *
  * casRead<number>(operationId('till', 2), { system: majorities(['a']), proposer: 'a#2' }).id // => 'till/2'
  * ```
- *
- * @see Rystsov (2018), section 2.2: a read is the identity function.
  */
 export function casRead<Value>(id: OperationId, options: CasOptions<Value>): CasOperation<Value, Value | undefined> {
   return operationOf(id, undefined, options)

@@ -1,9 +1,8 @@
 /**
- * The removal of deleted CASPaxos registers: what takes the tombstone away when nobody can need it any more.
+ * Removes the tombstones of deleted CASPaxos registers.
  *
- * Two steps. A read that every member accepts: afterwards no member holds an older value, which a lagging one would bring back.
- * Then each member erases what that read left, unless it has accepted something since. Left out: what an acceptor keeps of erased
- * registers, which is what makes the second step invisible (`acceptors.ts`), and when to remove.
+ * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the register,
+ * unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
  */
 import type { OperationId } from '../core/base/operation-id'
 import type { RegisterAnswer, RegisterAsk } from './acceptors'
@@ -17,21 +16,19 @@ import { type Rounds, roundStep, type Turn } from './rounds'
 
 type State<Value> = CasOperationState<Value>
 
-/** A removal. Answers whether the register is erased everywhere. */
+/** An operation that `casRemove` creates. Its value is true if all members have erased the register. */
 export interface CasRemoval<Value>
   extends Operation<CasOperationState<Value>, RegisterAsk<Value>, RegisterAnswer<Value>, boolean> {}
 
+// Three round trips to all members. It is `failed` until all have accepted that there is no value, and `unknown` afterwards.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no proposer is asked to drop
+// what it has cached or to count on, as erased registers refuse whatever is not above the tombstone, and say what is. So proposers
+// may come and go, and nobody needs to know them.
 /**
- * Erases a register that has no value, from all members; false, and nothing is lost, when it has one, or got one meanwhile.
+ * Creates an operation that erases a deleted register from all members. Its value is false, and nothing is lost, if the register has
+ * a value.
  *
- * Under concurrency: to reads and changes an erased register is as a deleted one, whichever members have erased it already. So
- * this may run at any time, twice, or half. It takes the rows of the writers along, though: an operation that is resumed afterwards
- * is `unknown`, unless its `since` shows that it had not been done; never is it done twice.
- *
- * Needs every member. `failed`, as a read, until all have accepted that there is no value; then `unknown`, which is to be resumed: the
- * register is erased from some. Three round trips to all members, O(members) asks each.
- *
- * @param options of the read; its system's members are all that must take part.
+ * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after `unknown`.
  *
  * @example
  * ```ts
@@ -42,9 +39,7 @@ export interface CasRemoval<Value>
  * keyedOperation(casRemove<number>(operationId('cleaner', 1), options), 'pears').id // => 'cleaner/1'
  * ```
  *
- * @see Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no proposer is asked to drop what it
- *   has cached or to count on, as erased registers refuse whatever is not above the tombstone, and say what is. So proposers may
- *   come and go, and nobody needs to know them.
+ * @see docs/quorums.md#compare-and-set
  */
 export function casRemove<Value>(id: OperationId, options: CasOptions<Value>): CasRemoval<Value> {
   const { members, reads } = options.system

@@ -1,51 +1,51 @@
 /**
- * What a CASPaxos register holds besides its value: which operations have been done, so that none is done twice.
+ * The record of applied operations that a CASPaxos register keeps, so that none is applied twice.
  *
- * A proposer that got no answer must try again, and so must a client whose proposer crashed; either may find its own change in
- * the register. So each writer's last operation stands beside the value, with what it was answered. Left out: reads, which may be
- * done any number of times.
+ * A proposer or client that retries may find its own change in the register. So the register stores each writer's last operation and
+ * its result beside the value. Reads are not recorded.
  */
 import { type OperationId, operationIdParts } from '../core/base/operation-id'
 
 /** The last operation of a writer. */
 export interface CasRow {
   readonly writer: string
-  /** The operation's number at the writer. Smaller ones are done, or never will be. */
+  /** The writer's number for the operation. Operations with smaller numbers were applied, or never will be. */
   readonly number: number
-  /** What the operation was answered. */
+  /** The result of the operation. */
   readonly result: unknown
-  /** The register's version after it. */
+  /** The register's version after the operation. */
   readonly version: number
-  /** Its place among all recorded operations, from 1. */
+  /** The position among all recorded operations, from 1. */
   readonly place: number
 }
 
 /** The state of a CASPaxos register: plain data. */
 export interface CasState<Value> {
-  /** Undefined before the first write and after a delete. */
+  /** The value, or `undefined` before the first write and after a delete. */
   readonly value: Value | undefined
-  /** How often the value was replaced. */
+  /** The number of times that the value was replaced. */
   readonly version: number
-  /** How many operations were recorded, refused ones included. */
+  /** The number of recorded operations, including those that left the value unchanged. */
   readonly places: number
-  /** The place of the newest operation whose row was dropped; 0 when none was. */
+  /** The position of the newest operation whose row was dropped, or 0. */
   readonly dropped: number
-  /** Ascending by place, one for each writer. */
+  /** One row per writer, ascending by `place`. */
   readonly rows: readonly CasRow[]
 }
 
-/** What a change makes of a register. */
+/** The return value of a `CasChange`. */
 export interface Changed<Value, Result> {
-  /** The next value; the same as before when nothing changes, undefined to delete. */
+  /** The next value. Return the same value to change nothing, or `undefined` to delete. */
   readonly value: Value | undefined
   readonly result: Result
-  /** Returns the rows to store, this operation's last. It may replace results, and must keep every row. */
+  /** Returns the rows to store, with this operation's last. It may replace results, but must keep every row. */
   readonly rows?: (rows: readonly CasRow[], value: unknown) => readonly CasRow[]
 }
 
 /**
- * A pure function from a register's value, undefined when it has none, and its version. It may be called several times; one call counts.
- * A refusal is a result: it must be returned, not thrown, to be the answer of a register that everyone agrees on.
+ * A pure function from a register's value and version to its next value and a result. It may be called several times.
+ *
+ * To decline a change, return the same value with a result. A thrown error is not agreed on by the replicas.
  */
 export type CasChange<Value, Result> = (value: Value | undefined, version: number) => Changed<Value, Result>
 

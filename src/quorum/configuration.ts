@@ -15,29 +15,29 @@ import { checkWhole } from './checks'
 import { joint } from './joint'
 import { type MemberSet, type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
-/** Who counts, how, and since when. */
+/** A quorum system with its epoch. */
 export interface Configuration {
-  /** A safe integer from 1; of two configurations the one with the larger holds. */
+  /** A safe integer from 1. The configuration with the larger epoch wins. */
   readonly epoch: number
   readonly system: QuorumSystem
-  /** In a joint epoch, what follows it. */
+  /** In a joint epoch, the system that follows it. */
   readonly next?: QuorumSystem
 }
 
 /**
- * What an answer, or an ask, of a replica that names an epoch is to a holder of a configuration.
+ * The result of checking a message's sender and epoch against a configuration.
  *
- * - `counts`: same epoch, and a member.
- * - `earlier epoch`: the other must learn of this configuration first.
- * - `later epoch`: the holder must learn of the other's configuration, and start its phase anew.
- * - `no member`: it is nobody here.
+ * - `counts`: the sender is a member in the same epoch.
+ * - `earlier epoch`: the sender must learn this configuration first.
+ * - `later epoch`: the receiver must learn the sender's configuration and restart its phase.
+ * - `no member`: the sender is not a member.
  */
 export type Standing = 'counts' | 'earlier epoch' | 'later epoch' | 'no member'
 
 /**
- * The first configuration, or one that was stored.
+ * Creates the first configuration of a quorum system, or restores a stored one.
  *
- * @throws InvariantError `argument` when the epoch is not a safe integer from 1.
+ * @throws InvariantError `argument` if the epoch is not a safe integer from 1.
  *
  * @example
  * ```ts
@@ -50,14 +50,14 @@ export function configuration(system: QuorumSystem, epoch = 1): Configuration {
   return { epoch: checkWhole('Configuration: the epoch', epoch, 1, Number.MAX_SAFE_INTEGER), system }
 }
 
+// The transfer must read in the joint epoch: a replica in it no longer acknowledges writes of the previous epoch, so none is missed.
 /**
- * The epoch between two systems: a quorum there is a quorum of both.
+ * Starts a change of members, and returns the joint epoch in which operations need a quorum of both systems.
  *
- * While it holds, state is transferred: what a read quorum of the current system holds, asked in the joint epoch, is
- * stored on a write quorum of the next. Asked in the joint epoch, because a replica that has gone on no longer
- * acknowledges writes of the epoch before; so none is missed. Then `settledConfiguration` follows.
+ * During that epoch, read every key from the current system and store it on a write quorum of the next. Then call
+ * `settledConfiguration`.
  *
- * @throws InvariantError `argument` when the current epoch is a joint one itself, or both have more than 64 members in all.
+ * @throws InvariantError `argument` if the current epoch is already joint, or there are more than 64 members in total.
  *
  * @example
  * ```ts
@@ -78,9 +78,9 @@ export function jointConfiguration(current: Configuration, next: QuorumSystem): 
 }
 
 /**
- * Whether a joint epoch may end: enough members of the next system hold what was written before it.
+ * Returns true if a joint epoch can end, because a write quorum of the next system holds the data.
  *
- * @param transferred the members that have stored the whole transfer, durably, and those it was made from.
+ * @param transferred The members that durably hold all transferred data, including its sources.
  *
  * @example
  * ```ts
@@ -96,9 +96,9 @@ export function canSettle({ next }: Configuration, transferred: MemberSet): bool
 }
 
 /**
- * The epoch after a joint one: the next system alone.
+ * Ends a joint epoch, and returns the configuration of the next system alone.
  *
- * @throws InvariantError `argument` when the epoch is not joint, or too few members of the next system hold the transfer.
+ * @throws InvariantError `argument` if the epoch is not joint, or too few members of the next system hold the data.
  *
  * @example
  * ```ts
@@ -119,13 +119,11 @@ export function settledConfiguration(current: Configuration, transferred: Member
 }
 
 /**
- * The joint epoch in which a replica that came back empty returns: as another, since under its old name it would deny
- * what it promised.
+ * Returns the joint epoch in which a replica that lost its data rejoins under a new name. The old name is removed when the epoch
+ * ends.
  *
- * The old name stays in the joint epoch, where it answers nobody, and is gone after it.
- *
- * @param fresh a name that no member ever had.
- * @throws InvariantError `argument` when `lost` is no member, `fresh` is one already, or the current epoch is a joint one.
+ * @param fresh A name that no member has ever had.
+ * @throws InvariantError `argument` if `lost` is not a member, `fresh` already is one, or the current epoch is joint.
  *
  * @example
  * ```ts
@@ -147,9 +145,7 @@ export function replacedConfiguration(current: Configuration, lost: string, fres
 }
 
 /**
- * What an answer is worth that comes from this replica and names this epoch; the same for an ask, at a replica.
- *
- * Answers of other epochs never add up with those of this one, also when their quorums would.
+ * Checks the sender and epoch of a request or answer against a configuration. Count it only if the result is `counts`.
  *
  * @example
  * ```ts
@@ -167,9 +163,10 @@ export function standingOf({ epoch, system }: Configuration, from: string, their
 }
 
 /**
- * Of two configurations the one that holds: the larger epoch. `ours` when they have the same one.
+ * Returns the configuration with the larger epoch, or `ours` if the epochs are equal.
  *
- * @throws InvariantError `argument` when two of one epoch differ: then two have decided, and neither may go on.
+ * @throws InvariantError `argument` if they have the same epoch but differ. Two processes have then assigned that epoch, and neither
+ * may continue.
  *
  * @example
  * ```ts

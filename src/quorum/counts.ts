@@ -4,25 +4,25 @@
 import { checkThat } from './checks'
 import { type QuorumSystem, systemOf } from './quorums'
 
-/** How many answers a read and a write need. */
+/** The number of answers that a read and a write need. */
 export interface ReadWrite {
   readonly read: number
   readonly write: number
 }
 
-/** How much more than a majority. */
+/** Options for quorums larger than a majority. */
 export interface MajorityOptions {
-  /** This many above the majority; 0 if left out. Where members change without a joint epoch, slack for each that changed. */
+  /** The number of members to add to the majority. Without joint epochs, add one for each changed member. Default: 0. */
   readonly plus?: number
-  /** At least this many; 0 if left out. */
+  /** The minimum size of a quorum. Default: 0. */
   readonly least?: number
 }
 
 /**
- * How many of `count` members are a majority: `floor(count / 2) + 1`, or more when asked for, never more than all.
+ * Returns the size of a majority, `floor(count / 2) + 1`. Options can raise it up to `count`.
  *
- * @param count how many members are configured; not how many are reachable, or each side of a split has a majority.
- * @throws InvariantError `argument` when `plus` is below 0.
+ * @param count The number of configured members. If you count only reachable ones, each partition has its own majority.
+ * @throws InvariantError `argument` if `plus` is below 0.
  *
  * @example
  * ```ts
@@ -41,11 +41,13 @@ export function majorityOf(count: number, options: MajorityOptions = {}): number
   return Math.min(count, Math.max(Math.floor(count / 2) + 1 + plus, least))
 }
 
+// Source: Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy Databases" (ACM TODS, 1979). `plus` and
+// `least` are Akka's `ReadMajorityPlus` and `minCap`; we differ in counting configured members only.
 /**
- * A majority for reads and a majority for writes: any two meet, and all but a majority may fail.
+ * Creates a quorum system in which reads and writes each need a majority.
  *
- * @throws InvariantError `argument` when there are no members, more than 64, or one stands twice; or when `plus` or
- *   `least` is no whole number.
+ * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if `plus` or `least` is not a whole
+ * number.
  *
  * @example
  * ```ts
@@ -55,23 +57,20 @@ export function majorityOf(count: number, options: MajorityOptions = {}): number
  * reads.suffices(new Set(['ann', 'cy'])) // => true
  * writes.isPossible(new Set(['ann', 'cy'])) // => false
  * ```
- *
- * @see Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy Databases" (ACM TODS, 1979).
- *   `plus` and `least` are Akka's `ReadMajorityPlus` and `minCap`; we differ in counting configured members only.
  */
 export function majorities(members: readonly string[], options: MajorityOptions = {}): QuorumSystem {
   const needed = majorityOf(members.length, options)
   return counts(members, { read: needed, write: needed })
 }
 
+// Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.5.
 /**
- * R of the members for a read and W for a write, as Dynamo and Cassandra count.
+ * Creates a quorum system in which a read needs R members and a write needs W, as in Dynamo and Cassandra.
  *
- * They meet when R + W > N, which is not demanded: `levelOf` says what they are worth. Reads survive N - R silent
- * members, writes N - W.
+ * Reads overlap writes only if R + W > N, which is not enforced. `levelOf` returns the resulting guarantee.
  *
- * @throws InvariantError `argument` when there are no members, more than 64, or one stands twice.
- * @throws InvariantError `argument` when R or W is not a whole number from 1 to N.
+ * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if R or W is not a whole number from 1
+ * to N.
  *
  * @example
  * ```ts
@@ -82,8 +81,6 @@ export function majorities(members: readonly string[], options: MajorityOptions 
  * intersects(counts(members, { read: 1, write: 2 })) // => false
  * counts(members, { read: 4, write: 2 }) // => throws InvariantError
  * ```
- *
- * @see DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.5.
  */
 export function counts(members: readonly string[], { read, write }: ReadWrite): QuorumSystem {
   // A copy: whoever keeps a list of the reachable must not change N by it.

@@ -11,33 +11,42 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { emptyReplicaMap, getOf, joinReplicaMaps, type ReplicaMap, setOf } from '../core/clock/replica-map'
 import type { VersionVector } from '../core/clock/version-vector'
 
-/** What one replica has given dots to. */
+/** The writes that went through one replica. */
 export interface DottedRow<Value> {
-  /** The counter of its newest dot. */
+  /** The counter of the replica's newest dot. */
   readonly count: number
-  /** The current values of its newest dots, newest first: those of `count`, `count - 1` … */
+  /** The values that are still current, newest first. They belong to the dots `count`, `count - 1` and so on. */
   readonly values: readonly Value[]
 }
 
-/** Current values with their causal past, by replica; a lattice under `joinDottedValues`. */
+/** A dotted version vector set: the current values and their causal history, by replica. */
 export type DottedValues<Value> = ReplicaMap<DottedRow<Value>>
 
-/** No value and no past. */
+/**
+ * Returns a dotted version vector set without values or history.
+ *
+ * @example
+ * ```ts
+ * import { currentValues, emptyDottedValues } from 'meldkit/quorum'
+ *
+ * currentValues(emptyDottedValues()) // => []
+ * ```
+ */
 export function emptyDottedValues<Value>(): DottedValues<Value> {
   return emptyReplicaMap()
 }
 
+// State: `[[id, count, [newest, …]], …]` ascending by id. O(replicas + values).
+// Source: Almeida, Gonçalves, Preguiça, Baquero, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores"
+// (DAIS 2014), section 5, the compact form. We differ: no anonymous values.
 /**
- * Writes a value through a replica: it replaces what the context has seen, and is a sibling of the rest.
+ * Writes a value that replaces those in `context`. Concurrent values remain as siblings, even if they went through the same replica.
  *
- * Under concurrency: writes that have not seen each other stay side by side, also those that came through one replica with one context.
- * A blind write, with an empty context, always makes a sibling. The replica must keep what it has made before it
- * is told to anyone, and one that lost it needs another id: a dot that is given twice hides a value.
+ * The replica must persist the result before it sends it. If it loses its data it needs a new id, because a reused dot hides a
+ * value.
  *
- * State: `[[id, count, [newest, …]], …]` ascending by id. O(replicas + values).
- *
- * @param context what the writer had read, as `dottedContext` gave it.
- * @throws InvariantError `argument` when the replica's counter would pass 2^50 - 1.
+ * @param context The `dottedContext` that the writer read. An empty one always creates a sibling.
+ * @throws InvariantError `argument` if the replica's counter would exceed 2^50 - 1.
  *
  * @example
  * ```ts
@@ -51,9 +60,6 @@ export function emptyDottedValues<Value>(): DottedValues<Value> {
  * currentValues(once) // => ['eggs']
  * currentValues(writeDotted(once, seen, 'flour', a)) // => ['flour', 'eggs']
  * ```
- *
- * @see Almeida, Gonçalves, Preguiça, Baquero, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores"
- *   (DAIS 2014), section 5, the compact form. We differ: no anonymous values.
  */
 export function writeDotted<Value>(
   held: DottedValues<Value>,
@@ -70,10 +76,9 @@ export function writeDotted<Value>(
   return setOf(joined, replica, rowOf(count + 1, [value, ...values]))
 }
 
+// O(replicas + values).
 /**
- * What both know: a value stays unless the other side has seen it and has it no more. `a` itself when `b` adds nothing.
- *
- * O(replicas + values).
+ * Merges two dotted version vector sets, and drops the values that either has overwritten. Returns `a` itself if `b` adds nothing.
  *
  * @example
  * ```ts
@@ -90,17 +95,51 @@ export function joinDottedValues<Value>(a: DottedValues<Value>, b: DottedValues<
   return joinReplicaMaps(a, b, joinRows)
 }
 
-/** The context of a reader who was given all current values: the counters. */
+/**
+ * Returns the context to pass to `writeDotted` in order to replace all current values.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { currentValues, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/quorum'
+ *
+ * const write = (held, value) => writeDotted(held, dottedContext(held), value, replicaId('a'))
+ * currentValues(write(write(emptyDottedValues(), 'milk'), 'eggs')) // => ['eggs']
+ * ```
+ */
 export function dottedContext({ ids, values }: DottedValues<unknown>): VersionVector {
   return { ids, values: values.map(row => row.count) }
 }
 
-/** The current values: ascending by replica, newest first. One if all writes have seen each other. */
+/**
+ * Returns the current values, ascending by replica and newest first. There are several only after concurrent writes.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { currentValues, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/quorum'
+ *
+ * const none = emptyDottedValues<string>()
+ * currentValues(writeDotted(none, dottedContext(none), 'milk', replicaId('a'))) // => ['milk']
+ * ```
+ */
 export function currentValues<Value>({ values }: DottedValues<Value>): readonly Value[] {
   return values.flatMap(row => row.values)
 }
 
-/** Without the values that the context has seen; nothing is added to the past. `held` itself when it has seen none. */
+/**
+ * Removes the values that the context covers, and leaves the history unchanged. Returns `held` itself if there are none.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { currentValues, discardSeen, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/quorum'
+ *
+ * const none = emptyDottedValues<string>()
+ * const milk = writeDotted(none, dottedContext(none), 'milk', replicaId('a'))
+ * currentValues(discardSeen(milk, dottedContext(milk))) // => []
+ * ```
+ */
 export function discardSeen<Value>(held: DottedValues<Value>, context: VersionVector): DottedValues<Value> {
   let next = held
   held.ids.forEach((id, i) => {

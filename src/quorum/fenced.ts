@@ -7,27 +7,26 @@
 import type { Step } from '../core/base/machine'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
 
-/** A replica's state with the latest epoch that it has heard of. */
+/** A replica's state with the latest epoch that it has seen. */
 export interface FencedState<State> {
   readonly epoch: number
   readonly state: State
 }
 
-/** An ask of an epoch. */
+/** A request with its epoch. */
 export interface FencedAsk<Ask> {
   readonly epoch: number
   readonly ask: Ask
 }
 
-/** An answer, or that the replica is in a later epoch, and that the ask has had no effect. */
+/** The response of a `fencedReplica`: the inner answer, or a notice that the request's epoch is outdated and it had no effect. */
 export type FencedAnswer<Answer> =
   | { readonly kind: 'answer'; readonly answer: Answer }
   | { readonly kind: 'later epoch'; readonly epoch: number }
 
+// Source: Lynch and Shvartsman, "RAMBO" (DISC 2002). We differ: the fence is around any protocol, and knows no members.
 /**
- * A replica that refuses asks of earlier epochs than the latest it has heard of.
- *
- * State: `{ epoch, state }`, persisted before the answer like the state itself.
+ * Wraps a replica function so that it rejects requests from earlier epochs. Persist the epoch together with the state.
  *
  * @example
  * ```ts
@@ -37,8 +36,6 @@ export type FencedAnswer<Answer> =
  * const { state } = answer(initial, { epoch: 2, ask: { kind: 'store', value: 3 } })
  * answer(state, { epoch: 1, ask: { kind: 'query' } }).answer // => { kind: 'later epoch', epoch: 2 }
  * ```
- *
- * @see Lynch and Shvartsman, "RAMBO" (DISC 2002). We differ: the fence is around any protocol, and knows no members.
  */
 export function fencedReplica<State, Ask, Answer>(
   replica: ReplicaFunction<State, Ask, Answer>,
@@ -55,7 +52,7 @@ export function fencedReplica<State, Ask, Answer>(
 }
 
 /**
- * An operation that asks in an epoch; a replica in a later one is to it as one that cannot be reached.
+ * Wraps an operation so that its requests carry an epoch. A replica in a later epoch counts as unreachable.
  *
  * @example
  * ```ts

@@ -4,14 +4,15 @@
 import { invariant, show } from '../core/base/error'
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
+// Source: Cheung, Ammar, Ahamad, "The Grid Protocol: A High Performance Scheme for Maintaining Replicated Data" (ICDE 1990, extended
+// in IEEE TKDE, 1992). Their columns are our rows.
 /**
- * Members in rows: a read needs one member of every row, a write a full row and one of every other.
+ * Creates a quorum system of rows. A read needs one member of every row, and a write also needs one full row.
  *
- * A read meets a write in the write's full row, and two writes meet there too. Of n² members a read asks n and a write 2n
- * - 1. Reads survive any failures that leave somebody in each row, writes only those that leave a row unhurt. Rows may
- * differ in length; a row is well laid across zones, so that losing one zone hurts all rows a little and reads go on.
+ * With n² members, a read needs n and a write 2n - 1. Rows may differ in length. Spread each row across zones, so that reads survive
+ * the loss of a zone.
  *
- * @throws InvariantError `argument` when there are no rows, one is empty, a member stands twice, or there are more than 64.
+ * @throws InvariantError `argument` if there are no rows, a row is empty, or there are duplicates or more than 64 members.
  *
  * @example
  * ```ts
@@ -22,9 +23,6 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  * system.writes.suffices(new Set(['a', 'd', 'e', 'f', 'h'])) // => true
  * intersects(system) // => true
  * ```
- *
- * @see Cheung, Ammar, Ahamad, "The Grid Protocol: A High Performance Scheme for Maintaining Replicated Data" (ICDE 1990,
- *   extended in IEEE TKDE, 1992). Their columns are our rows.
  */
 export function grid(rows: readonly (readonly string[])[]): QuorumSystem {
   checkApart(rows)

@@ -10,61 +10,55 @@
 import { checkNumber, checkWhole } from './checks'
 import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-window'
 
-/** How to hedge, as {@link hedgePolicy} checked it. */
+/** The settings for hedged reads, as validated by {@link hedgePolicy}. */
 export interface HedgePolicy {
-  /** An answer is late when it takes longer than this part of the usual ones. */
+  /** The latency quantile above which an answer is late, from 0.5 to 0.9999. Default: 0.97, which leaves budget for slow periods. */
   readonly quantile: number
-  /** Extra asks for each thousand reads, never more. */
+  /** The budget of extra requests per thousand reads, from 0 to 1,000. Default: 50. */
   readonly extraPerThousand: number
-  /** How many extra asks can be saved up. */
+  /** The number of extra requests that can be saved up, from 1 to 1,000. Default: 10. */
   readonly burst: number
-  /** Extra asks of one read: at most R and so many are asked and may answer. */
+  /** The maximum number of extra requests for one read, from 1 to 10. Default: 1. */
   readonly extrasMax: number
-  /** No hedging while recent latencies are so many times the usual ones. */
+  /** Hedging pauses while recent latencies are this many times the usual ones, from 1 to 1,000. Default: 2. */
   readonly riseFactor: number
 }
 
-/** What a coordinator remembers of its reads in order to hedge. Plain JSON; not shared between coordinators. */
+/** The latencies and budget of one coordinator, as plain JSON. Do not share it between coordinators. */
 export interface Hedging {
   readonly latencies: LatencyWindow
-  /** What is left to spend, in thousandths of an ask. */
+  /** The remaining budget, in thousandths of a request. */
   readonly budget: number
 }
 
-/** One read that waits. All times are whole, of one unit, by a clock that does not go back. */
+/** A read that is waiting for answers. All times are integers in one unit, from a monotonic clock. */
 export interface WaitingRead {
   readonly now: number
-  /** When each replica was asked. One whose ask failed is not in it, since it will not answer. */
+  /** The time at which each request was sent, by replica. Omit failed requests. */
   readonly sentAt: ReadonlyMap<string, number>
-  /** The replicas that answered. By replica, so that a doubled message is no second answer. */
+  /** The replicas that have answered. */
   readonly got: ReadonlySet<string>
   /** R, the number of replicas that must answer. */
   readonly needed: number
-  /** Replicas that may be asked besides, the best first. Leave out those that a level of locality excludes. */
+  /** The other replicas that may be queried, best first. Omit those that your locality rules exclude. */
   readonly spares: readonly string[]
 }
 
-/** What to do for a waiting read. */
+/** The decision of `hedge` for a waiting read. */
 export interface Hedge {
   readonly hedging: Hedging
-  /** Ask these too, now. */
+  /** The additional replicas to query now. */
   readonly targets: readonly string[]
-  /** Ask this policy again then, if the read still waits; `undefined`: not on account of time. */
+  /** The time at which to call `hedge` again if the read still waits, or `undefined` if no timer is needed. */
   readonly wakeAt: number | undefined
-  /** Why a late answer was not hedged, or that it was. */
+  /** Reports that a late answer was hedged, or why it was not. */
   readonly note: 'hedged' | 'hedge held by slow day' | 'hedge out of budget' | undefined
 }
 
 /**
- * A policy of hedging.
+ * Validates the settings for hedged reads and fills in their defaults.
  *
- * @param options.quantile from 0.5 to 0.9999; 0.97 unless given. It hedges 3 of 100 reads, so that the budget is for bad times; with 0.95
- *   the budget runs out now and then, and what is slow just then stays slow.
- * @param options.extraPerThousand from 0 to 1000; 50 unless given.
- * @param options.burst from 1 to 1000; 10 unless given.
- * @param options.extrasMax from 1 to 10; 1 unless given.
- * @param options.riseFactor from 1 to 1000; 2 unless given.
- * @throws InvariantError `argument` when one is out of its range.
+ * @throws InvariantError `argument` if a setting is out of its range.
  *
  * @example
  * ```ts
@@ -84,12 +78,20 @@ export function hedgePolicy(options: Partial<HedgePolicy> = {}): HedgePolicy {
   }
 }
 
-/** Where a coordinator starts: nothing is known, so nothing is hedged until a hundred answers came. */
+/**
+ * The initial hedging state. Nothing is hedged until 100 answers have been counted.
+ *
+ * @example
+ * ```ts
+ * import { startHedging } from 'meldkit/quorum'
+ *
+ * startHedging.budget // => 0
+ * ```
+ */
 export const startHedging: Hedging = { latencies: emptyWindow, budget: 0 }
 
 /**
- * Counts a read that begins, which earns its part of an extra ask. Extra asks never exceed `extraPerThousand` of the reads
- * counted. O(1).
+ * Records the start of a read, which adds to the budget of extra requests.
  *
  * @example
  * ```ts
@@ -103,10 +105,11 @@ export function countRead(policy: HedgePolicy, { latencies, budget }: Hedging): 
 }
 
 /**
- * Counts how long one replica took to answer. Count every answer, also one that came after others had been enough: without the slow
- * ones the usual latencies shrink until everything seems late. The last 2,000 to 4,000 are the usual ones. O(buckets).
+ * Records the latency of one answer. The last 2,000 to 4,000 define the usual latencies.
  *
- * @throws InvariantError `argument` when the latency is not a whole number of at least 0.
+ * Record late answers too, even after the read has finished. Otherwise the usual latencies shrink until every answer seems late.
+ *
+ * @throws InvariantError `argument` if the latency is not a whole number of at least 0.
  *
  * @example
  * ```ts
@@ -119,11 +122,10 @@ export function countAnswer({ latencies, budget }: Hedging, latency: number): He
   return { latencies: noteLatency(latencies, latency), budget }
 }
 
+// One extra request goes out for each answer that is late and still needed. Answers count by replica, so hedging does not weaken a
+// read. O(buckets + requests).
 /**
- * Whom else to ask for a read that waits, and when to look again. Ask when the first asks go out, after each answer, and at `wakeAt`.
- *
- * An extra ask goes out for each answer that is late and still needed. A read counts its answers by replica, so R of them are
- * as good with hedging as without. O(buckets + asks).
+ * Decides which extra replicas to query for a slow read. Call it after the first requests, after each answer, and at `wakeAt`.
  *
  * @example
  * ```ts

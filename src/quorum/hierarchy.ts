@@ -5,16 +5,18 @@ import { majorityOf } from './counts'
 import { checkApart } from './grid'
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
-/** A member, or a group of such. */
+/** A member's name, or a group of members and groups. */
 export type Hierarchy = string | readonly Hierarchy[]
 
+// Source: Kumar, "Hierarchical Quorum Consensus: A New Algorithm for Managing Replicated Data" (IEEE Transactions on Computers,
+// 1991). We differ in taking majorities on every layer; `quorumsOf` takes any other thresholds.
 /**
- * A majority of the groups, in each of which a majority, and so on down to members.
+ * Creates a quorum system that needs a majority of the groups, and a majority within each of them.
  *
- * Two quorums have a group in common, and in it a member. Of 3 groups of 3 members 4 suffice, of 27 in three layers 8,
- * where a plain majority takes 14. A whole group may fail, as a zone does; but 4 well-chosen failures of 9 stop it.
+ * With 3 groups of 3, a quorum has 4 members. With 27 members in three layers it has 8, instead of 14. A whole group can fail, but 4
+ * badly placed failures out of 9 leave no quorum.
  *
- * @throws InvariantError `argument` when a group is empty, a member stands twice, or there are more than 64.
+ * @throws InvariantError `argument` if a group is empty, or there are duplicates or more than 64 members.
  *
  * @example
  * ```ts
@@ -24,9 +26,6 @@ export type Hierarchy = string | readonly Hierarchy[]
  * reads.suffices(new Set(['a1', 'a3', 'c1', 'c2'])) // => true
  * reads.suffices(new Set(['a1', 'a2', 'a3', 'b1', 'c1'])) // => false
  * ```
- *
- * @see Kumar, "Hierarchical Quorum Consensus: A New Algorithm for Managing Replicated Data" (IEEE Transactions on
- *   Computers, 1991). We differ in taking majorities on every layer; `quorumsOf` takes any other thresholds.
  */
 export function hierarchy(groups: readonly Hierarchy[]): QuorumSystem {
   checkApart([leavesOf(groups)])

@@ -1,53 +1,69 @@
 /**
- * Hints: what a stand-in keeps for members that could not be reached, until they have it or the window has passed.
+ * Hinted handoff: the writes that a stand-in keeps for unreachable members, until they are delivered or expire.
  *
- * A hint belongs to the member's id; whoever replaced it under its address must not get it. Best effort: hints are lost with their
- * stand-in, and never count where a quorum is strict. Left out: when to replay; the stand-in's shell does it when the member is back.
+ * A hint belongs to a member's id, not its address. Hints are lost with their stand-in, and never count for a strict quorum. The
+ * caller decides when to replay them.
  */
 import { type Champ, champDelete, champEntries, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import type { QuorumAsk } from './quorum-ask'
 import type { Versioning } from './versioning'
 
-/** What a stand-in keeps for a member. */
+/** A write that a stand-in keeps for an unreachable member (hinted handoff). */
 export interface Hint<V> {
   readonly target: string
   readonly key: string
   readonly versioned: V
-  /** By the wall clock. */
+  /** The expiry time in milliseconds, by the wall clock. */
   readonly expiresMs: number
 }
 
-/** Hints by target, then by key: one each, whatever came how often. */
+/** The hints of a stand-in, one per target and key. */
 export type Hints<V> = Champ<string, Champ<string, Hint<V>>>
 
-/** No hints. */
+/**
+ * Returns an empty set of hints.
+ *
+ * @example
+ * ```ts
+ * import { noHints } from 'meldkit/quorum'
+ *
+ * noHints().size // => 0
+ * ```
+ */
 export function noHints<V>(): Hints<V> {
   return emptyChamp()
 }
 
-/** The hint for this member and key, if there is one. */
-export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V> | undefined {
-  const ofTarget = champGet(hints, target)
-  return ofTarget === undefined ? undefined : champGet(ofTarget, key)
-}
-
 /**
- * Keeps a hint, joined with what is kept for the same member and key, until the later of both expiries.
- *
- * The same reference when it adds nothing. O(log n), n = hints.
+ * Returns the hint for a member and key, or `undefined`.
  *
  * @example
  * ```ts
  * import { hintOf, keepHint, noHints } from 'meldkit/quorum'
  *
- * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)
- * const hint = (version: number, value: string) => ({ target: 'c', key: 'door', versioned: { version, value }, expiresMs: 900 })
- * const hints = keepHint(keepHint(noHints<{ version: number; value: string }>(), hint(2, 'open'), newer), hint(1, 'shut'), newer)
- * hintOf(hints, 'c', 'door')?.versioned.value // => 'open'
+ * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * hintOf(hints, 'c', 'door')?.versioned // => 2
  * ```
+ */
+export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V> | undefined {
+  const ofTarget = champGet(hints, target)
+  return ofTarget === undefined ? undefined : champGet(ofTarget, key)
+}
+
+// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ: one hint a
+// member and key, joined, so that the order of replay is of no matter.
+/**
+ * Adds a hint, or merges it with the one for the same member and key. The later expiry wins. Returns `hints` itself if nothing
+ * changes.
  *
- * @see DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ: one hint a
- *   member and key, joined, so that the order of replay is of no matter.
+ * @example
+ * ```ts
+ * import { hintOf, keepHint, noHints } from 'meldkit/quorum'
+ *
+ * const hint = (versioned: number) => ({ target: 'c', key: 'door', versioned, expiresMs: 900 })
+ * const hints = keepHint(keepHint(noHints(), hint(2), Math.max), hint(1), Math.max)
+ * hintOf(hints, 'c', 'door')?.versioned // => 2
+ * ```
  */
 export function keepHint<V>(hints: Hints<V>, hint: Hint<V>, join: Versioning<V>): Hints<V> {
   const { target, key, versioned, expiresMs } = hint
@@ -61,9 +77,9 @@ export function keepHint<V>(hints: Hints<V>, hint: Hint<V>, join: Versioning<V>)
 }
 
 /**
- * Drops a hint that its target has acknowledged durably; a newer one that came in the meantime stays.
+ * Removes a hint that its target has acknowledged durably. A newer hint for the same key remains.
  *
- * @param acknowledged what was replayed.
+ * @param acknowledged The hint that was replayed.
  *
  * @example
  * ```ts
@@ -82,7 +98,17 @@ export function dropHint<V>(hints: Hints<V>, acknowledged: Hint<V>, join: Versio
   return kept !== undefined && join(versioned, kept.versioned) === versioned ? without(hints, target, key) : hints
 }
 
-/** Drops the hints whose window has passed, the same reference if there are none. O(n), n = hints. */
+/**
+ * Removes the expired hints. Returns `hints` itself if there are none.
+ *
+ * @example
+ * ```ts
+ * import { expireHints, keepHint, noHints } from 'meldkit/quorum'
+ *
+ * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * expireHints(hints, 1000).size // => 0
+ * ```
+ */
 export function expireHints<V>(hints: Hints<V>, wallMs: number): Hints<V> {
   let left = hints
   for (const [target, ofTarget] of champEntries(hints)) {
@@ -92,14 +118,24 @@ export function expireHints<V>(hints: Hints<V>, wallMs: number): Hints<V> {
   return left
 }
 
-/** Drops all hints for a member that has left for good; its successor has another id and gets its data by state transfer. */
+/**
+ * Removes all hints for a member that has left permanently. Its replacement gets its data by state transfer.
+ *
+ * @example
+ * ```ts
+ * import { forgetTarget, keepHint, noHints } from 'meldkit/quorum'
+ *
+ * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * forgetTarget(hints, 'c').size // => 0
+ * ```
+ */
 export function forgetTarget<V>(hints: Hints<V>, target: string): Hints<V> {
   return champDelete(hints, target)
 }
 
 /**
- * Up to `max` hints for a member that is back, those that have not expired. Send each as {@link replayOf} says and drop it when the
- * member has acknowledged it durably; sent twice it does no harm. O(max) plus the expired ones.
+ * Returns up to `max` unexpired hints for a member. Send each with {@link replayOf}, and call {@link dropHint} after a durable
+ * acknowledgement.
  *
  * @example
  * ```ts
@@ -122,7 +158,16 @@ export function hintsFor<V>(hints: Hints<V>, target: string, wallMs: number, max
   return due
 }
 
-/** What is sent to the target: a write that only the target itself may take. */
+/**
+ * Returns the write request that delivers a hint. Only its target accepts it, and it is safe to send twice.
+ *
+ * @example
+ * ```ts
+ * import { replayOf } from 'meldkit/quorum'
+ *
+ * replayOf({ target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, 1).kind // => 'write'
+ * ```
+ */
 export function replayOf<V>({ target, key, versioned }: Hint<V>, epoch: number): QuorumAsk<V> {
   return { kind: 'write', key, epoch, target, versioned }
 }

@@ -6,11 +6,9 @@ import { decided, nextMember, type Rest, restKey } from './diagram'
 import { withoutSpare } from './minimal'
 import { pairOf, type QuorumSystem, type Quorums } from './quorums'
 
+// Decided by assigning each member to one quorum or the other: O(n²) partial rules for counts, exponential only for contrived rules.
 /**
- * Whether each quorum of one has a member in common with each of the other, so that a read meets every write.
- *
- * For counts that is R + W > N. For any rule it is decided by giving each member to the one or to the other: O(n²) rests
- * of the rules for counts of n members, exponential only for rules that are made for it.
+ * Returns true if every read quorum overlaps every write quorum. For counts, that means R + W > N.
  *
  * @example
  * ```ts
@@ -25,7 +23,7 @@ export function intersects({ reads, writes }: Pick<QuorumSystem, 'reads' | 'writ
 }
 
 /**
- * A read quorum and a write quorum without a common member, both minimal; undefined when all meet.
+ * Returns a minimal read quorum and write quorum that share no member, or `undefined` if all overlap.
  *
  * @example
  * ```ts
@@ -43,14 +41,13 @@ export function disjointQuorums(
   return { read: withoutSpare(reads, sides[0]), write: withoutSpare(writes, sides[1]) }
 }
 
+// Source: Howard, Malkhi, Spiegelman, "Flexible Paxos: Quorum Intersection Revisited" (OPODIS 2016).
 /**
- * A system of any two that meet: phase 1 (`reads`) and phase 2 (`writes`) of flexible Paxos, or reads and writes of a
- * register.
+ * Creates a quorum system for Flexible Paxos, after checking that every read quorum overlaps every write quorum.
  *
- * Neither needs to meet itself: CASPaxos and ABD are safe with this and nothing more. Phase 2 of 2 among 10 members is
- * served by phase 1 of 9.
+ * CASPaxos and ABD need nothing more. For example, 10 members can use 9 for phase 1 (`reads`) and 2 for phase 2 (`writes`).
  *
- * @throws InvariantError `argument` when two do not meet; the message names them.
+ * @throws InvariantError `argument` if two quorums do not overlap. The message names them.
  *
  * @example
  * ```ts
@@ -60,8 +57,6 @@ export function disjointQuorums(
  * flexible(counts(five, { read: 4, write: 2 })).writes.suffices(new Set(['a', 'e'])) // => true
  * flexible(counts(five, { read: 3, write: 2 })) // => throws InvariantError
  * ```
- *
- * @see Howard, Malkhi, Spiegelman, "Flexible Paxos: Quorum Intersection Revisited" (OPODIS 2016).
  */
 export function flexible({ reads, writes }: { readonly reads: Quorums; readonly writes: Quorums }): QuorumSystem {
   const missed = disjointQuorums({ reads, writes })

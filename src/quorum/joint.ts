@@ -1,15 +1,12 @@
-/**
- * Two quorum systems at once, while members change.
- */
+/** The combination of two quorum systems, for a change of members. */
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
+// Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, for counts. Here
+// for any rules, since there is no log to carry the change.
 /**
- * Suffices where both do, for reads as for writes.
+ * Creates a quorum system that requires a quorum of both systems. A member of both answers once and counts in each.
  *
- * So a joint read meets every write of either system, and a joint write every read, as long as each system's own meet.
- * Members may be in one or in both; whoever is in both answers once and counts in each.
- *
- * @throws InvariantError `argument` when there are more than 64 members in all.
+ * @throws InvariantError `argument` if there are more than 64 members in total.
  *
  * @example
  * ```ts
@@ -19,9 +16,6 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  * writes.suffices(new Set(['a', 'b', 'c'])) // => false
  * writes.suffices(new Set(['a', 'c', 'e'])) // => true
  * ```
- *
- * @see Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, for counts.
- *   Here for any rules, since there is no log to carry the change.
  */
 export function joint(a: QuorumSystem, b: QuorumSystem): QuorumSystem {
   return systemOf(bothRules(a.reads.rule, b.reads.rule), bothRules(a.writes.rule, b.writes.rule))

@@ -1,26 +1,23 @@
 /**
- * Many keys at one replica: any replica function for a single register serves one of its kind under each key.
+ * Serves many keys with any single-register replica function, so that the protocols need no keys themselves.
  *
- * So the register, CASPaxos and lattice values are written for one value and know no keys. Left out: operations over several keys,
- * and a record for each key; whoever persists may write just the entry of the key that was asked.
+ * No operation spans several keys. The caller may persist only the entry of the requested key.
  */
 import { type Champ, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { askingWith } from './fenced'
 import type { Operation, ReplicaFunction } from './operation'
 
-/** An ask about one key. */
+/** A request about one key. */
 export interface KeyedAsk<Ask> {
   readonly key: string
   readonly ask: Ask
 }
 
+// State: a persistent map from keys to states. It adds O(log keys) to an answer.
 /**
- * A replica that holds one state of `replica` a key, made when the key is first changed. A key that was only asked about takes no room.
+ * Wraps a replica function so that it keeps an independent state per key. A key uses no memory until it changes.
  *
- * Under concurrency keys know nothing of each other. For epochs that all keys share, put the fence around it:
- * `fencedReplica(keyedReplica(…))`; an epoch in the state of `abdReplica` is one of each key.
- *
- * State: a persistent map from keys to states. An answer is O(log n) more than that of `replica`, n = keys.
+ * For one epoch across all keys, use `fencedReplica(keyedReplica(…))`. The epoch of `abdReplica` is per key.
  *
  * @example
  * ```ts
@@ -46,8 +43,7 @@ export function keyedReplica<State, Ask, Answer>(
 }
 
 /**
- * An operation on one key of keyed replicas. Its id must be unlike those of operations on other keys where ids are compared by
- * replicas; of one writer, numbers that rise over all keys will do.
+ * Wraps an operation so that it addresses one key of a `keyedReplica` or of `acceptors`. Keep operation ids unique across all keys.
  *
  * @example
  * ```ts

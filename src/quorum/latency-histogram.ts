@@ -8,7 +8,7 @@
  */
 import { checkNumber, checkWhole } from './checks'
 
-/** Counts by bucket, without zeros at the end, so that equal histograms are equal JSON. At most 1,153 buckets. */
+/** Latency counts in at most 1,153 buckets. There are no trailing zeros, so equal histograms have equal JSON. */
 export interface LatencyHistogram {
   readonly counts: readonly number[]
   readonly total: number
@@ -16,16 +16,23 @@ export interface LatencyHistogram {
 
 const latencyMax = 1099511627776
 
-/** The histogram of nothing. */
+/**
+ * A histogram without latencies.
+ *
+ * @example
+ * ```ts
+ * import { emptyHistogram, recordLatency } from 'meldkit/quorum'
+ *
+ * recordLatency(emptyHistogram, 12).total // => 1
+ * ```
+ */
 export const emptyHistogram: LatencyHistogram = { counts: [], total: 0 }
 
+// O(buckets): about 0.2 µs for latencies of up to a second in microseconds.
 /**
- * The histogram with one latency more.
+ * Returns the histogram with one more latency. Latencies above 2^40 count as 2^40.
  *
- * O(buckets), some hundred at most: about 0.2 µs for latencies up to a second in microseconds.
- *
- * @param latency a whole number of at least 0; from 2^40 on all count as 2^40.
- * @throws InvariantError `argument` when it is not one.
+ * @throws InvariantError `argument` if the latency is not a whole number of at least 0.
  *
  * @example
  * ```ts
@@ -45,8 +52,7 @@ export function recordLatency(histogram: LatencyHistogram, latency: number): Lat
 }
 
 /**
- * The histogram of all that both recorded: commutative, associative, and with the empty one as identity. Not idempotent: it
- * counts. O(buckets).
+ * Adds the counts of two histograms. It is commutative and associative, but not idempotent.
  *
  * @example
  * ```ts
@@ -61,9 +67,9 @@ export function mergeHistograms(a: LatencyHistogram, b: LatencyHistogram): Laten
   return { counts: long.counts.map((count, i) => count + (short.counts[i] ?? 0)), total: a.total + b.total }
 }
 
+// It halves the cumulative counts, not each bucket, so that a long tail of single counts neither vanishes nor grows.
 /**
- * The histogram with half as many of everything, so that what is old weighs less than what comes. Halves what was counted up to each
- * bucket, not each bucket, so that quantiles stay and a long tail of single counts neither vanishes nor swells. O(buckets).
+ * Halves the counts of a histogram, so that old latencies weigh less than new ones. Quantiles are preserved.
  *
  * @example
  * ```ts
@@ -86,10 +92,9 @@ export function halveHistogram({ counts, total }: LatencyHistogram): LatencyHist
 }
 
 /**
- * A latency that this part of the recorded ones does not exceed: at least the true quantile, and at most a 32nd more. `undefined` when
- * nothing was recorded. O(buckets).
+ * Returns a quantile of the recorded latencies, or `undefined` if there are none. It overestimates by at most 1/32.
  *
- * @throws InvariantError `argument` when the fraction is not from 0 to 1.
+ * @throws InvariantError `argument` if the fraction is not from 0 to 1.
  *
  * @example
  * ```ts

@@ -1,8 +1,7 @@
 /**
- * The usual latencies and those of late, so that a policy can tell one slow replica from a slow day.
+ * Usual and recent latencies, so that a policy can distinguish one slow replica from a general slowdown.
  *
- * By counts and not by time: the last 50 to 100 latencies are recent, the last 2,000 to 4,000 usual. Left out: what has not been
- * answered yet, which is unknown until it is.
+ * The last 50 to 100 latencies are recent, and the last 2,000 to 4,000 are usual. Unanswered requests are not counted.
  */
 import {
   emptyHistogram,
@@ -12,7 +11,7 @@ import {
   recordLatency,
 } from './latency-histogram'
 
-/** What is usual and what came of late, which is among the usual too; in both, older latencies weigh less. */
+/** Histograms of the usual and the recent latencies. The usual ones include the recent ones, and older latencies weigh less. */
 export interface LatencyWindow {
   readonly usual: LatencyHistogram
   readonly recent: LatencyHistogram

@@ -8,24 +8,22 @@ import { exp, ln } from '../core/base/math'
 import { type Draw, type Random, randomFraction, randomInt } from '../core/base/random'
 import { checkNumber, checkThat } from './checks'
 
-/** A distribution of latencies in milliseconds, whole or not. */
+/** A distribution of latencies in milliseconds. */
 export type Latency =
   | { readonly kind: 'exponential'; readonly meanMs: number }
   | { readonly kind: 'uniform'; readonly fromMs: number; readonly toMs: number }
-  /** At least `scaleMs`; the chance of more than x is (scaleMs / x) to the power of `shape`. The smaller the shape, the longer the tail. */
+  /** A latency of at least `scaleMs`, which exceeds x with probability (scaleMs / x) ^ shape. A smaller shape has a longer tail. */
   | { readonly kind: 'pareto'; readonly scaleMs: number; readonly shape: number }
-  /** Measured latencies, each as likely as the others. */
+  /** Measured latencies, all equally likely. */
   | { readonly kind: 'samples'; readonly samplesMs: readonly number[] }
-  /** One of the parts, as often as its weight says. */
+  /** One of the parts, chosen by weight. */
   | { readonly kind: 'mixture'; readonly parts: readonly { readonly weight: number; readonly latency: Latency }[] }
-  /** All of them, one after another: two hops, or a message and a disk. */
+  /** The sum of the parts, such as two hops, or a message and a disk write. */
   | { readonly kind: 'sum'; readonly parts: readonly Latency[] }
 
+// Most kinds need two draws of 32 bits and a logarithm. A mixture needs two more draws, and O(parts).
 /**
- * Draws a latency in milliseconds.
- *
- * Two draws of 32 bits and a logarithm for most; a mixture costs two more, and O(parts). The distribution is not checked here:
- * `checkLatency` does so once.
+ * Draws a random latency in milliseconds from a distribution. Validate the distribution once with `checkLatency`.
  *
  * @example
  * ```ts
@@ -55,10 +53,11 @@ export function drawLatency(latency: Latency, random: Random): Draw<number> {
 }
 
 /**
- * Checks a distribution, and gives it back.
+ * Validates a latency distribution and returns it.
  *
- * @throws InvariantError `argument` when a latency is not from 0 to 10^12, a shape not from 0.01 to 1000, or a weight not above 0.
- * @throws InvariantError `argument` when there are no samples or parts, or an unknown kind.
+ * @throws InvariantError `argument` if a latency is not from 0 to 10^12, a shape is not from 0.01 to 1,000, or a weight is not above
+ * 0.
+ * @throws InvariantError `argument` if there are no samples or parts, or the kind is unknown.
  *
  * @example
  * ```ts

@@ -1,22 +1,17 @@
 /**
- * Linearizable reads of a value that only grows: a join that the caller gives, on quorums, without consensus.
+ * Linearizable reads of a value that only grows, on quorums and without consensus.
  *
- * An update joins its part into the replicas. A read answers with a state only when so many replicas held exactly this one that any
- * two such reads have a replica in common, so that one state contains the other. Left out: what the values are; and an end of reading
- * while others always write, for which the rounds are bounded.
+ * An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state. Any two reads
+ * then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds are bounded.
  */
 import type { OperationId } from '../core/base/operation-id'
 import { type LatticeOperation, type LatticeOptions, latticeOperation } from './lattice-rounds'
 
+// Source: Skrzypczak, Schintke and Schuett (PODC 2019), updates. We differ: quorums need not be majorities.
 /**
- * Joins a value into a write quorum of replicas.
+ * Creates an operation that joins a value into a write quorum, in one round trip. After `unknown`, repeat it.
  *
- * Under concurrency: every read that begins after it has contains it. One round trip. A value is joined as often as it arrives, so
- * an `unknown` update is resumed by making it again; it is `unknown` as soon as replicas were asked, since some may have it.
- *
- * State: who has answered.
- *
- * @param value what is added: the whole state, or a delta.
+ * @param value The value to add: a whole state or a delta.
  *
  * @example
  * ```ts
@@ -26,8 +21,6 @@ import { type LatticeOperation, type LatticeOptions, latticeOperation } from './
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeUpdate(operationId('alice', 1), 3, options).id // => 'alice/1'
  * ```
- *
- * @see Skrzypczak, Schintke and Schuett (PODC 2019), updates. We differ: quorums need not be majorities.
  */
 export function latticeUpdate<Value>(
   id: OperationId,
@@ -37,14 +30,13 @@ export function latticeUpdate<Value>(
   return operationOf(id, value, options)
 }
 
+// Source: Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those that agree must
+// be a read quorum and a write quorum at once; and rounds are bounded.
 /**
- * Reads a lattice value, linearizably.
+ * Creates a linearizable read of a lattice value. The result contains all earlier reads and acknowledged updates.
  *
- * Under concurrency: of any two reads one answers with all that the other does; later reads contain earlier ones and all updates
- * that had been acknowledged. A read that meets updates stores what it found and looks again, up to `roundsMax` times; then it has
- * `failed`, without effect. One round trip when the first replicas agree, two mostly when they do not.
- *
- * State: the answers of one round. A round is one join per answer.
+ * It takes one round trip if the first answers agree, and usually two otherwise. If updates interrupt `roundsMax` rounds, it is
+ * `failed`.
  *
  * @example
  * ```ts
@@ -54,9 +46,6 @@ export function latticeUpdate<Value>(
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeRead(operationId('alice', 2), options).id // => 'alice/2'
  * ```
- *
- * @see Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those that agree must be
- *   a read quorum and a write quorum at once; and rounds are bounded.
  */
 export function latticeRead<Value>(id: OperationId, options: LatticeOptions<Value>): LatticeOperation<Value, Value> {
   return operationOf(id, undefined, options)

@@ -1,32 +1,29 @@
-/**
- * The replica of a value that only grows: it joins what it is sent, and tells what it holds then.
- *
- * Left out: what the values are; the join is given.
- */
+/** The replica of a value that only grows. It joins the values that it receives, and returns the result. */
 import type { ReplicaFunction } from './operation'
 
-/** What a replica of a lattice value is asked. */
+/** A request to a `latticeReplica`. */
 export type LatticeAsk<Value> =
   | { readonly kind: 'query' }
-  /** Joins a value, which may be a delta, and tells what there is then. */
+  /** Joins a value or delta into the replica's state. */
   | { readonly kind: 'store'; readonly value: Value }
 
-/** What a replica of a lattice value answers: all that it holds, or that this is what it was asked to store. */
+/** The response of a `latticeReplica`: its whole state, or a notice that the state equals the value sent. */
 export type LatticeAnswer<Value> =
   | { readonly kind: 'holds'; readonly value: Value }
   | { readonly kind: 'holds the same' }
 
-/** States with a least upper bound. */
+/** A join semilattice: the smallest value and a merge function. */
 export interface JoinOf<Value> {
   readonly bottom: Value
-  /** Associative, commutative, idempotent; `a` itself when `b` adds nothing. */
+  /** Merges two values. It must be associative, commutative and idempotent, and return `a` itself if `b` adds nothing. */
   readonly join: (a: Value, b: Value) => Value
 }
 
+// An answer takes at most two joins.
+// Source: Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019).
+// We differ: an answer without value says that nothing else is held.
 /**
- * A replica of a lattice value: it joins what it is asked to store, and tells what it holds then.
- *
- * State: the value, persisted before the answer. An answer is two joins at most; it has no value when the replica holds just what it was sent.
+ * Creates the replica function for `latticeRead` and `latticeUpdate`. Persist its state before you send the answer.
  *
  * @example
  * ```ts
@@ -36,9 +33,6 @@ export interface JoinOf<Value> {
  * answer(initial, { kind: 'store', value: 3 }) // => { state: 3, answer: { kind: 'holds the same' } }
  * answer(5, { kind: 'store', value: 3 }) // => { state: 5, answer: { kind: 'holds', value: 5 } }
  * ```
- *
- * @see Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019).
- *   We differ: an answer without value says that nothing else is held.
  */
 export function latticeReplica<Value>({
   bottom,

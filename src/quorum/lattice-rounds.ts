@@ -1,8 +1,4 @@
-/**
- * The steps of updates and reads of lattice values: ask all, and look whether enough hold the same.
- *
- * Left out: what is public (`lattice-read.ts`).
- */
+/** The steps of lattice updates and reads: query all replicas, and check that enough hold the same state. */
 import type { OperationId } from '../core/base/operation-id'
 import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
 import type { Operation } from './operation'
@@ -10,33 +6,33 @@ import type { QuorumSystem, Quorums } from './quorums'
 import { type Round, roundOf, setOf } from './round'
 import { type Rounds, roundStep, type Turn } from './rounds'
 
-/** How operations on a lattice value are run. */
+/** Options of `latticeRead` and `latticeUpdate`. */
 export interface LatticeOptions<Value> {
-  /** Each read quorum must meet each write quorum. */
+  /** The quorum system. Every read quorum must overlap every write quorum. */
   readonly system: QuorumSystem
   readonly lattice: JoinOf<Value>
-  /** How long answers are awaited before the silent are asked again; 200 if left out. */
+  /** The time in milliseconds after which requests to silent replicas are resent. Default: 200. */
   readonly attemptMs?: number
-  /** How often they are asked; 12 if left out. */
+  /** The maximum number of attempts. Default: 12. */
   readonly attemptsMax?: number
-  /** How often a read looks before it gives up; 12 if left out. */
+  /** The maximum number of rounds of a read. Default: 12. */
   readonly roundsMax?: number
 }
 
-/** How far an operation on a lattice value is. */
+/** The state of a running `latticeRead` or `latticeUpdate`. */
 export interface LatticeOperationState<Value> {
   readonly phase: 'new' | 'open' | 'done'
   readonly round: Round
-  /** What all were asked to store in this round; undefined in the first round of a read. */
+  /** The value sent in this round, or `undefined` in the first round of a read. */
   readonly asked: Value | undefined
-  /** The join of all that was found. */
+  /** The join of all answers. */
   readonly found: Value
-  /** Who answered in this round that they held exactly `found`. */
+  /** The replicas that held exactly `found` in this round. */
   readonly same: readonly string[]
   readonly attempts: number
 }
 
-/** An operation on a lattice value. */
+/** An operation that `latticeRead` or `latticeUpdate` creates. */
 export interface LatticeOperation<Value, Answer>
   extends Operation<LatticeOperationState<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> {}
 

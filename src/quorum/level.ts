@@ -13,58 +13,60 @@ import { bothRules } from './joint'
 import { type QuorumSystem, type Quorums, quorumsOf } from './quorums'
 
 /**
- * From weak to strong, each with what the ones before have. "Newer" is by version.
+ * The consistency levels of quorums, from weakest to strongest. Each includes the previous ones, and "newer" is by version.
  *
- * - `stale`: a read may miss any write.
- * - `regular`: a read returns every write that was acknowledged before it began, or a newer one.
- * - `monotonic`: and whatever any earlier read returned, or newer.
- * - `linearizable`: and all reads and writes stand in one order, which agrees with real time.
+ * - `stale`: a read can miss any write.
+ * - `regular`: a read returns the last write acknowledged before it began, or a newer one.
+ * - `monotonic`: no read returns an older value than any earlier read.
+ * - `linearizable`: all reads and writes have one order that agrees with real time.
  */
 export type QuorumLevel = 'stale' | 'regular' | 'monotonic' | 'linearizable'
 
-/** What decides on the level. */
+/** The setup that `levelOf` evaluates. */
 export interface LevelOptions {
   readonly system: Pick<QuorumSystem, 'reads' | 'writes'>
   /**
-   * Where versions come from. `client stamp`: the writer's clock, as in Cassandra. `query phase`: one more than the
-   * newest that a read quorum knows, with the operation as tie-break. `join`: states of a lattice, brought together
-   * instead of compared.
+   * The source of versions.
+   *
+   * - `client stamp`: the writer's clock, as in Cassandra.
+   * - `query phase`: one more than the newest version on a read quorum, with the operation id as tie-break.
+   * - `join`: lattice states, which are merged instead of compared.
    */
   readonly versioning: 'client stamp' | 'query phase' | 'join'
   /**
-   * What a read does for replicas that lack what it is about to return. `background`: tells them and answers at once.
-   * `awaited`: answers when a write quorum has it. `until equal`: answers when a read quorum that is also a write quorum
-   * has exactly it, and looks again until then.
+   * The kind of read repair.
+   *
+   * - `background`: the read updates stale replicas without waiting.
+   * - `awaited`: the read waits until a write quorum has the value.
+   * - `until equal`: the read repeats until a read quorum that is also a write quorum has exactly the value, as `latticeRead` does.
    */
   readonly repair: 'none' | 'background' | 'awaited' | 'until equal'
-  /** Whether others may answer in place of members (`sloppy`, as hints do in Dynamo); `strict` if left out. */
+  /** With `sloppy`, stand-ins count instead of members, as in Dynamo. Default: `strict`. */
   readonly counting?: 'strict' | 'sloppy'
 }
 
-/** A level with its reason. */
+/** A consistency level with an explanation. */
 export interface Level {
   readonly level: QuorumLevel
-  /** Why it is this and not less. */
+  /** The reason why this level holds. */
   readonly because: string
-  /** Why it is not more, and what would make it the next; absent for `linearizable`. */
+  /** The reason why the next level does not hold, and how to reach it. It is absent for `linearizable`. */
   readonly missing?: string
 }
 
+// If a read queries all replicas, `none` is as good as `awaited`. Reads `until equal` also use a write quorum, so they overlap
+// writes wherever writes overlap each other, for any R.
 /**
- * The guarantee of quorum reads and writes: what holds always, under every delay, loss and split.
+ * Returns the consistency level that a quorum setup guarantees under any delay, loss or partition.
  *
- * It presumes what the protocols of this folder keep: replicas forget nothing, take a newer version only, and are counted
- * once; a retry keeps its version; members change through joint epochs.
+ * It assumes that replicas keep their data, accept only newer versions and are counted once. Retries must keep their version, and
+ * members must change through joint epochs. The level is `stale` if reads can miss writes or stand-ins count. Otherwise:
  *
- * | reads meet writes, versions from | `none`, `background` | `awaited` | `until equal` |
+ * | versioning | `none`, `background` | `awaited` | `until equal` |
  * |---|---|---|---|
- * | client stamps | regular | monotonic | monotonic |
- * | a query phase | regular | linearizable | linearizable |
- * | a join | regular | monotonic | linearizable |
- *
- * Where reads miss writes, or stand-ins count, all is `stale`. Where a read asks everyone, `none` is as good as
- * `awaited`. Reads `until equal` are reads by a write quorum, too; so where writes meet each other they meet writes,
- * whatever R is.
+ * | `client stamp` | regular | monotonic | monotonic |
+ * | `query phase` | regular | linearizable | linearizable |
+ * | `join` | regular | monotonic | linearizable |
  *
  * @example
  * ```ts
@@ -73,8 +75,9 @@ export interface Level {
  * const system = majorities(['ann', 'bob', 'cy'])
  * levelOf({ system, versioning: 'client stamp', repair: 'awaited' }).level // => 'monotonic'
  * levelOf({ system, versioning: 'query phase', repair: 'awaited' }).level // => 'linearizable'
- * levelOf({ system, versioning: 'join', repair: 'awaited' }).missing // => 'Two reads can each miss a different concurrent update. Use `latticeRead`, or a `strong` field.'
  * ```
+ *
+ * @see docs/quorums.md#consistency-levels
  */
 export function levelOf({ system, versioning, repair, counting = 'strict' }: LevelOptions): Level {
   if (counting === 'sloppy') {

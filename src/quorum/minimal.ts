@@ -4,12 +4,10 @@
 import { decided, nextMember, type Rest } from './diagram'
 import type { Quorums } from './quorums'
 
+// O(rule) for each member of each quorum found. With unequal votes or repeated members, it also finds and skips some that are not
+// minimal.
 /**
- * Every minimal quorum, one at a time, in the order of the members.
- *
- * There may be very many: a majority of 5 members has 10, of 15 has 6,435. So take as many as needed. Cost: O(rule) for
- * each member of each one found; where votes differ or members stand twice, some are found that are not minimal, and left
- * out.
+ * Iterates over all minimal quorums, in member order. There can be many: majorities of 15 members have 6,435.
  *
  * @example
  * ```ts

@@ -1,25 +1,24 @@
 /**
- * One quorum operation as a machine of its own, and a replica as a pure function: what every protocol in this folder is made of.
+ * The two parts of every protocol in this folder: an operation as a state machine, and a replica as a pure function.
  *
- * An operation hears answers and timers, asks replicas, and in the end says an outcome. It holds nothing that outlives it, so any
- * number run beside each other wherever there is a way to ask a replica: on a node, in a browser, against scripts in Redis. Left
- * out: how asks travel, and what a replica stores them in.
+ * An operation receives answers and timers, sends requests, and ends with an outcome. It shares no state, so any number can run
+ * concurrently, on a node or in a browser. Transport and storage are left to the caller.
  */
 import type { Machine } from '../core/base/machine'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 
-/** What an operation hears. */
+/** An input to an `Operation`. */
 export type OperationEvent<Answer> = Moment &
   (
     | { readonly kind: 'begin' }
-    /** A replica answers the ask of this number. May come twice, late, or from a replica that was not asked. */
+    /** A replica's answer to the request numbered `call`. It may be duplicated, late, or from a replica that was not queried. */
     | { readonly kind: 'answer'; readonly from: string; readonly call: number; readonly answer: Answer }
-    /** An ask failed. `isCertain`: it had no effect there and never will, as when it was refused before it was sent. */
+    /** A failed request. `isCertain` is true if it had no effect and never will, for example because it was never sent. */
     | { readonly kind: 'failure'; readonly from: string; readonly call: number; readonly isCertain: boolean }
     | { readonly kind: 'timer'; readonly timer: string }
-    /** Whoever asked does not want the answer any more. What was sent is not taken back. */
+    /** The caller has cancelled the operation. Requests that were already sent can still take effect. */
     | { readonly kind: 'abort' }
   )
 
@@ -29,30 +28,30 @@ export function failureOf<Answer>(event: Extract<OperationEvent<Answer>, { kind:
   return { kind: 'failure', from, call, isCertain: false, wallMs, monotonicMs, random }
 }
 
-/** What an operation asks for. Nothing follows `done`. */
+/** An action that an `Operation` requests. `done` is always the last. */
 export type OperationEffect<Ask, Value> =
-  /** `call` numbers the asks of an operation; each goes to one replica and is answered under its number. */
+  /** A request to one replica. Its answer must carry the same `call` number. */
   | { readonly kind: 'ask'; readonly to: string; readonly call: number; readonly ask: Ask }
   | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number }
   | { readonly kind: 'cancel'; readonly timer: string }
   | { readonly kind: 'done'; readonly outcome: Outcome<Value> }
-  /** Something rare was reached; simulations count how often. */
+  /** Reports a rare state, which simulations count. */
   | { readonly kind: 'note'; readonly note: string }
 
-/** One operation. To resume one that is unknown, make it again with the same id. */
+/** A quorum read or write as a pure state machine. To resume an `unknown` one, create it again with the same id. */
 export interface Operation<State, Ask, Answer, Value>
   extends Machine<State, OperationEvent<Answer>, OperationEffect<Ask, Value>> {
   readonly id: OperationId
 }
 
-/** What a replica does with an ask. */
+/** A replica's next state and its answer to a request. */
 export interface Replied<State, Answer> {
-  /** The same reference when nothing changed. When it changed, it must be persisted before the answer is sent. */
+  /** The next state, or the same reference if nothing changed. Persist a changed state before you send the answer. */
   readonly state: State
   readonly answer: Answer
 }
 
-/** A replica: its state, and its answer to each ask. Pure, total, and safe to ask twice. */
+/** A replica as an initial state and a pure function that answers requests. It never throws, and handles duplicates. */
 export interface ReplicaFunction<State, Ask, Answer> {
   readonly initial: State
   readonly answer: (state: State, ask: Ask) => Replied<State, Answer>

@@ -9,25 +9,25 @@ import { ln } from '../core/base/math'
 import { checkNumber, checkThat, checkWhole } from './checks'
 import { type KeyHash, keyHash, pairHash } from './key-hash'
 
-/** One member, as a caller describes it. */
+/** A member that `placement` can assign keys to. */
 export interface PlacementMember {
-  /** Never changed: it is what the draws come from. A member that lost its state comes back under another. */
+  /** The permanent id, which determines the member's keys. A member that loses its data needs a new one. */
   readonly id: string
-  /** Its share of the keys, relative to those of the others; 1 unless given. */
+  /** The member's relative share of the keys. Default: 1. */
   readonly weight?: number
-  /** What fails together, such as a rack or a data centre; unless given, the member is a zone of its own. */
+  /** The failure domain, such as a rack or a data centre. Default: a zone of its own. */
   readonly zone?: string
 }
 
-/** Members and the number of copies of each key, as {@link placement} checked them. */
+/** The members and the number of copies per key, as validated by {@link placement}. */
 export interface Placement {
   readonly replicas: number
   readonly members: readonly PlacedMember[]
-  /** Whether all weights are equal; then draws are compared as they are, without a logarithm. */
+  /** True if all weights are equal, which makes lookups faster. */
   readonly isEven: boolean
 }
 
-/** A member with its defaults filled in, and its part of the draws. */
+/** A member with its defaults and its hash seed. */
 export interface PlacedMember {
   readonly id: string
   readonly weight: number
@@ -35,36 +35,30 @@ export interface PlacedMember {
   readonly hash: readonly [high: number, low: number]
 }
 
+// O(members × id length).
+// Source: Thaler, Ravishankar, "Using Name-Based Mappings to Increase Hit Rates" (IEEE/ACM Transactions on Networking, 1998), and
+// Schindelhauer, Schomaker, "Weighted Distributed Hash Tables" (SPAA 2005), section 3.3, the logarithmic method: with u drawn from
+// (0, 1], the smallest -ln(u) / weight wins. We differ in zones, which neither has, and in a logarithm that is the same on every
+// engine.
 /**
- * A placement of keys on members, as a value.
+ * Assigns keys to members by weighted rendezvous hashing across zones. The order of the members does not matter.
  *
- * The order of the members does not matter. Each member comes first for its part of the keys: its weight over the sum of weights, if no
- * zones say otherwise. No key is twice on one member, so with more replicas heavy members hold somewhat less than their weight says
- * and light ones more; and members of small zones hold more than others. Cost: O(members × length of their ids).
+ * A key is never twice on one member. So with several replicas, heavy members hold slightly less than their weight, and members of
+ * small zones hold more.
  *
  * @param options.replicas N, the number of copies of each key.
- * @throws InvariantError `argument` when two members have the same id.
- * @throws InvariantError `argument` when a weight is not from 0.000001 to 1000000; divide all by the same number.
- * @throws InvariantError `argument` when `replicas` is not a whole number from 1 to the number of members.
+ * @throws InvariantError `argument` if ids repeat, a weight is not from 0.000001 to 1,000,000, or `replicas` is not a whole number
+ * from 1 to the number of members.
  *
  * @example
  * ```ts
  * import { placement, replicasOf } from 'meldkit/quorum'
  *
- * const cluster = placement({
- *   members: [
- *     { id: 'alice', zone: 'north' },
- *     { id: 'bob', zone: 'north' },
- *     { id: 'carol', zone: 'south', weight: 2 },
- *   ],
- *   replicas: 2,
- * })
- * replicasOf(cluster, 'cart/7').includes('carol') // => true
+ * const members = [{ id: 'alice', zone: 'north' }, { id: 'bob', zone: 'north' }, { id: 'carol', zone: 'south' }]
+ * replicasOf(placement({ members, replicas: 2 }), 'cart/7').includes('carol') // => true
  * ```
  *
- * @see Thaler, Ravishankar, "Using Name-Based Mappings to Increase Hit Rates" (IEEE/ACM Transactions on Networking, 1998), and
- *   Schindelhauer, Schomaker, "Weighted Distributed Hash Tables" (SPAA 2005), section 3.3, the logarithmic method: with u drawn from
- *   (0, 1], the smallest -ln(u) / weight wins. We differ in zones, which neither has, and in a logarithm that is the same on every engine.
+ * @see docs/quorums.md#placing-keys
  */
 export function placement(options: {
   readonly members: readonly PlacementMember[]
@@ -79,12 +73,10 @@ export function placement(options: {
   return { replicas: options.replicas, members, isEven: members.every(({ weight }) => weight === members[0]?.weight) }
 }
 
+// One hash of the key and O(members), plus a logarithm per member if weights differ. About 0.03 ms for 1,000 members of equal
+// weight, and 0.2 ms otherwise.
 /**
- * The ids of the members that hold a key, the preferred one first.
- *
- * No two are of one zone while there are zones left; with fewer zones than replicas each zone gets as many as the others, or one
- * more. Cost: one hash of the key and O(members); one logarithm per member when weights differ. About 0.03 ms for
- * 1,000 members of equal weight, 0.2 ms when weights differ.
+ * Returns the ids of the members that hold a key, best first. They are spread evenly across zones.
  *
  * @example
  * ```ts
@@ -98,11 +90,14 @@ export function replicasOf(placement: Placement, key: string): readonly string[]
   return firstMembers(placement, key, placement.replicas)
 }
 
+// O(members × log members).
+// Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. A write that stand-ins take
+// does not count for a strict quorum.
 /**
- * The ids of all members in the order in which a key prefers them: its replicas, then who stands in for them.
+ * Returns the ids of all members in a key's order of preference: its replicas, then their stand-ins.
  *
- * The first of each zone come first, then the second of each, and so on; so a stand-in, too, is of a zone that is not there yet while
- * there is one. A member that is down is skipped, which changes nothing about the order of the others. O(members × log members).
+ * The list has the best member of each zone, then the second best, and so on. Skipping a member that is down does not change the
+ * order.
  *
  * @example
  * ```ts
@@ -111,21 +106,16 @@ export function replicasOf(placement: Placement, key: string): readonly string[]
  * const cluster = placement({ members: [{ id: 'alice' }, { id: 'bob' }, { id: 'carol' }], replicas: 2 })
  * preferenceList(cluster, 'cart/7').slice(0, 2).join() === replicasOf(cluster, 'cart/7').join() // => true
  * ```
- *
- * @see DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. A write that stand-ins take does
- *   not count for a strict quorum.
  */
 export function preferenceList(placement: Placement, key: string): readonly string[] {
   return firstMembers(placement, key, placement.members.length)
 }
 
 /**
- * The part of all copies that must be made anew when one placement follows another, from 0 to 1.
+ * Returns the fraction of copies that must move when one placement replaces another. A change to one member moves only its share.
  *
- * When one member comes, goes or changes weight, that is its share of the copies, which is the least that any placement can move.
- *
- * @param keys the keys, or how many numbered ones to take for a sample; k keys are wrong by about 1 / sqrt(k × replicas).
- * @throws InvariantError `argument` when there are no keys, or more than 10,000,000 numbered ones.
+ * @param keys The keys, or a sample size k. A sample has an error of about 1 / sqrt(k × replicas).
+ * @throws InvariantError `argument` if there are no keys, or the sample size exceeds 10,000,000.
  *
  * @example
  * ```ts

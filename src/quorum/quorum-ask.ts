@@ -1,17 +1,17 @@
 /**
- * What plain quorum operations ask of a replica and what it may answer.
+ * The requests and answers of plain quorum operations.
  *
- * Every ask names the epoch and the member whose copy it means, so that neither a replica of another epoch, nor one that took over
- * an address, nor a stand-in is ever taken for that member. Left out: versions themselves; here they are only brought together.
+ * Each request names its epoch and its target member. So a stand-in, a replica of another epoch or a successor at the same address
+ * is never mistaken for that member.
  */
 
-/** What a replica is asked. Safe to ask twice. */
+/** A request of `quorumRead` or `quorumWrite`. It is safe to send twice. */
 export type QuorumAsk<V> =
   | {
       readonly kind: 'read'
       readonly key: string
       readonly epoch: number
-      /** Whose copy is meant. Another replica than this one answers from the hints that it keeps for it. */
+      /** The member whose copy is requested. Any other replica answers from its hints for that member. */
       readonly target: string
     }
   | {
@@ -19,20 +19,20 @@ export type QuorumAsk<V> =
       readonly key: string
       readonly epoch: number
       readonly target: string
-      /** To be joined with what is held, never put in its place. */
+      /** The value to join with the stored one. Never overwrite the stored value with it. */
       readonly versioned: V
-      /** For a stand-in: keep it for the target until then, by the wall clock. Without it only the target itself may take it. */
+      /** For a stand-in, the wall-clock time at which the hint expires. Without it, only the target may accept the write. */
       readonly expiresMs?: number
     }
 
-/** How safe a write is at a replica: taken, or on its disk too. */
+/** The safety of a write at a replica: `applied` in memory, or `durable` on disk. */
 export type Durability = 'applied' | 'durable'
 
-/** What a replica answers, with its own epoch. */
+/** A replica's response to a `QuorumAsk`, with the replica's own epoch. */
 export type QuorumAnswer<V> =
-  /** Undefined: it holds nothing under this key, nor ever did as far as it knows. */
+  /** The stored value, or `undefined` if the replica has never held this key. */
   | { readonly kind: 'found'; readonly epoch: number; readonly found: V | undefined }
-  /** It holds the offered or more. May come twice, first for `applied`. */
+  /** The replica holds the written value or a newer one. It may answer twice, first with `applied`. */
   | { readonly kind: 'stored'; readonly epoch: number; readonly durability: Durability }
-  /** It has not done it and will not, whatever copies of the ask still come, but for one that is behind: it may catch up. */
+  /** The request and its duplicates have no effect, unless the replica is in an earlier epoch and catches up. */
   | { readonly kind: 'refused'; readonly epoch: number; readonly reason: string }

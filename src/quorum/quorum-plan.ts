@@ -7,86 +7,78 @@ import type { Configuration } from './configuration'
 import type { Durability } from './quorum-ask'
 import type { Quorums } from './quorums'
 
-/** What a read does about replicas that it found stale. */
+/** The kind of read repair for stale replicas. */
 export type Repair =
-  /** The read waits until a write quorum holds what it returns. */
+  /** The read waits until a write quorum holds its result. */
   | 'awaited'
-  /** What was found stale is sent what it lacks, and nobody waits. */
+  /** The read updates stale replicas without waiting. */
   | 'background'
   | 'none'
 
-/**
- * Whom to ask, what counts and how long to wait. Only the first two are required. What it is worth, `levelOf` says from the same
- * `system`, `repair` and `counting`.
- */
+/** Options of `quorumPlan`. `levelOf` returns the guarantee for the same `system`, `repair` and `counting`. */
 export interface QuorumPolicy {
-  /** N is what is configured here, never the replicas that can be reached. */
+  /** The configured replicas and their quorums. Do not remove unreachable ones. */
   readonly configuration: Configuration
-  /** After how many milliseconds there is an answer in any case. */
+  /** The time limit of an operation, in milliseconds. */
   readonly deadlineMs: number
-  /** The members, best first, as a placement gives them; those of the configuration if left out. */
+  /** The members in order of preference, such as the result of `replicasOf`. Default: the order of the configuration. */
   readonly order?: readonly string[]
   /**
-   * Members that are thought to be down. If the others cannot suffice, the operation is refused unsent; else these are asked only when
-   * the others are silent.
+   * The members that are believed to be down. They are queried only if the rest are silent.
+   *
+   * If the rest cannot form a quorum, the operation fails without sending anything.
    */
   readonly down?: readonly string[]
-  /** How many members a read asks at first, at least a quorum; all if left out. A write always goes to all. */
+  /** The number of members that a read queries first, at least a quorum. Writes always go to all. Default: all. */
   readonly atOnce?: number
   /**
-   * How long to wait before one more member is asked or, when all are, those that are silent again; for hedged reads a quantile of the
-   * usual latencies. Never if left out: then a lost message is waited for until the deadline.
+   * The delay in milliseconds before one more member is queried, or silent ones are retried. For hedged reads, use a latency
+   * quantile.
+   *
+   * Default: never, so a lost message delays the operation until its deadline.
    */
   readonly againMs?: number
-  /** Replicas, no members, that keep hints for members that are down or fail; each for one member at a time. None if left out. */
+  /** Non-members that keep hints for unavailable members, each for one member at a time. Default: none. */
   readonly standIns?: readonly string[]
-  /**
-   * Whether the answer of a stand-in counts as that of its member. `strict` if left out: it never does. With `sloppy` a read may
-   * miss an acknowledged write, whatever R + W is.
-   */
+  /** With `sloppy`, a stand-in's answer counts for its member, so a read can miss an acknowledged write. Default: `strict`. */
   readonly counting?: 'strict' | 'sloppy'
-  /** How long a stand-in keeps a hint; three hours if left out. */
+  /** The time for which a stand-in keeps a hint, in milliseconds. Default: three hours. */
   readonly windowMs?: number
-  /** Which acknowledgements of a write count; `durable` if left out. */
+  /** The acknowledgement that a write waits for. Default: `durable`. */
   readonly durability?: Durability
   /**
-   * Whether finding nothing is an answer. `counts` if left out: an old value wins over it. `waits`: it counts only once every member
-   * that might know more has answered or failed, for members that may still be empty.
+   * The handling of a replica that has no value. Default: `counts`, which counts its answer towards the quorum.
+   *
+   * `waits` counts it only after all other members have answered or failed. Use it while members may still be empty.
    */
   readonly notFound?: 'counts' | 'waits'
-  /** `awaited` if left out. */
+  /** The kind of read repair. Default: `awaited`. */
   readonly repair?: Repair
 }
 
-/** A policy that was checked, with all its parts. */
+/** A validated `QuorumPolicy` with all defaults filled in. */
 export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pick<QuorumPolicy, 'againMs'> {
-  /** How many members, in the order, suffice for a read: what outcomes give as `needed`. */
+  /** The number of members, in `order`, that a read needs. Outcomes report it as `needed`. */
   readonly neededRead: number
   readonly neededWrite: number
 }
 
+// O(n²), n = members and stand-ins.
+// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), sections 4.5 and 4.6. We differ:
+// strict unless told otherwise, and the members are a configuration, never the healthy ones.
 /**
- * Checks a policy for reads and writes, and fills in what it leaves out: strict, durable, asked all at once, repaired before it is
- * answered.
+ * Validates a policy for `quorumRead` and `quorumWrite`, and fills in strict defaults. Create it once and reuse it.
  *
- * Make it once and use it for many operations. O(n²), n = members and stand-ins.
- *
- * @throws InvariantError `argument` when the order does not have each member once.
- * @throws InvariantError `argument` when a stand-in is a member or there twice.
- * @throws InvariantError `argument` when a number of milliseconds or of members is not a safe integer of at least 1.
+ * @throws InvariantError `argument` if `order` does not list each member once, or a stand-in is a member or a duplicate.
+ * @throws InvariantError `argument` if a duration or count is not a safe integer of at least 1.
  *
  * @example
  * ```ts
  * import { configuration, majorities, quorumPlan } from 'meldkit/quorum'
  *
- * const current = configuration(majorities(['a', 'b', 'c']))
- * const { order, counting, durability, repair } = quorumPlan({ configuration: current, deadlineMs: 500 })
- * ;[order, counting, durability, repair] // => [['a', 'b', 'c'], 'strict', 'durable', 'awaited']
- * quorumPlan({ configuration: current, deadlineMs: 500, standIns: ['a'] }) // => throws InvariantError
+ * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
+ * plan.repair // => 'awaited'
  * ```
- *
- * @see DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), sections 4.5 and 4.6. We differ:
- *   strict unless told otherwise, and the members are a configuration, never the healthy ones.
  */
 export function quorumPlan(policy: QuorumPolicy): QuorumPlan {
   const { configuration, order = configuration.system.members, standIns = [], againMs } = policy

@@ -1,6 +1,4 @@
-/**
- * A quorum read: what a read quorum holds, joined, and repaired as its policy says.
- */
+/** A quorum read: joins the values of a read quorum, and repairs stale replicas as the plan specifies. */
 import type { OperationId } from '../core/base/operation-id'
 import { quorumOperation } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
@@ -8,7 +6,7 @@ import type { QuorumOperation } from './quorum-state'
 import { repairStale } from './repair'
 import type { Versioning } from './versioning'
 
-/** What is read, and how. */
+/** Options of `quorumRead`. */
 export interface QuorumReadOptions<V> {
   readonly id: OperationId
   readonly key: string
@@ -16,43 +14,27 @@ export interface QuorumReadOptions<V> {
   readonly join: Versioning<V>
 }
 
+// One round trip, and a second for `awaited` repair if the answers differ. A step is O(members). A deletion is an ordinary version,
+// so a value stays deleted only while a replica holds the deletion.
+// Source: Attiya, Bar-Noy, Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995), whose second phase is what
+// `awaited` does. We differ: it is left out when those that hold the newest version are a write quorum already.
 /**
- * A read as an operation: asks members until a read quorum has answered and gives the join of what they hold, undefined when they
- * hold nothing.
+ * Creates a read that returns the join of a read quorum's values, or `undefined` if there are none.
  *
- * Under concurrency: where read and write quorums meet, a read that begins after a write was acknowledged gives it or a newer one;
- * of writes under way it may give any. Two reads in a row may go back unless repair is `awaited`. A deletion is a version as any
- * other and wins over older values; so a value is deleted for good only while someone holds its deletion.
- *
- * Outcomes: `ok`; `failed` when too few are up, when so many have refused or failed that no quorum is left, at the deadline or
- * when aborted. A read is never `unknown` and may be made again. Under `awaited` it fails too when what it found cannot be
- * brought to a write quorum in time.
- *
- * Cost: one round trip; with `awaited` repair a second one if the answers differ. A step is O(n), n = members.
+ * If quorums overlap, it sees every acknowledged write. Without `awaited` repair, a later read can return an older value. It is
+ * never `unknown`: it is `failed` if it is aborted, or cannot reach a quorum or finish an awaited repair in time.
  *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
- * import { configuration, majorities, quorumPlan, quorumRead, runMachine } from 'meldkit/quorum'
+ * import { configuration, majorities, quorumPlan, quorumRead, runOperation } from 'meldkit/quorum'
  *
- * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500, repair: 'background' })
- * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)
- * const read = quorumRead({ id: operationId('app', 1), key: 'door', plan, join: newer })
- *
- * const now = { wallMs: 0, monotonicMs: 0, random: 0 }
- * const found = (version: number, value: string) => ({ kind: 'found', epoch: 1, found: { version, value } }) as const
- * const { effects } = runMachine(read, [
- *   { ...now, kind: 'begin' },
- *   { ...now, kind: 'answer', from: 'a', call: 1, answer: found(1, 'shut') },
- *   { ...now, kind: 'answer', from: 'c', call: 3, answer: found(2, 'open') },
- * ])
- * const [repair, done] = effects.slice(-2)
- * repair?.kind === 'ask' && [repair.to, repair.ask.kind] // => ['a', 'write']
- * done?.kind === 'done' && done.outcome.kind === 'ok' && done.outcome.value // => { version: 2, value: 'open' }
+ * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
+ * const operation = quorumRead({ id: operationId('app', 1), key: 'score', plan, join: Math.max })
+ * const read = replicas => runOperation(operation, replicas)
  * ```
  *
- * @see Attiya, Bar-Noy, Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995), whose second phase is what
- *   `awaited` does. We differ: it is left out when those that hold the newest version are a write quorum already.
+ * @see docs/quorums.md#plain-reads-and-writes
  */
 export function quorumRead<V>(options: QuorumReadOptions<V>): QuorumOperation<V, V | undefined> {
   const { id, key, plan, join } = options

@@ -1,8 +1,7 @@
 /**
- * A replica for plain quorum reads and writes, as a pure function: keeps copies of its own and hints for others.
+ * A replica for plain quorum reads and writes. It keeps its own copies, and hints for other members.
  *
- * Left out: the disk. What is in the state that an answer comes with must be persisted before the answer is sent, which is why all
- * its acknowledgements say `durable`.
+ * The caller must persist the state before it sends the answer, so all acknowledgements are `durable`.
  */
 import { type Champ, champGet, champSet, emptyChamp } from '../core/collections/champ'
 import { type Hints, hintOf, keepHint, noHints } from './hints'
@@ -10,39 +9,36 @@ import type { ReplicaFunction, Replied } from './operation'
 import type { QuorumAnswer, QuorumAsk } from './quorum-ask'
 import type { Versioning } from './versioning'
 
-/** What a replica holds. */
+/** The state that a `quorumReplica` must persist. */
 export interface QuorumReplicaState<V> {
   readonly copies: Champ<string, V>
   readonly hints: Hints<V>
 }
 
-/** Who a replica is. */
+/** Options of `quorumReplica`. */
 export interface QuorumReplicaOptions<V> {
-  /** Its id, never given to another. A replica that lost its state comes back under a new one. */
+  /** The replica's unique id. A replica that loses its data needs a new one. */
   readonly id: string
-  /** Of its configuration. Make the replica again, with the same state, when it changes. */
+  /** The epoch of its configuration. When that changes, create the replica again and keep the state. */
   readonly epoch: number
   readonly join: Versioning<V>
 }
 
+// An answer is O(log keys).
 /**
- * A replica that joins what it is told to write with what it holds, and refuses what is meant for another epoch or another replica.
+ * Creates the replica function for `quorumRead` and `quorumWrite`. It joins each write with the stored value.
  *
- * A write for another replica with an expiry is kept as a hint; a read for another is answered from it. State: copies by key and
- * hints by target and key. An answer is O(log n), n = keys.
+ * It refuses requests from another epoch. It keeps a write for another member as a hint if the write has an expiry, and refuses it
+ * otherwise.
  *
  * @example
  * ```ts
  * import { quorumReplica } from 'meldkit/quorum'
  *
- * const newer = (a: { version: number; value: string }, b: typeof a) => (a.version >= b.version ? a : b)
- * const { initial, answer } = quorumReplica({ id: 'a', epoch: 1, join: newer })
- * const about = { key: 'door', epoch: 1, target: 'a' } as const
- * const { state } = answer(initial, { ...about, kind: 'write', versioned: { version: 2, value: 'open' } })
- * const late = answer(state, { ...about, kind: 'write', versioned: { version: 1, value: 'shut' } })
- * late.state === state // => true
- * answer(late.state, { ...about, kind: 'read' }).answer // => { kind: 'found', epoch: 1, found: { version: 2, value: 'open' } }
- * answer(state, { ...about, kind: 'read', epoch: 2 }).answer.kind // => 'refused'
+ * const { initial, answer } = quorumReplica({ id: 'a', epoch: 1, join: Math.max })
+ * const request = { key: 'score', epoch: 1, target: 'a' }
+ * const { state } = answer(initial, { ...request, kind: 'write', versioned: 2 })
+ * answer(state, { ...request, kind: 'read' }).answer // => { kind: 'found', epoch: 1, found: 2 }
  * ```
  */
 export function quorumReplica<V>(

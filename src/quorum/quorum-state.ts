@@ -1,27 +1,25 @@
-/**
- * What a plain quorum operation knows, and the draft of it that one step works on.
- */
+/** The state of a plain quorum operation, and the mutable draft that one step works on. */
 import type { Operation, OperationEffect, OperationEvent } from './operation'
 import type { QuorumAnswer, QuorumAsk } from './quorum-ask'
 import type { QuorumPlan } from './quorum-plan'
 import { type Slot, slotOf } from './slots'
 
-/** What a plain quorum operation knows. Plain data, as far as the versions are. */
+/** The state of a running `quorumRead` or `quorumWrite`. It is plain data if the versions are. */
 export interface QuorumState<V> {
-  /** `query`: it reads. `store`: it writes, be it what was given or what repairs. */
+  /** The operation reads in the phase `query`, and writes or repairs in the phase `store`. */
   readonly phase: 'new' | 'query' | 'store' | 'done'
   readonly slots: readonly Slot<V>[]
-  /** How many asks were numbered. */
+  /** The number of request numbers used so far. */
   readonly calls: number
   /** Stand-ins that are not in use. */
   readonly spare: readonly string[]
-  /** Whether something may be stored somewhere of which no slot tells any more. */
+  /** True if a replica that no slot tracks any more may hold the write. */
   readonly mayHold: boolean
-  /** What is stored or was found; of a write that is resumed the same must be given again. */
+  /** The value found or being stored. To resume a write, pass this value as `write`. */
   readonly versioned: V | undefined
 }
 
-/** A plain quorum operation. */
+/** An operation that `quorumRead` or `quorumWrite` creates. */
 export type QuorumOperation<V, Value> = Operation<QuorumState<V>, QuorumAsk<V>, QuorumAnswer<V>, Value>
 
 /** What it hears. */

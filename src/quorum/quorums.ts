@@ -8,53 +8,60 @@
 import { invariant, show } from '../core/base/error'
 import { checkThat } from './checks'
 
-/** When answers suffice: a member suffices when it answered, a threshold when enough of its parts suffice. Plain JSON. */
+/** A rule for quorums, as plain JSON: a member that must answer, or a threshold over other rules. */
 export type QuorumRule = string | QuorumThreshold
 
-/** At least `needed` votes must come from parts that suffice. */
+/** A rule that holds if its satisfied parts have at least `needed` votes. */
 export interface QuorumThreshold {
   readonly needed: number
   readonly of: readonly QuorumRule[]
-  /** What each part counts, whole numbers from 1; one each if left out. */
+  /** The votes of each part, as whole numbers from 1. Default: one each. */
   readonly votes?: readonly number[]
 }
 
-/** Some members. A `Set` of them is one, and so is a `Map` from them, as of the answers that an operation has collected. */
+/** A set of member names. Any `Set` or `Map` with names as keys fits. */
 export interface MemberSet {
   has(member: string): boolean
 }
 
-/** The sets of members that suffice for something. */
+/** The sets of members that form a quorum. */
 export interface Quorums {
-  /** Everyone who counts, in the order of the rule, each once. */
+  /** All members of the rule, in order and without duplicates. */
   readonly members: readonly string[]
   readonly rule: QuorumRule
-  /** Whether answers of these are enough. Monotone: more never harm. Who is no member does not count. O(rule). */
+  /** Returns true if these members contain a quorum. It ignores non-members. */
   readonly suffices: (answered: MemberSet) => boolean
-  /** Whether the others can still suffice when these never answer. O(rule). */
+  /** Returns true if a quorum is still possible without these members. */
   readonly isPossible: (failed: MemberSet) => boolean
 }
 
-/** What suffices for a read and what for a write; for consensus, for the first and for the second phase. */
+/** The read and write quorums of a set of members. In consensus, they serve phase 1 and phase 2. */
 export interface QuorumSystem {
-  /** Who takes part in either, each once. */
+  /** All members of the read and write quorums, without duplicates. */
   readonly members: readonly string[]
   readonly reads: Quorums
   readonly writes: Quorums
 }
 
-/** The most members of a rule: with so many, what a system is worth can still be computed exactly. */
+/**
+ * The maximum number of members in a rule. Up to this size, overlap and availability can be computed exactly.
+ *
+ * @example
+ * ```ts
+ * import { quorumMembersMax } from 'meldkit/quorum'
+ *
+ * quorumMembersMax // => 64
+ * ```
+ */
 export const quorumMembersMax = 64
 
+// Each check is O(rule), without a table: well under a microsecond for five members.
 /**
- * The quorums of a rule. `counts`, `weights`, `grid`, `hierarchy` and `joint` write the usual rules.
+ * Creates quorums from a custom rule. For the common rules, use `counts`, `weights`, `grid`, `hierarchy` or `joint`.
  *
- * O(rule) for each question, without a table: five members answer in well under a microsecond.
- *
- * @throws InvariantError `argument` when a member is no text, is empty, or appears twice in one threshold.
- * @throws InvariantError `argument` when a threshold has no parts, votes that are not whole numbers from 1, not one for
- *   each part or too many to add, or needs none or more than there are.
- * @throws InvariantError `argument` when there are more than 64 members.
+ * @throws InvariantError `argument` if a name is empty, not a string or repeated in a threshold, or there are more than 64 members.
+ * @throws InvariantError `argument` if a threshold has no parts or invalid votes, or `needed` is not from 1 to the total of its
+ * votes.
  *
  * @example
  * ```ts

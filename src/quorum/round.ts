@@ -1,17 +1,13 @@
-/**
- * One round of asks to all members: who said yes, who said no, and whether that settles it.
- *
- * Counted by replica, never by message: the network doubles. Left out: what is asked, and what is done next (`rounds.ts`).
- */
+/** The answers to one round of requests. They are counted by replica, because the network can duplicate messages. */
 import type { MemberSet } from './quorums'
 
-/** The answers to one call. */
+/** The answers to one round of requests. */
 export interface Round {
   readonly call: number
   readonly yes: readonly string[]
-  /** Who has refused or failed; whoever says yes after all is here no longer. */
+  /** The replicas that refused or failed. A replica is removed from the list if it later agrees. */
   readonly no: readonly string[]
-  /** Who of these has failed and will not answer. Who has refused may still agree to something else. */
+  /** The replicas in `no` that failed and will not answer. The rest may still agree to another request. */
   readonly lost: readonly string[]
 }
 

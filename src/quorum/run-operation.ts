@@ -1,96 +1,63 @@
-/**
- * Runs an operation with promises: for programs that have a way to ask a replica, and want to await the outcome.
- *
- * Everything that is not pure comes as a function, so that this file knows no clock, no timer and no network. Left out: many
- * operations on one connection, and replicas; a node runs those.
- */
+/** Runs an operation with promises. The caller passes the clock, the timer and the network as functions. */
 
 import type { Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 import type { Operation, OperationEvent, OperationHost } from './operation'
 import { runEffects } from './operation'
 
-/** What `AbortSignal` has of it that is needed here. */
+/** The part of `AbortSignal` that Meldkit uses. */
 export interface AbortSignalLike {
   readonly aborted: boolean
   addEventListener(type: 'abort', listener: () => void): void
   removeEventListener(type: 'abort', listener: () => void): void
 }
 
-/** What an operation needs from outside. */
+/** The network, clock and timer that `runOperation` uses. */
 export interface RunOptions<State, Ask, Answer> {
   /**
-   * Asks a replica. When it rejects, the ask may have had an effect; reject with an object that has `isCertain: true` when it had
-   * none and never will, as when it was refused before it was sent. `over` settles when the answer is not wanted any more; what was
-   * asked still is, since a write or a repair is done before all replicas have it. So do not take the ask back then.
+   * Sends a request to a replica and resolves to its answer.
+   *
+   * If the request certainly had no effect, reject with an object that has `isCertain: true`. `over` settles when the answer is no
+   * longer needed. Do not cancel the request then, because writes and repairs should still reach all replicas.
    */
   readonly ask: (to: string, ask: Ask, over: Promise<void>) => Promise<Answer>
-  /** The wall clock in milliseconds, as `Date.now`. */
+  /** Returns the wall-clock time in milliseconds, like `Date.now`. */
   readonly now: () => number
-  /** At least 0 and less than 1, as `Math.random`. */
+  /** Returns a number from 0 up to but not including 1, like `Math.random`. */
   readonly random: () => number
-  /** Settles after some milliseconds; it may end its timer early when `over` settles. */
+  /** Resolves after `ms` milliseconds. It may clear its timer when `over` settles. */
   readonly sleep: (ms: number, over: Promise<void>) => Promise<unknown>
-  /** Ends the operation: `failed`, or `unknown` when it may have happened. */
+  /** Aborts the operation. The outcome is `failed`, or `unknown` if the operation may have taken effect. */
   readonly signal?: AbortSignalLike
-  /** Is called with each new state, and awaited before its effects, so that a write's version can be kept to resume it. */
+  /** Receives each new state, and is awaited before its effects run. Use it to save a write's version for resuming. */
   readonly keep?: (state: State) => unknown
-  /** Is called with each note. */
+  /** Receives the name of each rare state that the operation reaches. */
   readonly note?: (note: string) => void
 }
 
+// Events are handled one at a time, in order of arrival.
 /**
- * Runs an operation to its outcome. Rejects only when `keep` does; the other functions must not throw, but for `ask`.
+ * Runs an operation and resolves to its outcome.
  *
- * Events are taken one at a time, in the order in which they came. Without a deadline in the operation and with an `ask` that never
- * settles, the promise does not either.
+ * It rejects only if `keep` does. Apart from `keep` and `ask`, the functions must not throw. If the operation has no deadline and
+ * `ask` never settles, neither does the promise.
  *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
- * import { configuration, majorities, quorumPlan, quorumRead, quorumWrite, runOperation } from 'meldkit/quorum'
+ * import { latticeRead, majorities, runOperation } from 'meldkit/quorum'
  *
- * type Note = { readonly version: number; readonly value: string }
- * const newer = (held: Note, offered: Note) => (offered.version > held.version ? offered : held)
- *
- * // Five replicas, each of them a Map.
- * const members = ['a', 'b', 'c', 'd', 'e']
- * const maps = new Map(members.map(name => [name, new Map<string, Note>()]))
- * const plan = quorumPlan({ configuration: configuration(majorities(members)), deadlineMs: 1000 })
- * const outside = {
+ * const read = latticeRead(operationId('app', 1), { system: majorities(['a', 'b', 'c']), lattice: { bottom: 0, join: Math.max } })
+ * const outcome = await runOperation(read, {
+ *   ask: async () => ({ kind: 'holds', value: 3 }),
  *   now: Date.now,
  *   random: Math.random,
- *   sleep: (ms: number, over: Promise<void>) =>
- *     new Promise(resolve => {
- *       const timer = setTimeout(resolve, ms)
- *       over.then(() => clearTimeout(timer))
- *     }),
- * }
- *
- * let count = 0
- * const common = (key: string) => ({ id: operationId('app', ++count), key, plan, join: newer })
- * const read = (key: string) =>
- *   runOperation(quorumRead(common(key)), {
- *     ...outside,
- *     ask: async (to, { epoch }) => ({ kind: 'found', epoch, found: maps.get(to)!.get(key) }),
- *   })
- * const write = (key: string, note: Note) =>
- *   runOperation(quorumWrite({ ...common(key), write: note }), {
- *     ...outside,
- *     ask: async (to, { epoch }) => {
- *       const map = maps.get(to)!
- *       const held = map.get(key)
- *       map.set(key, held === undefined ? note : newer(held, note))
- *       return { kind: 'stored', epoch, durability: 'durable' }
- *     },
- *   })
- *
- * maps.delete('e')
- * const written = await write('door', { version: 1, value: 'open' })
- * written.by // => ['a', 'b', 'c']
- * const found = await read('door')
- * found.kind === 'ok' && found.value?.value // => 'open'
+ *   sleep: ms => new Promise(resolve => setTimeout(resolve, ms)),
+ * })
+ * outcome.kind === 'ok' && outcome.value // => 3
  * ```
+ *
+ * @see docs/quorums.md#a-register
  */
 export async function runOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,

@@ -7,39 +7,39 @@
 import { checkNumber, checkThat, checkWhole } from './checks'
 import { leastSquares } from './least-squares'
 
-/** X(N) = gamma N / (1 + alpha (N - 1) + beta N (N - 1)). */
+/** The universal scalability law: X(N) = gamma N / (1 + alpha (N - 1) + beta N (N - 1)). */
 export interface ScalabilityModel {
-  /** The throughput of one, in any unit. */
+  /** The throughput for N = 1, in any unit. */
   readonly gamma: number
-  /** Contention, at least 0. */
+  /** The contention coefficient, at least 0. */
   readonly alpha: number
-  /** Coherency, at least 0. */
+  /** The coherency coefficient, at least 0. */
   readonly beta: number
 }
 
-/** The throughput that was measured with so many replicas, threads or clients. */
+/** The throughput measured with `n` replicas, threads or clients. */
 export interface ScalabilityPoint {
   readonly n: number
   readonly throughput: number
 }
 
-/** A model fitted to measurements, with what must be known to believe it. */
+/** A model fitted to measurements, with indicators of its reliability. */
 export interface ScalabilityFit {
   readonly model: ScalabilityModel
-  /** N with the largest throughput, not rounded; `Infinity` when beta is 0. */
+  /** The N with the highest throughput, not rounded. It is `Infinity` if beta is 0. */
   readonly peak: number
   /** The largest N that was measured. */
   readonly measuredMax: number
-  /** Whether the peak is within twice what was measured. If not, it is a guess. */
+  /** True if the peak is at most twice the largest measured N. Otherwise it is a guess. */
   readonly isPeakKnown: boolean
-  /** The coefficients set to 0 because otherwise one comes out below 0: noise, or superlinear scaling, which the law does not describe. */
+  /** The coefficients that were set to 0 to avoid a negative one. The cause is noise or superlinear scaling. */
   readonly clamped: readonly ('alpha' | 'beta')[]
-  /** The root mean square of what the model misses, as a part of each measurement. */
+  /** The root mean square of the model's relative errors. */
   readonly error: number
 }
 
 /**
- * The throughput that a model gives for N. No guard: see {@link predictThroughput} for what a fit can know.
+ * Returns a model's throughput for any N. Use {@link predictThroughput} to stay within the range that measurements support.
  *
  * @example
  * ```ts
@@ -53,15 +53,17 @@ export function throughputOf({ gamma, alpha, beta }: ScalabilityModel, n: number
   return (gamma * n) / (1 + alpha * (n - 1) + beta * n * (n - 1))
 }
 
+// Source: Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. We differ in fitting gamma too, where the book divides all by
+// the one measurement of X(1) and so carries its error into everything; and in weights, which make each error count as a part of its
+// X.
 /**
- * Fits the law to measurements by least squares of the relative errors.
+ * Fits the universal scalability law to throughput measurements, by least squares of the relative errors.
  *
- * A coefficient below 0 is not believed: the fit is the closest without one, and `clamped` names what was set to 0 for it. Several measurements of
- * one N are welcome; one of N = 1 is not needed. With noise of 2 %, some ten measurements from 1 to beyond the peak give the peak
- * within about 10 %. O(points).
+ * An N may be repeated, and N = 1 is not required. With 2% noise, about ten measurements from 1 to beyond the peak locate it within
+ * about 10%.
  *
- * @throws InvariantError `argument` when an N is not a whole number from 1 to 1,000,000, or a throughput not from 10^-9 to 10^15.
- * @throws InvariantError `argument` when there are fewer than three different N.
+ * @throws InvariantError `argument` if an N is not a whole number from 1 to 1,000,000, a throughput is not from 10^-9 to 10^15, or
+ * there are fewer than three different N.
  *
  * @example
  * ```ts
@@ -72,9 +74,6 @@ export function throughputOf({ gamma, alpha, beta }: ScalabilityModel, n: number
  * Math.round(fit.peak) // => 31
  * fit.clamped // => []
  * ```
- *
- * @see Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. We differ in fitting gamma too, where the book divides all by the one
- *   measurement of X(1) and so carries its error into everything; and in weights, which make each error count as a part of its X.
  */
 export function fitScalability(points: readonly ScalabilityPoint[]): ScalabilityFit {
   for (const { n, throughput } of points) {
@@ -95,10 +94,10 @@ export function fitScalability(points: readonly ScalabilityPoint[]): Scalability
 }
 
 /**
- * The throughput that a fit expects of N.
+ * Returns the throughput that a fit predicts for N.
  *
- * @throws InvariantError `argument` when N is not from 1 to twice the largest that was measured: beyond, small errors of the
- *   coefficients decide. Measure further, or ask `throughputOf(fit.model, n)` and call it a guess.
+ * @throws InvariantError `argument` if N is not from 1 to twice the largest measured N. Beyond that, `throughputOf(fit.model, n)`
+ * returns a guess.
  *
  * @example
  * ```ts

@@ -1,6 +1,4 @@
-/**
- * The coordinator's half of a node: operations under way, and which of them an answer or a timer is for.
- */
+/** The coordinator half of a node. It routes answers and timers to the running operations. */
 
 import type { OperationId } from '../core/base/operation-id'
 import { unknown } from '../core/base/outcome'
@@ -8,32 +6,32 @@ import type { Moment, ProtocolEffect } from '../core/base/protocol'
 import type { Operation, OperationEvent } from './operation'
 import { runEffects } from './operation'
 
-/** An operation of which only its asks, answers and value are known. */
+/** An operation with any type of state. */
 // biome-ignore lint/suspicious/noExplicitAny: operations of all kinds run beside each other; each sees its own state only.
 export type AnyOperation<Ask, Answer, Value> = Operation<any, Ask, Answer, Value>
 
-/** What nodes say to each other. An answer or refusal carries the operation, attempt and call of its ask. */
+/** A message between nodes. An answer or refusal carries the operation, attempt and call of its request. */
 export type ServeMessage<Ask, Answer> = {
   readonly operation: OperationId
-  /** Tells the lives of a node apart, and a resumed operation from an earlier run of it. */
+  /** Distinguishes the instances of a node, and a resumed operation from its earlier runs. */
   readonly attempt: number
   readonly call: number
 } & (
   | { readonly kind: 'ask'; readonly ask: Ask }
   | { readonly kind: 'answer'; readonly answer: Answer }
-  /** The ask was not looked at and never will be. */
+  /** The request was not processed and never will be. */
   | { readonly kind: 'refusal' }
 )
 
-/** What a node that serves asks for. */
+/** An action that a `serve` node requests. */
 export type ServeEffect<Stored, Ask, Answer, Value> = ProtocolEffect<ServeMessage<Ask, Answer>, Value, Stored>
 
-/** An operation under way. */
+/** An operation that a node is running. */
 export interface RunningOperation<Ask, Answer, Value> {
   readonly operation: AnyOperation<Ask, Answer, Value>
   readonly attempt: number
   readonly state: unknown
-  /** Whether its client has asked again since, and so perhaps another node in between. */
+  /** True if the client has retried, possibly at another node in between. */
   readonly isRetry?: boolean | undefined
 }
 

@@ -1,6 +1,4 @@
-/**
- * The replica's half of a node: it answers asks, and holds an answer back until what it tells of is on disk.
- */
+/** The replica half of a node. It holds each answer back until the state behind it is on disk. */
 import type { ReplicaFunction } from './operation'
 import type { ServeEffect, ServeMessage } from './serve-operations'
 
@@ -9,11 +7,11 @@ export interface ServedReplica<Stored, Ask, Answer> {
   readonly stored: Stored
   /** The token of the last write. */
   readonly token: number
-  /** Ascending by token. */
+  /** The waiting answers, ascending by token. */
   readonly answers: readonly HeldAnswer<Ask, Answer>[]
 }
 
-/** An answer that waits until the write of this token, and so all before it, is on disk. */
+/** An answer that waits until all writes up to its token are on disk. */
 export interface HeldAnswer<Ask, Answer> {
   readonly token: number
   readonly to: string

@@ -1,9 +1,8 @@
 /**
- * One node as a `Protocol`: a replica that persists before it answers, and a coordinator that runs operations.
+ * A node as a `Protocol`: a replica that persists before it answers, and a coordinator that runs operations.
  *
- * So whatever is written as an operation and a replica function runs on a node, in the simulator and in production. Left
- * out: who may ask for what, and a memory of ended operations. An operation that was under way when the node stopped is gone,
- * and whoever asked for it does not know its outcome; it is resumed by a request with its id, at any node.
+ * It does no authorization and does not remember finished operations. A restart loses the running ones. The client resumes them by
+ * id, at any node.
  */
 import type { OperationId } from '../core/base/operation-id'
 import { unknown } from '../core/base/outcome'
@@ -12,35 +11,35 @@ import type { ReplicaFunction } from './operation'
 import { type AnyOperation, answered, begun, type RunningOperation, type RunningStep, type ServeEffect, type ServeMessage, timedOut } from './serve-operations' // biome-ignore format: one line
 import { asked, type HeldStep, released, type ServedReplica } from './serve-replica'
 
-/** What an operation may know of the node that runs it. */
+/** The information that an operation gets about the node that runs it. */
 export interface Coordinator<Stored> {
   readonly id: string
   readonly members: readonly string[]
   readonly epoch: number
-  /** The state of the replica on this node, perhaps not yet on disk. */
+  /** The state of this node's replica, which may not be on disk yet. */
   readonly stored: Stored
-  /** Whether the client has asked before, here or elsewhere. */
+  /** True if the client has sent this request before, to any node. */
   readonly isRetry: boolean
 }
 
-/** What a node serves. */
+/** Options of `serve`. */
 export interface ServeOptions<Stored, Request, Ask, Answer, Value> {
   readonly replica: ReplicaFunction<Stored, Ask, Answer>
-  /** The operation that a request stands for, under the id it came with; the same again when it is resumed. */
+  /** Creates the operation for a request. It must create the same operation when the request is resumed. */
   readonly operation: (
     request: Request,
     id: OperationId,
     coordinator: Coordinator<Stored>,
   ) => AnyOperation<Ask, Answer, Value>
-  /** The key of the replica's record; `replica` if left out. */
+  /** The storage key of the replica's state. Default: `replica`. */
   readonly record?: string
-  /** How many operations run at a time; a request beyond that is `unknown` at once. 1,000 if left out. */
+  /** The maximum number of concurrent operations. Further requests are immediately `unknown`. Default: 1,000. */
   readonly operationsMax?: number
-  /** How many answers may wait for the disk; an ask beyond that is refused. 1,000 if left out. */
+  /** The maximum number of answers that wait for the disk. Further requests are refused. Default: 1,000. */
   readonly answersMax?: number
 }
 
-/** The state of a node that serves. */
+/** The state of a `serve` node. */
 export interface ServeState<Stored, Ask, Answer, Value> {
   readonly members: readonly string[]
   readonly epoch: number
@@ -48,36 +47,21 @@ export interface ServeState<Stored, Ask, Answer, Value> {
   readonly running: readonly RunningOperation<Ask, Answer, Value>[]
 }
 
+// An operation receives only the answers of its own attempt, so instances of a node are never confused. An event is O(running
+// operations), plus the steps of the replica or operation.
 /**
- * The protocol of nodes that are replicas and coordinators.
+ * Creates the `Protocol` of a node that is both a replica and a coordinator, for the simulator or production.
  *
- * A replica's answer leaves when all that it may tell of is on disk, also what earlier asks have stored. An operation hears
- * the answers to the asks of its own attempt only; two lives of a node are never mixed up. A request whose operation runs
- * already starts nothing; its client is answered when that one is done, and not with `failed` if it has said that it asks again.
- *
- * O(operations under way) an event, plus the steps of the replica or the operation.
+ * The replica answers only after all earlier writes are on disk. A repeated request waits for the running operation, and is never
+ * `failed` if it is marked as a retry.
  *
  * @example
  * ```ts
- * import { ok, operationId } from 'meldkit'
- * import { type Operation, runMachine, serve } from 'meldkit/quorum'
+ * import { latticeRead, latticeReplica, majorities, serve } from 'meldkit/quorum'
  *
- * // Adds one at a replica and tells the sum; safe to ask twice it is not.
- * const adder = (id, to): Operation<null, 'add', number, number> => ({
- *   id,
- *   initial: null,
- *   step: (state, event) => {
- *     if (event.kind === 'begin') return { state, effects: [{ kind: 'ask', to, call: 1, ask: 'add' }] }
- *     return { state, effects: event.kind === 'answer' ? [{ kind: 'done', outcome: ok(event.answer) }] : [] }
- *   },
- * })
- * const node = serve({
- *   replica: { initial: 0, answer: (sum: number, ask: 'add') => ({ state: sum + 1, answer: sum + 1 }) },
- *   operation: (request: { at: string }, id) => adder(id, request.at),
- * })({ id: 'n1' })
- * const now = { wallMs: 0, monotonicMs: 0, random: 7 }
- * const asked = { ...now, kind: 'request', operation: operationId('alice', 1), request: { at: 'n2' } } as const
- * runMachine(node, [asked]).effects[0].to // => 'n2'
+ * const options = { system: majorities(['a', 'b', 'c']), lattice: { bottom: 0, join: Math.max } }
+ * const protocol = serve({ replica: latticeReplica(options.lattice), operation: (_, id) => latticeRead(id, options) })
+ * const node = protocol({ id: 'a' })
  * ```
  */
 export function serve<Stored, Request, Ask, Answer, Value>({

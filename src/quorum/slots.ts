@@ -1,18 +1,14 @@
-/**
- * Who was asked and what came of it: one slot for each member, so that nothing is ever counted twice.
- *
- * A member's slot may be asked of a stand-in; it stays the slot of the member. Left out: what is asked, and what suffices.
- */
+/** One slot per member, so that no answer is counted twice. A stand-in answers in the slot of its member. */
 import type { MemberSet } from './quorums'
 
-/** The place of one member among the answers. */
+/** The status of the request for one member. */
 export interface Slot<Found> {
   readonly member: string
-  /** Who was asked last: the member itself or its stand-in. */
+  /** The replica that was queried last: the member or its stand-in. */
   readonly at: string
-  /** The number of the ask; 0 before the first. */
+  /** The number of the request, or 0 before the first. */
   readonly call: number
-  /** `no`: certainly without effect. `lost`: nobody knows; its answer may still come. */
+  /** `no` means that the request certainly had no effect. `lost` means that it failed, but an answer may still arrive. */
   readonly state: 'idle' | 'open' | 'yes' | 'no' | 'lost'
   readonly found: Found | undefined
 }

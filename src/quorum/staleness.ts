@@ -8,7 +8,7 @@
 import { exp, ln } from '../core/base/math'
 import { checkNumber, checkWhole } from './checks'
 
-/** How many replicas hold a value, how many a read and a write wait for. */
+/** The number of replicas (N), and how many a read (R) and a write (W) wait for. */
 export interface ReplicaCounts {
   /** N, from 1 to 1000. */
   readonly n: number
@@ -18,13 +18,15 @@ export interface ReplicaCounts {
   readonly w: number
 }
 
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.1 and 3.2. The
+// power takes the sets of different writes to be independent; where one replica is always late, reads are far staler than it says.
 /**
- * How likely a read misses the last `versions` writes, all of them: C(N - W, R) / C(N, R), to the power of `versions`.
+ * Returns the probability that a read misses all of the last `versions` writes: (C(N - W, R) / C(N, R)) ^ versions.
  *
- * Exactly 0 when R + W > N. O(R + versions).
+ * It is exactly 0 if R + W > N. It assumes independent writes, so reads are far staler if one replica is always late.
  *
- * @param counts.versions k, at least 1 and at most 1,000,000; 1 unless given.
- * @throws InvariantError `argument` when a number is out of its range.
+ * @param counts.versions From 1 to 1,000,000. Default: 1.
+ * @throws InvariantError `argument` if a number is out of its range.
  *
  * @example
  * ```ts
@@ -34,9 +36,6 @@ export interface ReplicaCounts {
  * staleReadProbability({ n: 2, r: 1, w: 1, versions: 3 }) // => 0.125
  * staleReadProbability({ n: 3, r: 2, w: 2 }) // => 0
  * ```
- *
- * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.1 and 3.2. The power
- *   takes the sets of different writes to be independent; where one replica is always late, reads are far staler than it says.
  */
 export function staleReadProbability(counts: ReplicaCounts & { readonly versions?: number }): number {
   const { versions = 1 } = counts
@@ -47,14 +46,12 @@ export function staleReadProbability(counts: ReplicaCounts & { readonly versions
   return all
 }
 
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), section 3.3.
 /**
- * How likely a read is older than the read of the same client before it: the chance of a stale read to the power of
- * 1 + writes for each read, since the client is behind only if it misses its last version and all that came since.
+ * Returns the probability that a client's read is older than its previous read: `staleReadProbability` ^ (1 + writesPerRead).
  *
- * O(R).
- *
- * @param counts.writesPerRead how often the key is written, by anybody, for each time this client reads it; at least 0.
- * @throws InvariantError `argument` when a number is out of its range.
+ * @param counts.writesPerRead The number of writes to the key, by any client, per read of this client. At least 0.
+ * @throws InvariantError `argument` if a number is out of its range.
  *
  * @example
  * ```ts
@@ -63,8 +60,6 @@ export function staleReadProbability(counts: ReplicaCounts & { readonly versions
  * nonMonotonicReadProbability({ n: 2, r: 1, w: 1, writesPerRead: 0 }) // => 0.5
  * nonMonotonicReadProbability({ n: 3, r: 2, w: 2, writesPerRead: 1 }) // => 0
  * ```
- *
- * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), section 3.3.
  */
 export function nonMonotonicReadProbability(counts: ReplicaCounts & { readonly writesPerRead: number }): number {
   const rate = checkNumber('Staleness: writes for each read', counts.writesPerRead, 0, 1e9)

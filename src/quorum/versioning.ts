@@ -1,32 +1,44 @@
 /**
- * Versioned values, and how two of them come together: the larger tag wins, or as the caller joins them.
+ * Versioned values and how to merge them. `dotted-values.ts` handles values with siblings.
  *
- * For values of which several may be current, see `dotted-values.ts`. Left out: versions by wall clock. A register whose
- * tags come from clocks is one in which the last write wins, and not linearizable.
+ * Tags do not come from the wall clock, because that gives last-write-wins and is not linearizable.
  */
 
-/** A value and the version under which it is known. Equal versions, equal values. */
+/** A value with its version. Equal versions must have equal values. */
 export interface Versioned<Version, Value> {
   readonly version: Version
   readonly value: Value
 }
 
-/** How two versioned values come together: total, associative, commutative, idempotent; `held` itself when nothing is new. */
+/**
+ * A function that merges two versioned values, and returns `held` itself if nothing is new.
+ *
+ * It must be total, associative, commutative and idempotent.
+ */
 export type Versioning<V> = (held: V, offered: V) => V
 
-/** A version that is totally ordered: by number, then by writer. */
+/** A totally ordered version, compared by `seq` and then by `writer`. */
 export interface Tag {
-  /** 0 before any write. */
+  /** The sequence number, which is 0 before any write. */
   readonly seq: number
-  /** Who wrote it, unique per write: an operation id. The empty text before any write. */
+  /** The operation id of the write, or the empty string before any write. */
   readonly writer: string
 }
 
-/** The tag of what no write has touched. */
+/**
+ * The tag of a register that was never written.
+ *
+ * @example
+ * ```ts
+ * import { firstTag } from 'meldkit/quorum'
+ *
+ * firstTag // => { seq: 0, writer: '' }
+ * ```
+ */
 export const firstTag: Tag = { seq: 0, writer: '' }
 
 /**
- * Whether tag `a` is larger: by number, then by writer in the order of code units.
+ * Returns true if tag `a` is larger than `b`, by `seq` and then by `writer` in code unit order.
  *
  * @example
  * ```ts
@@ -40,13 +52,22 @@ export function isLargerTag(a: Tag, b: Tag): boolean {
   return a.seq > b.seq || (a.seq === b.seq && a.writer > b.writer)
 }
 
-/** Whether two tags are of one write. */
+/**
+ * Returns true if two tags belong to the same write.
+ *
+ * @example
+ * ```ts
+ * import { firstTag, isSameTag } from 'meldkit/quorum'
+ *
+ * isSameTag(firstTag, { seq: 0, writer: '' }) // => true
+ * ```
+ */
 export function isSameTag(a: Tag, b: Tag): boolean {
   return a.seq === b.seq && a.writer === b.writer
 }
 
 /**
- * The versioning in which the larger tag wins.
+ * Returns the value with the larger tag. Use it as the `join` of quorum reads and writes.
  *
  * @example
  * ```ts

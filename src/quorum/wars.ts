@@ -9,7 +9,7 @@ import { checkNumber, checkThat, checkWhole } from './checks'
 import { checkLatency, drawLatency, type Latency } from './latency'
 import { checkCounts, type ReplicaCounts } from './staleness'
 
-/** How long each message between a coordinator and a replica takes. */
+/** The latency of each message between a coordinator and a replica. */
 export interface WarsLatencies {
   readonly write: Latency
   readonly ack: Latency
@@ -17,26 +17,25 @@ export interface WarsLatencies {
   readonly response: Latency
 }
 
-/** What the trials gave, each list ascending and one number for each trial. Memory: 24 bytes for each trial. */
+/** The results of `staleness`. Each list is ascending and has one number per trial, 24 bytes per trial in total. */
 export interface StalenessEstimate {
-  /** How long after its commit the write was visible to the read; below 0 when it was visible before. */
+  /** The time in milliseconds from a write's commit until a read sees it. It is negative if the write was visible earlier. */
   readonly freshAfterMs: readonly number[]
   readonly readMs: readonly number[]
   readonly writeMs: readonly number[]
 }
 
+// The write commits after W acknowledgements. A read that starts t later uses the first R answers, and is stale if all of them left
+// before the write arrived. O(trials × (N log N + log trials)), about 1 µs per message.
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 4.1 and 5.1. We
+// differ in keeping the time of freshness of each trial, where the paper runs the trials anew for each t.
 /**
- * Tries a write and a read of it many times, with latencies drawn from a seed.
+ * Estimates how stale quorum reads are, by simulating writes and reads with random latencies.
  *
- * The write commits when W replicas have acknowledged it; a read that starts t later takes the first R answers, and is stale if
- * all of them left their replicas before the write came there. O(trials × (N log N + log trials)), about 1 µs for each message.
- *
- * @param options.latencies one for all replicas, or a list with one for each: a far replica, or one that is always slow.
- * @param options.trials from 1 to 10,000,000; 10,000 unless given. The standard error of a probability p is sqrt(p × (1 - p) / trials), so at
- *   most 0.005 with 10,000.
- * @param options.seed as for `randomFrom`.
- * @throws InvariantError `argument` when a number or a latency is out of its range.
- * @throws InvariantError `argument` when the list of latencies has not N entries.
+ * @param options.latencies One set for all replicas, or a list with one per replica.
+ * @param options.trials From 1 to 10,000,000. Default: 10,000, which keeps the standard error of a probability within 0.005.
+ * @param options.seed The seed, as for `randomFrom`.
+ * @throws InvariantError `argument` if a number or latency is out of its range, or the list of latencies does not have N entries.
  *
  * @example
  * ```ts
@@ -44,14 +43,11 @@ export interface StalenessEstimate {
  *
  * const ms = { kind: 'exponential', meanMs: 1 } as const
  * const latencies = { write: ms, ack: ms, request: ms, response: ms }
- * const loose = staleness({ n: 3, r: 1, w: 1, latencies, trials: 1000, seed: 7 })
- * freshProbability(loose, { afterMs: 5 }) > freshProbability(loose, { afterMs: 0 }) // => true
- * const strict = staleness({ n: 3, r: 2, w: 2, latencies, trials: 1000, seed: 7 })
- * freshProbability(strict, { afterMs: 0 }) // => 1
+ * const estimate = staleness({ n: 3, r: 1, w: 1, latencies, trials: 1000, seed: 7 })
+ * freshProbability(estimate, { afterMs: 5 }) > 0.9 // => true
  * ```
  *
- * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 4.1 and 5.1. We differ in
- *   keeping the time of freshness of each trial, where the paper runs the trials anew for each t.
+ * @see docs/quorums.md#estimating-staleness
  */
 export function staleness(
   options: ReplicaCounts & {
@@ -83,13 +79,12 @@ export function staleness(
   return { freshAfterMs: ascending(freshAfterMs), readMs: ascending(readMs), writeMs: ascending(writeMs) }
 }
 
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.4 and 3.5.
 /**
- * How likely a read that starts so long after the commit of a write sees it, or one of the `versions` - 1 writes before it.
+ * Returns the probability that a read sees a write that committed `afterMs` earlier. It is exactly 1 if R + W > N.
  *
- * Exactly 1 when R + W > N. O(log trials).
- *
- * @param at.versions k, 1 unless given; the power of the chance of one, so it takes writes to be independent.
- * @throws InvariantError `argument` when a number is out of its range, or the estimate has no trials.
+ * @param at.versions Counts a read as fresh if it sees any of this many latest writes, assumed independent. Default: 1.
+ * @throws InvariantError `argument` if a number is out of its range, or the estimate has no trials.
  *
  * @example
  * ```ts
@@ -99,8 +94,6 @@ export function staleness(
  * freshProbability(estimate, { afterMs: 0 }) // => 0.5
  * freshProbability(estimate, { afterMs: 0, versions: 2 }) // => 0.75
  * ```
- *
- * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.4 and 3.5.
  */
 export function freshProbability(
   estimate: StalenessEstimate,
@@ -118,13 +111,9 @@ export function freshProbability(
 }
 
 /**
- * The number that this part of an ascending list is not above: `quantileOf(estimate.readMs, 0.999)` is the 99.9th percentile of
- * reads, and of `freshAfterMs` the time after which that part of reads is fresh.
+ * Returns a quantile of an ascending list. For example, `quantileOf(estimate.readMs, 0.999)` is the 99.9th percentile of reads.
  *
- * O(1).
- *
- * @throws InvariantError `argument` when the list is empty.
- * @throws InvariantError `argument` when the fraction is not from 0 to 1.
+ * @throws InvariantError `argument` if the list is empty, or the fraction is not from 0 to 1.
  *
  * @example
  * ```ts

@@ -1,19 +1,17 @@
-/**
- * Quorums by votes: members that are more reliable, or nearer, have more of them.
- */
+/** Quorums by weighted votes, so that nearer or more reliable members can count more. */
 import type { ReadWrite } from './counts'
 import { type QuorumSystem, systemOf } from './quorums'
 
+// Source: Gifford, "Weighted Voting for Replicated Data" (SOSP 1979). We differ in refusing members without votes: they are caches,
+// and whoever asks them asks no quorum.
 /**
- * Weighted votes: a read needs members with `read` votes together, a write with `write` votes.
+ * Creates a quorum system of weighted votes. A read needs `read` votes, and a write needs `write` votes.
  *
- * They meet when `read + write` is more than all votes, and sometimes already before, since votes come in lumps;
- * `intersects` knows exactly.
+ * They overlap if `read + write` exceeds the total, and sometimes with less. `intersects` checks it exactly.
  *
- * @param votes how many each member has, as a `Map` or a list of pairs.
- * @throws InvariantError `argument` when there are no members, more than 64, or one stands twice.
- * @throws InvariantError `argument` when votes are not whole numbers from 1, or `read` or `write` is none from 1 to all
- *   votes.
+ * @param votes The votes of each member, as a `Map` or a list of pairs.
+ * @throws InvariantError `argument` if there are no members, more than 64 or duplicates.
+ * @throws InvariantError `argument` if a vote is not a whole number from 1, or `read` or `write` is not one from 1 to the total.
  *
  * @example
  * ```ts
@@ -23,9 +21,6 @@ import { type QuorumSystem, systemOf } from './quorums'
  * reads.suffices(new Set(['main'])) // => true
  * reads.suffices(new Set(['ann'])) // => false
  * ```
- *
- * @see Gifford, "Weighted Voting for Replicated Data" (SOSP 1979). We differ in refusing members without votes: they are
- *   caches, and whoever asks them asks no quorum.
  */
 export function weights(votes: Iterable<readonly [member: string, votes: number]>, needed: ReadWrite): QuorumSystem {
   const pairs = [...votes]
