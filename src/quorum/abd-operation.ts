@@ -138,7 +138,7 @@ function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>,
   return isLast ? { state, end: { reason: noTrace } } : { state }
 }
 
-const noTrace = 'None of the replicas that answered has this write. It may still take effect.'
+const noTrace = 'No replica that answered has this write. It may still take effect.'
 
 /** Everyone is to hold this, if those who do already are too few. */
 function storing<Value>(

@@ -51,7 +51,7 @@ function begin<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
 /** Begins an attempt with a ballot above all that were heard of. */
 function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<V, R> {
   const attempts = state.attempts + 1
-  if (attempts > run.attemptsMax) return end(state, `The replicas did not agree in ${run.attemptsMax} attempts.`)
+  if (attempts > run.attemptsMax) return end(state, `No agreement in ${run.attemptsMax} attempts.`)
   const counter = state.counter + 1
   const ballot = ballotOf(counter, run.proposer)
   const round = roundOf(state.round.call + 1)

@@ -73,7 +73,7 @@ function remover<V>(): Rounds<CasRun<V, never>, State<V>, RegisterAsk<V>, Regist
     again(run, state) {
       if (state.phase !== 'erase') return again(run, state)
       if (state.attempts >= run.attemptsMax)
-        return { state, end: { reason: 'Not every member has erased the key. Run casRemove again.' } }
+        return { state, end: { reason: 'Not every member has erased it. Try again.' } }
       return { state: { ...state, attempts: state.attempts + 1 }, isAsking: true, note: 'erase again' }
     },
     isCertain: (_, { phase }) => phase !== 'erase',

@@ -72,7 +72,7 @@ export function configuration(system: QuorumSystem, epoch = 1): Configuration {
 export function jointConfiguration(current: Configuration, next: QuorumSystem): Configuration {
   const { epoch, system } = current
   invariant(current.next === undefined, 'argument', () => {
-    return `Configuration: epoch ${epoch} is already joint. Call settledConfiguration before the next change.`
+    return `Configuration: epoch ${epoch} is already joint. Call settledConfiguration first.`
   })
   return { ...configuration(joint(system, next), epoch + 1), next }
 }

@@ -112,7 +112,7 @@ function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
   if (round.call < run.roundsMax) return asking(state, found, 1, asked === undefined ? undefined : 'read looks again')
   return {
     state,
-    end: { reason: `Concurrent writes interrupted all ${round.call} rounds. Retry the read.` },
+    end: { reason: `Concurrent writes interrupted all ${round.call} rounds. Try again.` },
     note: 'read contended',
   }
 }

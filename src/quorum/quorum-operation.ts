@@ -119,7 +119,7 @@ function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mo
     else finish(work, parts, answersOf(work, parts))
   } else if (!suffices(membersFrom(work.slots, 'idle'))) {
     note(work, 'impossible early')
-    end(work, parts, 'No quorum: too many replicas refused or failed.')
+    end(work, parts, 'Too many replicas refused or failed.')
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Versioned values and how to merge them. `dotted-values.ts` handles values with siblings.
  *
- * Tags do not come from the wall clock, because that gives last-write-wins and is not linearizable.
+ * Tags do not come from the wall clock, because last-write-wins is not linearizable.
  */
 
 /** A value with its version. Equal versions must have equal values. */

@@ -127,7 +127,7 @@ describe('what is not answered', () => {
   test('ends after so many attempts', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')({ attemptsMax: 3 })))
     for (let i = 0; i < 3; i++) change.hear({ kind: 'timer', timer: 'attempt' })
-    expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'The replicas did not agree in 3 attempts.' })
+    expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'No agreement in 3 attempts.' })
     expect(change.asks.map(({ ask }) => ask.ballot.counter)).toEqual([1, 1, 1, 2, 2, 2, 3, 3, 3])
   })
 

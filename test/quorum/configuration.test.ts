@@ -50,7 +50,7 @@ test('a joint epoch ends when a write quorum of the next system has everything',
   expect(canSettle(first, new Set(['a', 'b', 'c']))).toBe(false)
   expect(() => settledConfiguration(moving, new Set(['e']))).toThrow('Transfer it first')
   expect(() => settledConfiguration(first, new Set(['a']))).toThrow('epoch 7 is not joint')
-  expect(() => jointConfiguration(moving, old)).toThrow('Call settledConfiguration before the next change')
+  expect(() => jointConfiguration(moving, old)).toThrow('Call settledConfiguration first')
 })
 
 test('who lost its state returns as another', () => {

@@ -80,7 +80,7 @@ describe('step by step', () => {
     }
     expect(read.outcome()).toMatchObject({
       kind: 'failed',
-      reason: 'Concurrent writes interrupted all 4 rounds. Retry the read.',
+      reason: 'Concurrent writes interrupted all 4 rounds. Try again.',
     })
     expect(read.notes.at(-1)).toBe('read contended')
   })

@@ -102,7 +102,7 @@ async function messagesUpTo(client: NatsClient, place: ValuePlace, from: number,
   const found: Written[] = []
   for (let seq = from; ; ) {
     const next = await nextOf(client, place.stream, place.both, seq)
-    if (next === null) throw new Error('The server that answered is out of date.')
+    if (next === null) throw new Error('The server that answered is behind the rest of the cluster.')
     const written = next.subject === place.value ? writtenIn(next) : undefined
     // What replaces a later one was made from a stream that is lost, and would keep its place for ever.
     if (written !== undefined && written.replaces < written.seq) found.push(written)

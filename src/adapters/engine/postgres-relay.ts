@@ -43,7 +43,7 @@ const save: Statement = {
     done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) SELECT name, $2::bigint, 0, $3::bytea FROM whole
       ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, up_to = excluded.up_to, snapshot = excluded.snapshot
       WHERE meldkit_snapshot.up_to < excluded.up_to RETURNING dropped),
-    gone AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
+    trimmed AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
     SELECT 1 AS whole FROM whole`,
 }
 const load: Statement = {

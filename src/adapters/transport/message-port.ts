@@ -57,7 +57,7 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
       const sayHeld = () => port.postMessage({ meldkit: 'held', by: self } satisfies Held)
       const life = lifeLock(options, self, sayHeld)
       let other: string | undefined
-      /** The same port may be used again by others. */
+      // The port may be reused. Peers match this reason to recognize a normal end (`connections/refusals.ts`).
       const lost = () => way.close('the other side is gone')
 
       function held(by: string): void {
