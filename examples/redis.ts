@@ -4,7 +4,7 @@ import { addWinsSet, eventual, presence, weak } from 'meldkit'
 import { redisCache, redisRelay } from 'meldkit/engine/redis'
 import { open } from 'meldkit/store'
 
-const url = 'redis://127.0.0.1:6379'
+const url = 'redis://127.0.0.40:6379'
 const schema = {
   where: weak(presence<string>()),
   cart: eventual(addWinsSet<string>()),

@@ -38,7 +38,10 @@ export function syncPage(text, readSource, tableOf = () => undefined) {
       continue
     }
     const fence = /^(\s*)(`{3,})(\w*)\s*$/.exec(line)
-    if (!fence) continue
+    if (!fence) {
+      if (/^<!-- example: /.test(lines[at - 1] ?? '')) problems.push(`line ${at}: the example has no fence`)
+      continue
+    }
     const [, indent, ticks, language] = fence
     const end = lines.findIndex((other, index) => index > at && other.trim() === ticks)
     if (end < 0) {

@@ -56,11 +56,14 @@ export function findInHover(comment) {
   ]
 }
 
-/** Returns the problems in the string literals of a source. A literal without a space is a name, not a message. */
+/** A literal without a space is a name, not a message. So is the name of a cache law, which programs may match. */
+const isMessage = text => text.includes(' ') && !text.startsWith('cache: ')
+
+/** Returns the problems in the string literals of a source. */
 export function findInMessages(code) {
   const found = []
   const visit = node => {
-    if ((ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) && node.text.includes(' '))
+    if ((ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) && isMessage(node.text))
       found.push(...findInProse(node.text).map(({ problem }) => ({ index: node.getStart(), problem })))
     ts.forEachChild(node, visit)
   }

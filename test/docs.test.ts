@@ -55,6 +55,7 @@ describe('the rules can fail', () => {
   test('a ts fence without a source, and a source that is not there, are reported', () => {
     expect(sync('```ts\na()\n```').problems).toHaveLength(1)
     expect(sync('<!-- example: examples/b.ts -->\n```ts\n```').problems).toHaveLength(1)
+    expect(sync('<!-- example: examples/a.ts -->\n\nText.').problems).toEqual(['line 1: the example has no fence'])
     expect(sync('```sh\nnpm start\n```').problems).toEqual([])
   })
 

@@ -68,7 +68,7 @@ test('a port whose other side ends without a word is missed at once, and can be 
   await messagePort(port2, { ...fast, locks: other.window.navigator.locks }).start(recordingHost('there').host)
   await until('its end is awaited', () => here.open().length === 1 && requests.awaited === 1)
   other.kill()
-  await until('it is missed', () => here.seen[0]?.closed === 'the other side is gone')
+  await until('it is missed', () => here.seen[0]?.closed === 'the peer has stopped')
   // In this test the other side goes on, without its lock.
   await until('they are connected again', () => here.open().length === 1)
   await stop()

@@ -151,6 +151,7 @@ describe('what counts as refused', () => {
     'nothing was received for 30000 ms',
     'restarting',
     'the other side is gone',
+    'the peer has stopped',
     'the network changed, and the peer did not answer',
   ])('not %s', reason => {
     const { it, log } = follow()

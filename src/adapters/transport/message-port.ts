@@ -58,7 +58,7 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
       const life = lifeLock(options, self, sayHeld)
       let other: string | undefined
       // The port may be reused. Peers match this reason to recognize a normal end (`connections/refusals.ts`).
-      const lost = () => way.close('the other side is gone')
+      const lost = () => way.close('the peer has stopped')
 
       function held(by: string): void {
         if (by === other) return

@@ -47,7 +47,7 @@ const countMax = 100
 
 /** What earlier releases say when a connection ends and nobody was refused, and transports that pass no code. */
 const endings =
-  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was (heard|received) for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
+  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|the peer has stopped|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was (heard|received) for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
 
 /** Two stores have the name of one (`links.ts`). */
 const isOfNames = /must not have one name|another node is called/
