@@ -14,7 +14,7 @@ const advice = recommend({
   exact: 'no', // what was true lately will do
 })
 advice.kind === 'use' && advice.guarantee // => 'causal'
-advice.kind === 'use' && advice.because // => 'Nothing may be seen before what it builds on.'
+advice.kind === 'use' && advice.because // => 'Changes must appear in causal order.'
 advice.kind === 'use' && advice.weaker?.guarantee // => 'eventual'
 
 // #endregion
@@ -33,5 +33,5 @@ const topology = {
 const stock = explain(strong(register(10)), topology)
 stock.write.latencyMs.p50 // => 81
 stock.split.smaller // => { members: 1, read: 'fails', write: 'fails' }
-explainText(stock).split('\n')[2] // => '  read      1 round trip, 4 messages, 81 ms, answered 99.99 % of the time'
+explainText(stock).split('\n')[2] // => '  read       1 round trip, 4 messages, 81 ms, 99.99 % available'
 // #endregion

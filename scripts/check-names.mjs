@@ -8,6 +8,9 @@ import { moved } from './entries.mjs'
 /** The most names, of values and types, that `meldkit` may show without a deprecation mark. */
 const namesMax = 260
 
+/** Moved names that are also deprecated in their new entry point, because they have a better name there. */
+const renamed = ['DatumAnswers']
+
 /**
  * Throws unless `meldkit`, as installed in `folder`, shows few names, and marks each moved one with its new entry point, where it has
  * no mark. Returns the number of names shown.
@@ -17,7 +20,7 @@ export function checkNames(folder) {
   const main = marksOf('meldkit')
   for (const entry of moved) {
     for (const [name, mark] of marksOf(entry)) {
-      assert.equal(mark, undefined, `${name} is deprecated in ${entry}.`)
+      assert.equal(mark !== undefined, renamed.includes(name), `${name} has the wrong deprecation mark in ${entry}.`)
       assert.ok(main.get(name)?.includes(entry), `${name} of meldkit has no deprecation mark that names ${entry}.`)
     }
   }

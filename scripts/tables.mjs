@@ -10,15 +10,15 @@ import { conformanceRows, readConformance, triedEngines } from './conformance.mj
 import { matrixTables } from './matrix-tables.mjs'
 
 const reads = {
-  value: '`value`, at once',
-  proven: '`value`, at once, with its age',
-  token: '`read({ token })`, a promise',
-  asked: '`read()`, a promise',
+  value: '`value`',
+  proven: '`value`, with its age',
+  token: '`await read({ token })`',
+  asked: '`await read()`',
 }
 const writes = {
-  applied: '`change`, at once',
-  receipt: '`change`, at once, with a receipt',
-  asked: '`change`, `update` or `write`, a promise',
+  applied: '`change`',
+  receipt: '`change`, with a receipt',
+  asked: '`await change`, `update` or `write`',
 }
 
 /** The topology of the table of costs: two members near each other, and one far away. */
@@ -34,11 +34,11 @@ export function tableMaker(root, meldkit) {
   const each = row => Object.entries(guarantees).map(([name, facts]) => row(name, facts))
   const makers = {
     guarantees: link => [
-      ['guarantee', 'you can rely on', 'you give up', 'cut off from others'],
+      ['guarantee', 'you can rely on', 'you give up', 'during a partition'],
       ...each((name, { promise, price, partition }) => [link(name), promise, price, partition]),
     ],
     'guarantees-use': link => [
-      ['guarantee', 'read', 'write', 'types', 'how it is done'],
+      ['guarantee', 'read', 'write', 'types', 'mechanism'],
       ...each((name, { read, write, accepts, mechanism }) => [
         link(name),
         reads[read],
@@ -59,7 +59,7 @@ export function tableMaker(root, meldkit) {
       ]),
     ],
     uses: link => [
-      ['use', 'guarantee', 'engines', 'what holds'],
+      ['use', 'guarantee', 'engines', 'tested invariant'],
       ...Object.entries(meldkit.uses).map(([name, { guarantee, engines, promise }]) => [
         name,
         link(guarantee),

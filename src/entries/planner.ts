@@ -1,5 +1,5 @@
 /**
- * Helps to choose a guarantee: what each one promises, what it costs on a network, and which one fits a field.
+ * Helps you choose a guarantee: recommends one for a field, and predicts its latency and availability.
  *
  * @packageDocumentation
  */
@@ -19,7 +19,7 @@ export type {
   SplitSide,
   Staleness,
 } from '../planner/explained'
-export { type DatumAnswers, type Question, type QuestionName, questions } from '../planner/questions'
+export { type DatumAnswers, type FieldAnswers, type Question, type QuestionName, questions } from '../planner/questions'
 export { type Advice, type Alternative, type Contradiction, type Recommendation, recommend } from '../planner/recommend'
 export type { Topology, TopologyLink } from '../planner/topology'
 export type { QuantilesMs } from '../planner/trials'

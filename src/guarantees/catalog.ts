@@ -21,7 +21,18 @@ import { strongFacts } from './strong/declaration'
 import type { Weak, WeakType } from './weak/declaration'
 import { weakFacts } from './weak/declaration'
 
-/** All guarantees, the weakest first. */
+/**
+ * Descriptions of all guarantees, from weakest to strongest.
+ *
+ * @example
+ * ```ts
+ * import { guarantees } from 'meldkit/planner'
+ *
+ * guarantees.weak.price // => 'Any update may be lost.'
+ * ```
+ *
+ * @see docs/guarantees/README.md
+ */
 export const guarantees = {
   weak: weakFacts,
   eventual: eventualFacts,
@@ -35,7 +46,7 @@ export const guarantees = {
 /** The name of a guarantee. */
 export type Guarantee = keyof typeof guarantees
 
-/** A datum with the guarantee that its handle keeps. */
+/** A field declaration: a data type with its guarantee, such as `eventual(text())`. */
 export type Guaranteed =
   | Weak<WeakType>
   | Eventual<AnyCrdt>

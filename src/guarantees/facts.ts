@@ -1,30 +1,30 @@
-/** What happens to a question to others while too few of them can be reached. */
+/** The behavior of a strong or quorum operation while too few members are reachable. */
 export type Unreachable =
-  /** It ends when nothing can come of it any more, or after a while. */
+  /** The operation ends when it can no longer succeed, or after a few seconds. */
   | 'fail'
-  /** It is asked again until it is answered or its own deadline passes. */
+  /** The operation is retried until it succeeds or its deadline passes. */
   | 'queue'
 
-/** What is said of a guarantee. Texts are for people. */
+/** The description of a guarantee, as text to display. */
 export interface GuaranteeFacts {
   /**
-   * How its data are read: `value`, at once; `proven`, at once, with how old it may be; `token`, by a promise, after what a token
-   * has seen; `asked`, by a promise, of others.
+   * The style of reads. `value`: synchronous. `proven`: synchronous, with an age. `token`: a promise that waits for a session token.
+   * `asked`: a promise that contacts the members.
    */
   readonly read: 'value' | 'proven' | 'token' | 'asked'
   /**
-   * How they are written: `applied`, at once, and nobody says who got it; `receipt`, at once, with a receipt; `asked`, by a promise
-   * of an outcome.
+   * The style of writes. `applied`: synchronous, without confirmation. `receipt`: synchronous, with a receipt. `asked`: a promise of
+   * an outcome.
    */
   readonly write: 'applied' | 'receipt' | 'asked'
-  /** Which data types it takes. */
+  /** The supported data types. */
   readonly accepts: string
-  /** What whoever reads and writes can rely on. */
+  /** The promise to readers and writers. */
   readonly promise: string
-  /** How that is done. */
+  /** The mechanism that keeps the promise. */
   readonly mechanism: string
-  /** What happens while a part of the others is out of reach. */
+  /** The behavior during a network partition. */
   readonly partition: string
-  /** What the user gives up for it. */
+  /** The cost of the guarantee. */
   readonly price: string
 }

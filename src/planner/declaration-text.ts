@@ -2,9 +2,9 @@
  * The declaration of a datum as code, from what it is and the guarantee that it needs.
  */
 import type { Guarantee } from '../guarantees/catalog'
-import type { DatumAnswers } from './questions'
+import type { FieldAnswers } from './questions'
 
-type Kind = DatumAnswers['kind']
+type Kind = FieldAnswers['kind']
 
 /** The type that merges what several write at once. */
 const merging: { readonly [K in Kind]: string } = {
@@ -45,7 +45,7 @@ export function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
 }
 
 /** The whole declaration. */
-export function declarationText(guarantee: Guarantee, { kind, offline, order }: DatumAnswers): string | undefined {
+export function declarationText(guarantee: Guarantee, { kind, offline, order }: FieldAnswers): string | undefined {
   const type = typeText(guarantee, kind)
   if (type === undefined) return undefined
   if (guarantee !== 'bounded') return `${guarantee}(${type})`

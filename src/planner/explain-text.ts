@@ -1,6 +1,4 @@
-/**
- * Predictions for people: one as a few aligned lines, several as a table in Markdown.
- */
+/** Formats predictions: one as aligned text, several as a Markdown table. */
 
 import type { Guaranteed } from '../guarantees/catalog'
 import { type ExplainOptions, explain } from './explain'
@@ -9,7 +7,7 @@ import { msText, percentText, rounded } from './number-text'
 import type { Topology } from './topology'
 
 /**
- * What `explain` gives, as a few aligned lines.
+ * Formats the result of `explain` as aligned text.
  *
  * @example
  * ```ts
@@ -18,7 +16,7 @@ import type { Topology } from './topology'
  *
  * const text = explainText(explain(eventual(pnCounter()), { members: ['fra', 'nyc'], latency: 40 }))
  * text.split('\n')[0] // => 'eventual(pnCounter)'
- * text.split('\n')[2] // => '  read      at once, always answered'
+ * text.split('\n')[2] // => '  read       immediate, always available'
  * ```
  */
 export function explainText(explained: Explained): string {
@@ -27,39 +25,36 @@ export function explainText(explained: Explained): string {
     ['class', `${cap === 'neither' ? 'neither AP nor CP' : cap}, ${pacelc}`],
     ['read', costText(read)],
     ['write', costText(write)],
-    ['seen', seenText(staleness)],
-    ...(staleness.provenMs === undefined ? [] : [['proven', `to be at most ${msText(staleness.provenMs.p99)} old`]]),
+    ['visible', seenText(staleness)],
+    ...(staleness.provenMs === undefined ? [] : [['max age', `${msText(staleness.provenMs.p99)} (p99)`]]),
     [
-      'lost',
-      `with a process: ${lossText(crash.process)}; with its disk: ${lossText(crash.disk)}; with a machine: ${lossText(crash.machine)}`,
+      'data lost',
+      `process crash: ${lossText(crash.process)}; disk loss: ${lossText(crash.disk)}; machine loss: ${lossText(crash.machine)}`,
     ],
-    ['split', `${sideText(split.larger)}${split.smaller.members === 0 ? '' : `; ${sideText(split.smaller)}`}`],
-    ['gives up', givesUp],
+    ['partition', `${sideText(split.larger)}${split.smaller.members === 0 ? '' : `; ${sideText(split.smaller)}`}`],
+    ['trade-off', givesUp],
   ]
-  return `${labelOf(explained)}\n${rows.map(([name = '', text]) => `  ${name.padEnd(10)}${text}\n`).join('')}`
+  return `${labelOf(explained)}\n${rows.map(([name = '', text]) => `  ${name.padEnd(11)}${text}\n`).join('')}`
 }
 
-/** A prediction with the name of its datum. */
+/** A prediction with the name of its field. */
 export interface Compared extends Explained {
-  /** Its name in the schema; in a list, its guarantee and type. */
+  /** The name in the schema. For a list of declarations, the guarantee and type. */
   readonly name: string
 }
 
 /**
- * What several declarations give and cost in one topology: a schema, or alternatives for one datum.
+ * Runs `explain` for each field of a schema or list. All use the same seed, so the results are comparable.
  *
- * As `explain` for each, with the same seed, so what differs is the guarantee and not chance.
- *
- * @throws InvariantError `argument` as `explain`.
+ * @throws InvariantError `argument` in the same cases as `explain`.
  *
  * @example
  * ```ts
  * import { eventual, pnCounter, register, strong } from 'meldkit'
- * import { compare, compareText } from 'meldkit/planner'
+ * import { compare } from 'meldkit/planner'
  *
- * const rows = compare([eventual(pnCounter()), strong(register(0))], { members: ['fra', 'ams', 'nyc'], latency: 40 })
- * rows.map(({ name, cap }) => [name, cap]) // => [['eventual(pnCounter)', 'AP'], ['strong(register)', 'CP']]
- * compareText(rows).split('\n').length // => 5
+ * const rows = compare({ likes: eventual(pnCounter()), stock: strong(register(0)) }, { members: ['fra', 'ams', 'nyc'], latency: 40 })
+ * rows.map(({ name, cap }) => [name, cap]) // => [['likes', 'AP'], ['stock', 'CP']]
  * ```
  */
 export function compare(
@@ -77,9 +72,20 @@ export function compare(
   return Object.entries(data).map(([name, datum]) => ({ name, ...explain(datum, topology, options) }))
 }
 
-/** What `compare` gives, as a table in Markdown. */
+/**
+ * Formats the result of `compare` as a Markdown table.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { compare, compareText } from 'meldkit/planner'
+ *
+ * const table = compareText(compare({ likes: eventual(pnCounter()) }, { members: ['fra', 'nyc'], latency: 40 }))
+ * table.includes('| likes | eventual') // => true
+ * ```
+ */
 export function compareText(rows: readonly Compared[]): string {
-  const head = ['', 'guarantee', 'class', 'read', 'write', 'seen elsewhere', 'cut off', 'lost with a machine']
+  const head = ['', 'guarantee', 'class', 'read', 'write', 'visible elsewhere', 'in a minority', 'lost with a machine']
   const body = rows.map(row => {
     const { name, guarantee, pacelc, read, write, staleness, split, crash } = row
     const { smaller } = split
@@ -103,21 +109,21 @@ function labelOf({ guarantee, type }: Explained): string {
 }
 
 function shortText({ latencyMs, availability }: OperationCost): string {
-  const time = latencyMs.p99 === 0 ? 'at once' : msText(latencyMs.p50)
+  const time = latencyMs.p99 === 0 ? 'immediate' : msText(latencyMs.p50)
   return availability === 1 ? time : `${time}, ${percentText(availability)}`
 }
 
 function costText({ roundTrips, messages, latencyMs, availability }: OperationCost): string {
   const trips = `${rounded(roundTrips)} round ${roundTrips === 1 ? 'trip' : 'trips'}, ${rounded(messages)} messages, `
   const { p50, p99 } = latencyMs
-  const time = p99 === 0 ? 'at once' : `${msText(p50)}${p99 > p50 ? `, one in a hundred ${msText(p99)} or more` : ''}`
-  const answered = availability === 1 ? 'always answered' : `answered ${percentText(availability)} of the time`
+  const time = p99 === 0 ? 'immediate' : `${msText(p50)}${p99 > p50 ? ` (p99 ${msText(p99)})` : ''}`
+  const answered = availability === 1 ? 'always available' : `${percentText(availability)} available`
   return `${roundTrips === 0 ? '' : trips}${time}, ${answered}`
 }
 
 function seenText({ fresh, freshAfterMs: { p50, p99 } }: Staleness): string {
-  if (p99 === 0 && fresh.every(({ probability }) => probability === 1)) return 'at once'
-  return p50 === p99 ? `after ${msText(p50)}` : `half after ${msText(p50)}, 99 % after ${msText(p99)}`
+  if (p99 === 0 && fresh.every(({ probability }) => probability === 1)) return 'immediately'
+  return p50 === p99 ? `after ${msText(p50)}` : `after ${msText(p50)} (p99 ${msText(p99)})`
 }
 
 function lossText(loss: Loss): string {
@@ -130,7 +136,7 @@ function sideText({ members, read, write }: SplitSide): string {
 }
 
 function sideWords(read: InSplit, write: InSplit): string {
-  const words = { works: 'work', old: 'say that they are old', waits: 'wait', fails: 'fail' }
+  const words = { works: 'work', old: 'are marked stale', waits: 'wait', fails: 'fail' }
   return read === write ? `reads and writes ${words[read]}` : `reads ${words[read]}, writes ${words[write]}`
 }
 

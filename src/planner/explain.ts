@@ -1,7 +1,7 @@
 /**
- * What a guarantee gives and costs, before anybody chooses it: predicted from where the data will live.
+ * Predicts the behavior and cost of a guarantee in a topology.
  *
- * Left out: load. A prediction is of machines that have time, and of networks that lose nothing.
+ * Load is not modeled: machines are never busy, and the network loses no messages.
  */
 
 import type { Guaranteed } from '../guarantees/catalog'
@@ -21,52 +21,46 @@ import { provenAgesMs, provenPart } from './proven-age'
 import { type Places, pairsOf, placesOf, type Topology } from './topology'
 import { meanOf, quantilesOf } from './trials'
 
-/** How a prediction is made. */
+/** Options of `explain` and `compare`. */
 export interface ExplainOptions {
-  /** How often latencies are drawn, from 100 to 1,000,000; 10,000 if left out. */
+  /** The number of latency samples, from 100 to 1,000,000. Default: 10,000. */
   readonly trials?: number
-  /** As for `randomFrom`; 1 if left out. */
+  /** The seed of the random samples. Default: 1. */
   readonly seed?: number
-  /** The times after a write for which freshness is told; 0, 10, 100 and 1,000 ms if left out. */
+  /** The times after a write, in milliseconds, for which `staleness.fresh` is reported. Default: 0, 10, 100 and 1,000. */
   readonly afterMs?: readonly number[]
 }
 
+// Takes about 10 ms. With varying latencies it is O(trials × members), up to a second for 64 members. The model of quorum data
+// follows Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012).
 /**
- * What a declared datum gives and costs in a topology.
+ * Predicts the latency, availability and staleness of a field in a topology.
  *
- * Everything is computed from the topology, by trying with latencies drawn from a seed; where latencies are fixed and the datum asks
- * nobody, it is exact. What is assumed:
+ * It samples latencies from a seed. With fixed latencies, the result for a field that needs no round trips is exact. The model
+ * assumes:
  *
- * - Nothing is lost on the way and nobody is slow but by the latencies given. Members fail each by itself.
- * - Weak, eventual, causal, session and bounded data are read and written where they are. They travel from writer to reader straight; a
- *   topology in which they pass a server gives the link of the two a latency of `kind: 'sum'`.
- * - A session read is one that begins right after a write elsewhere, with its token: the worst case.
- * - Quorum data have no other write under way. A write asks for the newest version first. Sizes that do not meet are explained, too, though a
- *   store refuses them.
- * - Strong data are used by all readers and writers equally often, by one at a time. Who has made the last operation needs one round
- *   trip for the next, others three.
- * - A crash happens at a writer with a storage, right after something was written.
+ * - No message is lost, nothing is slower than the given latencies, and members fail independently.
+ * - Weak, eventual, causal, session and bounded changes travel directly from writer to reader. To model a server between them, use a
+ * link with a latency of `kind: 'sum'`.
+ * - A session read starts right after a write on another replica, which is the worst case.
+ * - Quorum writes do not overlap, and each reads the newest version first. Sizes that a store would reject are explained too.
+ * - All readers and writers use a strong field equally often, one at a time. The last one to use it needs one round trip, any other
+ * three.
+ * - A crash hits a writer that has a storage, right after a write.
  *
- * Some 10 ms. Where latencies vary it is O(trials × members), up to a second for 64 members.
- *
- * @throws InvariantError `argument` when a part of the topology or the options is out of its range, or quorums need more members than
- *   there are.
+ * @throws InvariantError `argument` if a value in the topology or options is out of range, or a quorum exceeds the members.
  *
  * @example
  * ```ts
- * import { eventual, pnCounter, register, strong } from 'meldkit'
+ * import { register, strong } from 'meldkit'
  * import { explain } from 'meldkit/planner'
  *
- * const topology = { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['ams'] }
- * const likes = explain(eventual(pnCounter()), topology)
- * likes.read.roundTrips // => 0
- * likes.staleness.freshAfterMs.p50 // => 40
- * const stock = explain(strong(register(10)), { ...topology, readers: ['fra'] })
+ * const stock = explain(strong(register(10)), { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['fra'] })
  * stock.write.latencyMs.p50 // => 81
  * stock.split.smaller.write // => 'fails'
  * ```
  *
- * @see Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), for quorum data.
+ * @see docs/which-guarantee.md#compare-the-costs
  */
 export function explain(datum: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
   checkThat(
@@ -83,8 +77,8 @@ export function explain(datum: Guaranteed, topology: Topology, options: ExplainO
 
 function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Tries {
   checkWhole('Explain: trials', trials, 100, 1_000_000)
-  checkThat(Array.isArray(afterMs), 'Explain: expected a list of milliseconds after a write', afterMs)
-  for (const ms of afterMs) checkNumber('Explain: milliseconds after a write', ms, 0, 1e12)
+  checkThat(Array.isArray(afterMs), 'Explain: afterMs must be an array of milliseconds', afterMs)
+  for (const ms of afterMs) checkNumber('Explain: each value of afterMs', ms, 0, 1e12)
   return { trials, seed, afterMs }
 }
 
@@ -166,24 +160,24 @@ function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts 
 function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
   const { read, write, staleness, split } = facts
   const membersCount = split.larger.members + split.smaller.members
-  const late = `others see a change after ${msText(staleness.freshAfterMs.p50)}, one in a hundred not before ${msText(staleness.freshAfterMs.p99)}`
+  const late = `Other replicas see a change after ${msText(staleness.freshAfterMs.p50)} (p99 ${msText(staleness.freshAfterMs.p99)})`
   switch (datum.guarantee) {
     case 'weak':
-      return `Anything may be lost; ${late}.`
+      return `Any update may be lost. ${late}.`
     case 'eventual':
-      return `Reads may be old, and effects may be seen before their causes: ${late}.`
+      return `Reads may be stale, and changes may appear out of order. ${late}.`
     case 'causal':
-      return `Reads may be old: ${late}, or when what it builds on is there.`
+      return `Reads may be stale. ${late}, or later if it waits for an earlier change.`
     case 'session':
-      return `Who reads right after writing elsewhere waits ${msText(read.latencyMs.p50)}, one in a hundred ${msText(read.latencyMs.p99)} or more.`
+      return `A read right after a write on another replica waits ${msText(read.latencyMs.p50)} (p99 ${msText(read.latencyMs.p99)}).`
     case 'bounded':
       return datum.otherwise === 'serve'
-        ? `Reads may be ${msText(datum.stalenessMs)} old, and older when they say so.`
-        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them are refused since nobody can say how old they are.`
+        ? `Reads may be ${msText(datum.stalenessMs)} old. Older ones are marked tooStale.`
+        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
     case 'quorum':
-      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}; ${quorumRisk(datum, facts, membersCount)}.`
+      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, and ${quorumRisk(datum, facts, membersCount)}.`
     default:
-      return `Each change takes ${msText(write.latencyMs.p50)}, and ${split.larger.write === 'works' ? `who is cut off with ${split.smaller.members} of ${membersCount} members` : 'both sides of a split'} can neither read nor write.`
+      return `Each change takes ${msText(write.latencyMs.p50)}. Reads and writes are unavailable ${split.larger.write === 'works' ? `with only ${split.smaller.members} of ${membersCount} members reachable` : 'on both sides of an even partition'}.`
   }
 }
 
@@ -192,10 +186,10 @@ function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: Expla
     const atOnce = staleness.fresh.find(({ afterMs }) => afterMs === 0)?.probability ?? 1
     const missing =
       atOnce < 1 ? `${percentText(1 - atOnce)} of the reads right after a write` : 'reads that are quicker than a write'
-    return `${missing} miss it, so a store refuses these sizes`
+    return `${missing} miss it, so a store rejects these sizes`
   }
-  if (type.tag === 'register') return 'of two who write at once one is overwritten'
-  return 'a read may miss what is being written'
+  if (type.tag === 'register') return 'one of two concurrent writes is overwritten'
+  return 'a read may miss a write in progress'
 }
 
 /** Both sides of the most even split. `sizes`: how many members reads and writes need, of data that ask them. */

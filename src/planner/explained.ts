@@ -1,25 +1,22 @@
-/**
- * What a declaration means in a topology, as plain data.
- */
+/** The result of `explain`, as plain data. */
 import type { Guarantee } from '../guarantees/catalog'
 import type { QuantilesMs } from './trials'
 
-/** What a guarantee gives and costs for one datum. Every number follows from the topology. */
+/** The predicted behavior and cost of one field in a topology. */
 export interface Explained {
   readonly guarantee: Guarantee
   /** The tag of the data type. */
   readonly type: string
+  // Gilbert & Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web Services" (2002).
   /**
-   * `AP`: reads and writes are answered on every side of a split. `CP`: linearizable, and not answered where that cannot be.
-   * `neither`: some are not answered, and it is not linearizable either.
-   *
-   * @see Gilbert & Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web Services" (2002).
+   * The CAP class. `AP`: available in every part of a partitioned network. `CP`: linearizable, but not always available. `neither`:
+   * not always available, and not linearizable.
    */
   readonly cap: 'AP' | 'CP' | 'neither'
+  // Abadi, "Consistency Tradeoffs in Modern Distributed Database System Design" (IEEE Computer, 2012).
   /**
-   * What is kept: in a split, availability or consistency (`PA`, `PC`); else, low latency or consistency (`EL`, `EC`).
-   *
-   * @see Abadi, "Consistency Tradeoffs in Modern Distributed Database System Design" (IEEE Computer, 2012).
+   * The PACELC class: availability or consistency during a partition (`PA`, `PC`), and low latency or consistency otherwise (`EL`,
+   * `EC`).
    */
   readonly pacelc: `${'PA' | 'PC'}/${'EL' | 'EC'}`
   readonly read: OperationCost
@@ -27,64 +24,65 @@ export interface Explained {
   readonly staleness: Staleness
   readonly crash: CrashLosses
   readonly split: Split
-  /** What the user gives up, in one sentence. */
+  /** The trade-off, in one sentence. */
   readonly givesUp: string
 }
 
 /** All but the names and the last sentence. */
 export type ExplainedFacts = Omit<Explained, 'guarantee' | 'type' | 'givesUp'>
 
-/** What one read or write costs. */
+/** The cost of one read or write. */
 export interface OperationCost {
-  /** How many times messages go out and answers are awaited, on average. */
+  /** The average number of round trips. */
   readonly roundTrips: number
-  /** How many messages that needs, asks and answers, on average. What a change costs later, on its way to others, is not in it. */
+  /** The average number of requests and responses. Later replication of a change is not included. */
   readonly messages: number
   readonly latencyMs: QuantilesMs
-  /** How likely enough others are up for it, when whoever asks is. */
+  /** The probability that enough members are up, given that the caller is. */
   readonly availability: number
 }
 
-/** How long after a write readers elsewhere see it. */
+/** The time until a write is visible on other replicas. */
 export interface Staleness {
-  /** How likely a read that begins so long after the write was answered sees it. */
+  /** The probability that a read sees a write, if it starts `afterMs` after the write was acknowledged. */
   readonly fresh: readonly { readonly afterMs: number; readonly probability: number }[]
-  /** After how long half, 99 of 100, 999 of 1000 of the reads see it. */
+  /** The times after which 50 %, 99 % and 99.9 % of reads see the write. */
   readonly freshAfterMs: QuantilesMs
-  /** For bounded data: how old what is read can be proven to be at most. */
+  /** The proven maximum age of a read. Only for bounded fields. */
   readonly provenMs?: QuantilesMs
 }
 
-/** What is lost for good of the writes that were answered. */
+/** The acknowledged writes that a failure destroys. */
 export type Loss =
   | { readonly kind: 'nothing' }
-  /** What is not older than `withinMs` (99 of 100 times): so many writes on average. */
+  /** The writes of the last `withinMs` (99th percentile). `writes` is their average number. */
   | { readonly kind: 'newest'; readonly withinMs: number; readonly writes: number }
   | { readonly kind: 'everything' }
 
-/** What is lost when one thing breaks at a writer. */
+/** The data lost in each kind of failure at a writer. */
 export interface CrashLosses {
-  /** A process that is killed and started again. */
+  /** The process is killed and restarts. */
   readonly process: Loss
-  /** A disk that is empty when the process starts again. */
+  /** The process restarts with an empty disk. */
   readonly disk: Loss
-  /** A machine that does not come back. */
+  /** The machine is lost permanently. */
   readonly machine: Loss
 }
 
 /**
- * What becomes of a read or write while others are out of reach. `works`: it is answered. `old`: it is answered, and said to be too
- * old after a while. `waits`, and `fails`, which may be `unknown` for a write.
+ * The behavior of a read or write during a partition.
+ *
+ * `old` means that a read succeeds but is eventually marked `tooStale`. With `fails`, the outcome of a write may also be `unknown`.
  */
 export type InSplit = 'works' | 'old' | 'waits' | 'fails'
 
-/** The members split into halves, as even as they can be. */
+/** A partition that divides the members as evenly as possible. */
 export interface Split {
   readonly larger: SplitSide
   readonly smaller: SplitSide
 }
 
-/** One side of a split. */
+/** One part of a partitioned network. */
 export interface SplitSide {
   readonly members: number
   readonly read: InSplit

@@ -2,19 +2,19 @@
  * What answers ask of a guarantee, and which guarantee keeps what.
  */
 import type { Guarantee } from '../guarantees/catalog'
-import type { DatumAnswers, QuestionName } from './questions'
+import type { FieldAnswers, QuestionName } from './questions'
 
 /** Something that a guarantee must keep. Each text goes on from "because". */
 export const needs = {
-  limit: 'exactly what is left can be taken, also after a restart',
-  kept: 'it must not be lost',
-  offline: 'it must work without a network',
-  exclusive: 'one of two writes that exclude each other must be refused',
-  own: 'who writes on one device must find it on another',
-  causes: 'nothing may be seen before what it builds on',
-  bounded: 'a reader must know how old it is at most',
-  current: 'a reader must see what was written last',
-  exact: 'it must never be wrong',
+  limit: 'the exact remaining amount must be available, even after a restart',
+  kept: 'updates must not be lost',
+  offline: 'it must work offline',
+  exclusive: 'one of two conflicting writes must be rejected',
+  own: 'users must see their own writes on every device',
+  causes: 'changes must appear in causal order',
+  bounded: 'reads must have a known maximum age',
+  current: 'reads must return the latest write',
+  exact: 'it must always be correct',
 } as const
 
 /** The name of a need. */
@@ -34,7 +34,7 @@ const needOf: { readonly [answer: string]: Need } = {
 }
 
 /** What the answers need, with the question of each. */
-export function needsOf(answers: DatumAnswers): readonly (readonly [Need, QuestionName])[] {
+export function needsOf(answers: FieldAnswers): readonly (readonly [Need, QuestionName])[] {
   return (Object.keys(answers) as QuestionName[]).flatMap(question => {
     const need = needOf[`${question} ${answers[question]}`]
     return need === undefined ? [] : [[need, question] as const]
@@ -53,7 +53,7 @@ const keeps: { readonly [G in Guarantee]?: readonly Need[] } = {
 } as const
 
 /** Whether a guarantee keeps something for data of a kind. */
-export function isKept(guarantee: Guarantee, need: Need, kind: DatumAnswers['kind']): boolean {
+export function isKept(guarantee: Guarantee, need: Need, kind: FieldAnswers['kind']): boolean {
   // Presence is repeated, and expires: what is shown was true a while ago at most.
   if (need === 'bounded' && kind === 'presence' && guarantee === 'weak') return true
   return keeps[guarantee]?.includes(need) === true

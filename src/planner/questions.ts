@@ -1,69 +1,82 @@
-/**
- * The questions from whose answers a guarantee follows, told once: types, the command line and the documentation are made from them.
- */
+/** The questions that determine a guarantee. The types, the command line and the documentation are generated from them. */
 
-/** A question and what may be answered. Texts are for people. */
+/** A question and its possible answers, as text to display. */
 export interface Question {
   readonly ask: string
   readonly answers: { readonly [answer: string]: string }
 }
 
-/** All of them, in the order in which they are asked. */
+/**
+ * The questions that `recommend` needs answered, in the order of the command line.
+ *
+ * @example
+ * ```ts
+ * import { questions } from 'meldkit/planner'
+ *
+ * questions.offline.ask // => 'Must it work offline?'
+ * Object.keys(questions.offline.answers) // => ['yes', 'no']
+ * ```
+ *
+ * @see docs/which-guarantee.md#the-questions
+ */
 export const questions = {
   kind: {
-    ask: 'What is it?',
+    ask: 'What kind of data is it?',
     answers: {
-      value: 'one value: a title, a price, a setting, an owner',
-      flag: 'yes or no',
-      count: 'a number that people add to: votes, visits',
-      stock: 'a number that must not fall below a limit: tickets, credit',
-      set: 'a set: tags, members, a cart',
-      map: 'values by name: settings, cells',
-      records: 'records by id: tasks, messages, rows',
-      list: 'things in an order: steps, cards',
-      text: 'text that several people write',
-      tree: 'things within each other: folders, an outline',
-      presence: 'what each one says of itself: a cursor, a status, a position',
+      value: 'a single value, such as a title',
+      flag: 'true or false',
+      count: 'a counter, such as votes',
+      stock: 'a number with a lower limit, such as tickets',
+      set: 'a set, such as tags',
+      map: 'values by key, such as settings',
+      records: 'records by id, such as tasks',
+      list: 'ordered items, such as cards',
+      text: 'collaborative text',
+      tree: 'nested items, such as folders',
+      presence: 'one value per user, such as a cursor',
     },
   },
   lost: {
-    ask: 'May it get lost?',
-    answers: { yes: 'something newer replaces it soon', no: 'what was written stays' },
+    ask: 'May an update be lost?',
+    answers: { yes: 'a newer one soon replaces it', no: 'every write must be kept' },
   },
   offline: {
-    ask: 'Must it work without a network?',
-    answers: { yes: 'it can always be read and written', no: 'it may wait for others, or fail' },
+    ask: 'Must it work offline?',
+    answers: { yes: 'reads and writes always succeed', no: 'they may wait or fail' },
   },
   both: {
-    ask: 'Two people write at the same time what excludes each other. May both succeed?',
-    answers: { yes: 'by a rule that everybody applies', no: 'one of them is told no' },
+    ask: 'May two conflicting writes both succeed?',
+    answers: { yes: 'they are merged', no: 'one must be rejected' },
   },
   moves: {
-    ask: 'Somebody writes on one device and reads on another. Must it be there at the first look?',
-    answers: { yes: 'the look may take a moment', no: 'it may come later' },
+    ask: 'Must users see their own writes on another device immediately?',
+    answers: { yes: 'the read may wait for them', no: 'they may arrive later' },
   },
   order: {
-    ask: 'May an answer be seen before its question?',
-    answers: { yes: 'each piece stands alone', no: 'nothing comes before what it builds on' },
+    ask: 'May a reply appear before the message it answers?',
+    answers: { yes: 'changes are independent', no: 'changes need causal order' },
   },
   age: {
-    ask: 'How old may it be when it is read?',
+    ask: 'How stale may a read be?',
     answers: {
-      any: 'as old as it is',
-      bounded: 'seconds or minutes, and it says so',
-      never: 'always what was written last',
+      any: 'no limit',
+      bounded: 'up to a known limit',
+      never: 'it must return the latest write',
     },
   },
   exact: {
-    ask: 'Must it never be wrong, even if there is sometimes no answer for it?',
-    answers: { yes: 'no answer is better than a wrong one', no: 'what was true lately will do' },
+    ask: 'Must it always be correct, even if it is sometimes unavailable?',
+    answers: { yes: 'an error is better than a wrong value', no: 'a recent value is enough' },
   },
 } as const satisfies { readonly [name: string]: Question }
 
 /** The name of a question. */
 export type QuestionName = keyof typeof questions
 
-/** An answer to each question. */
-export type DatumAnswers = {
+/** The needs of one field: an answer to each of the `questions`. */
+export type FieldAnswers = {
   readonly [Name in QuestionName]: keyof (typeof questions)[Name]['answers']
 }
+
+/** @deprecated Use `FieldAnswers`. */
+export type DatumAnswers = FieldAnswers

@@ -1,16 +1,16 @@
 /**
- * From answers to plain questions to a guarantee and a type, or to the answers that contradict each other.
+ * Turns answers into a guarantee and a type, or reports the answers that conflict.
  *
- * The weakest guarantee that keeps what is needed is the right one: each stronger one costs availability or time.
+ * It picks the weakest guarantee that meets the needs, because each stronger one costs availability or latency.
  */
 
 import { invariant, show } from '../core/base/error'
 import { type Guarantee, guarantees } from '../guarantees/catalog'
 import { declarationText } from './declaration-text'
 import { isKept, isPlanned, type Need, needs, needsOf } from './needs'
-import { type DatumAnswers, type Question, type QuestionName, questions } from './questions'
+import { type FieldAnswers, type Question, type QuestionName, questions } from './questions'
 
-/** What to declare, or why nothing can be. */
+/** The result of `recommend`: a declaration, or the reason why none fits. */
 export type Advice = Recommendation | Contradiction
 
 /** The declaration that fits the answers. */
@@ -19,70 +19,65 @@ export interface Recommendation {
   readonly guarantee: Guarantee
   /** The declaration as code. */
   readonly declaration: string
-  /** Why it is this guarantee and none that is weaker. */
+  /** The reason why no weaker guarantee is enough. */
   readonly because: string
-  /** The next weaker guarantee that takes such data, and what would go wrong; undefined when there is none. */
+  /** The next weaker guarantee that supports this kind of data, and the need that it misses. Undefined if there is none. */
   readonly weaker: Alternative | undefined
-  /** The next stronger one that fits as well, and its price; when none does, the next, and what would go wrong. */
+  /** The next stronger guarantee that also fits, and its cost. If none fits, the next stronger one and the need that it misses. */
   readonly stronger: Alternative | undefined
 }
 
-/** Another guarantee for the same datum. */
+/** Another guarantee for the same field. `but` describes its drawback. */
 export interface Alternative {
   readonly guarantee: Guarantee
   readonly declaration: string
   readonly but: string
 }
 
-/** DatumAnswers that no guarantee can keep together. */
+/** Answers that no guarantee can satisfy together. */
 export interface Contradiction {
   readonly kind: 'contradiction'
-  /** The questions to which one answer must be another. */
+  /** The questions whose answers conflict. */
   readonly between: readonly QuestionName[]
   readonly because: string
-  /** What to declare if the first of these questions is answered otherwise, and if all others are. */
+  /** Two solutions: one if you change the answer to the first question of `between`, and one if you change all the rest. */
   readonly either: readonly [Recommendation, Recommendation]
 }
 
 const order = /* @__PURE__ */ (() => (Object.keys(guarantees) as readonly Guarantee[]).filter(isPlanned))()
 
 /**
- * Recommends a guarantee and a type for a datum, with the next weaker and stronger alternative.
+ * Recommends a guarantee and a type for a field, with the next weaker and stronger alternatives.
  *
- * Every combination of answers has a result. `questions` holds the questions with their texts.
- *
- * @throws InvariantError `argument` when a question has no answer, or none of its own.
+ * @throws InvariantError `argument` if an answer is missing or invalid.
  *
  * @example
  * ```ts
  * import { recommend } from 'meldkit/planner'
  *
- * const plain = { lost: 'no', offline: 'yes', both: 'yes', moves: 'no', order: 'yes', age: 'any', exact: 'no' } as const
- * const cart = recommend({ kind: 'set', ...plain })
+ * const cart = recommend({ kind: 'set', lost: 'no', offline: 'yes', both: 'yes', moves: 'no', order: 'yes', age: 'any', exact: 'no' })
  * cart.kind === 'use' && cart.declaration // => 'eventual(addWinsSet<string>())'
- * const name = recommend({ kind: 'value', ...plain, offline: 'no', both: 'no' })
- * name.kind === 'use' && name.declaration // => "strong(register(''))"
- * const both = recommend({ kind: 'value', ...plain, exact: 'yes' })
- * both.kind === 'contradiction' && both.between // => ['offline', 'exact']
  * ```
+ *
+ * @see docs/which-guarantee.md#the-questions
  */
-export function recommend(answers: DatumAnswers): Advice {
+export function recommend(answers: FieldAnswers): Advice {
   checkAnswers(answers)
   const found = order.find(guarantee => isFit(guarantee, answers))
   if (found !== undefined) return recommendation(found, answers)
   return contradiction(answers)
 }
 
-function isFit(guarantee: Guarantee, answers: DatumAnswers): boolean {
+function isFit(guarantee: Guarantee, answers: FieldAnswers): boolean {
   return declarationText(guarantee, answers) !== undefined && missing(guarantee, answers).length === 0
 }
 
 /** What a guarantee does not keep. */
-function missing(guarantee: Guarantee, answers: DatumAnswers): readonly Need[] {
+function missing(guarantee: Guarantee, answers: FieldAnswers): readonly Need[] {
   return needsOf(answers).flatMap(([need]) => (isKept(guarantee, need, answers.kind) ? [] : [need]))
 }
 
-function recommendation(guarantee: Guarantee, answers: DatumAnswers): Recommendation {
+function recommendation(guarantee: Guarantee, answers: FieldAnswers): Recommendation {
   const at = order.indexOf(guarantee)
   const [weaker] = alternatives(order.slice(0, at).toReversed(), answers)
   const above = alternatives(order.slice(at + 1), answers)
@@ -96,7 +91,7 @@ function recommendation(guarantee: Guarantee, answers: DatumAnswers): Recommenda
   }
 }
 
-function alternatives(others: readonly Guarantee[], answers: DatumAnswers): readonly Alternative[] {
+function alternatives(others: readonly Guarantee[], answers: FieldAnswers): readonly Alternative[] {
   return others.flatMap(guarantee => {
     const declaration = declarationText(guarantee, answers)
     if (declaration === undefined) return []
@@ -107,16 +102,16 @@ function alternatives(others: readonly Guarantee[], answers: DatumAnswers): read
 }
 
 /** What the weakest guarantees do not keep is why it is none of them. */
-function becauseOf(guarantee: Guarantee, answers: DatumAnswers): string {
-  if (guarantee === 'weak') return 'Nothing asks for more, and nothing costs less.'
+function becauseOf(guarantee: Guarantee, answers: FieldAnswers): string {
+  if (guarantee === 'weak') return 'It meets all the needs at the lowest cost.'
   const basic = guarantee === 'eventual' ? 'weak' : 'eventual'
   const reasons = missing(basic, answers)
   if (reasons.length > 0) return sentence(listed(reasons))
-  return 'Weak data hold one value of each writer, and no changes that build on each other.'
+  return 'A weak field holds only one value per writer, so it cannot store this kind of data.'
 }
 
 /** Only a majority can say what is true now, and only who is here answers without a network: all contradictions are between these. */
-function contradiction(answers: DatumAnswers): Contradiction {
+function contradiction(answers: FieldAnswers): Contradiction {
   const against = needsOf(answers).filter(([need]) => {
     const both = [need, 'offline'] as const
     return !order.some(guarantee => both.every(each => isKept(guarantee, each, answers.kind)))
@@ -126,13 +121,13 @@ function contradiction(answers: DatumAnswers): Contradiction {
   return {
     kind: 'contradiction',
     between: ['offline', ...against.map(([, question]) => question)],
-    because: `${sentence(listed(['offline', ...against.map(([need]) => need)]))} Who is cut off cannot know what others write.`,
+    because: `${sentence(listed(['offline', ...against.map(([need]) => need)]))} An offline replica cannot know about writes on other replicas.`,
     either: [recommend(online) as Recommendation, recommend(relaxed) as Recommendation],
   }
 }
 
 /** The answers that ask for nothing. */
-const relaxing: Partial<DatumAnswers> = { kind: 'count', both: 'yes', moves: 'no', age: 'any', exact: 'no' }
+const relaxing: Partial<FieldAnswers> = { kind: 'count', both: 'yes', moves: 'no', age: 'any', exact: 'no' }
 
 function listed(some: readonly Need[]): string {
   const texts = some.map(need => needs[need])
@@ -143,7 +138,7 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
 }
 
-function checkAnswers(answers: DatumAnswers): void {
+function checkAnswers(answers: FieldAnswers): void {
   for (const [name, { answers: possible }] of Object.entries<Question>(questions)) {
     const answer = answers[name as QuestionName]
     invariant(typeof answer === 'string' && Object.hasOwn(possible, answer), 'argument', () => {

@@ -8,27 +8,30 @@ import { checkNumber, checkThat } from '../quorum/checks'
 import { checkLatency, type Latency } from '../quorum/latency'
 import { quorumMembersMax } from '../quorum/quorums'
 
-/** Places, and what lies between them. Plain JSON. A number of milliseconds stands for a latency that is always the same. */
+/**
+ * The machines of a deployment and the latencies between them, as plain JSON. A latency that is a number is constant, in
+ * milliseconds.
+ */
 export interface Topology {
-  /** Who agrees on strong and quorum data, and keeps a copy of everything: 1 to 64 names. */
+  /** The names of the 1 to 64 members. They vote on strong and quorum data, and store a copy of every field. */
   readonly members: readonly string[]
-  /** How long a message takes between two places, one way. */
+  /** The one-way latency between two machines. */
   readonly latency: number | Latency
-  /** Pairs of places between which it takes another time. Of a pair that is there twice the last counts. */
+  /** Pairs of machines with a different latency. If a pair is listed twice, the last entry applies. */
   readonly links?: readonly TopologyLink[]
-  /** How long a write to disk takes, until it would survive a crash; 1 ms if left out. */
+  /** The time until a disk write is durable. Default: 1 ms. */
   readonly disk?: number | Latency
-  /** The part of the time that a member is up and can be reached: one for all, or by name; 0.99 for who is left out. */
+  /** The fraction of time that a member is up and reachable, for all members or by name. Default: 0.99. */
   readonly up?: number | { readonly [member: string]: number }
-  /** Where data are written, each as often as the others: members, or other places such as a phone. The members if left out. */
+  /** The machines that write, all equally often: members, or clients such as a phone. Default: the members. */
   readonly writers?: readonly string[]
-  /** Where data are read, each as often as the others. The members if left out. */
+  /** The machines that read, all equally often. Default: the members. */
   readonly readers?: readonly string[]
-  /** How often the datum is written, by all writers together; 1 if left out. */
+  /** The write rate of the field, summed over all writers. Default: 1. */
   readonly writesPerSecond?: number
 }
 
-/** What lies between two places. */
+/** The latency between two machines. */
 export interface TopologyLink {
   readonly between: readonly [string, string]
   readonly latency: number | Latency
@@ -71,14 +74,14 @@ export function placesOf(topology: Topology): Places {
   const { members, links = [], disk = 1, up = 0.99, writesPerSecond = 1 } = topology
   const { writers = members, readers = members } = topology
   for (const [what, names] of Object.entries({ members, writers, readers })) checkNames(what, names)
-  checkNumber('Topology: writes per second', writesPerSecond, 1e-9, 1e6)
+  checkNumber('Topology: writesPerSecond', writesPerSecond, 1e-9, 1e6)
   const usual = latencyOf(topology.latency)
   const others = new Map<string, Map<string, Latency>>()
   const known = new Set([...members, ...writers, ...readers])
   for (const { between, latency } of links) {
     checkThat(
       between.every(name => known.has(name)) && between[0] !== between[1],
-      `Topology: a link is between two of ${[...known].join(', ')}`,
+      `Topology: a link must connect two of ${[...known].join(', ')}`,
       between,
     )
     for (const from of between) {
@@ -90,7 +93,7 @@ export function placesOf(topology: Topology): Places {
     if (typeof up === 'number') return up
     return (Object.hasOwn(up, member) ? up[member] : undefined) ?? 0.99
   }
-  for (const member of members) checkNumber(`Topology: the part of the time that ${member} is up`, upOf(member), 0, 1)
+  for (const member of members) checkNumber(`Topology: the uptime of ${member}`, upOf(member), 0, 1)
   return {
     members,
     writers,
@@ -110,7 +113,11 @@ function latencyOf(latency: number | Latency): Latency {
 
 function checkNames(what: string, names: readonly string[]): void {
   const isList = Array.isArray(names) && names.length > 0 && names.length <= quorumMembersMax
-  checkThat(isList, `Topology: expected 1 to ${quorumMembersMax} names of ${what}`, names)
+  checkThat(isList, `Topology: expected 1 to ${quorumMembersMax} names in ${what}`, names)
   const wrong = names.find((name, at) => typeof name !== 'string' || name === '' || names.indexOf(name) !== at)
-  checkThat(wrong === undefined, `Topology: each name of ${what} ${show(names)} is a text and there once`, wrong)
+  checkThat(
+    wrong === undefined,
+    `Topology: each name of ${what} ${show(names)} must be a unique, non-empty string`,
+    wrong,
+  )
 }

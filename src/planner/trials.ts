@@ -7,7 +7,7 @@ import { drawLatency, type Latency } from '../quorum/latency'
 import { quantileOf } from '../quorum/wars'
 import type { Places } from './topology'
 
-/** What half, 99 of 100, and 999 of 1000 are not above, in milliseconds. */
+/** The 50th, 99th and 99.9th percentiles of a time, in milliseconds. */
 export interface QuantilesMs {
   readonly p50: number
   readonly p99: number

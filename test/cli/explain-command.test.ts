@@ -140,5 +140,5 @@ test('help tells of both, with every question', async () => {
   expect(out).toBe('')
   expect((await meldkit('help explain')).out).toContain('--topology')
   const { out: questions } = await meldkit('help recommend')
-  expect(questions).toContain('May an answer be seen before its question?')
+  expect(questions).toContain('May a reply appear before the message it answers?')
 })

@@ -73,11 +73,11 @@ describe('classes', () => {
   test('sizes that do not meet are said to be refused, also where no read is ever late', () => {
     const loose = of(quorum(register(0), { read: 1, write: 1 }), { latency: 0 })
     expect(loose.staleness.fresh[0]?.probability).toBe(1)
-    expect(loose.givesUp).toContain('a store refuses these sizes')
+    expect(loose.givesUp).toContain('a store rejects these sizes')
   })
 
   test('of a quorum datum only a register is overwritten: other types are joined', () => {
-    expect(of(quorum(register(0))).givesUp).toContain('one is overwritten')
+    expect(of(quorum(register(0))).givesUp).toContain('one of two concurrent writes is overwritten')
     expect(of(quorum(pnCounter())).givesUp).not.toContain('overwritten')
   })
 
@@ -241,7 +241,7 @@ describe('texts', () => {
     const explained = of(datum)
     const [head, ...lines] = explainText(explained).trimEnd().split('\n')
     expect(head).toContain(name)
-    for (const line of lines) expect(line).toMatch(/^ {2}\S.{9}\S/)
+    for (const line of lines) expect(line).toMatch(/^ {2}\S.{9} \S/)
     expect(explained.givesUp).toMatch(/^[A-Z].*\.$/)
     expect(explained.givesUp).not.toMatch(/NaN|undefined|Infinity/)
   })

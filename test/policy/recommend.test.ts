@@ -2,19 +2,19 @@
 
 import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'
-import { type DatumAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
+import { type FieldAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { declarationText } from '../../src/planner/declaration-text'
 import { root } from '../support/source'
 
-const all: readonly DatumAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(
+const all: readonly FieldAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(
   (some, [name, { answers }]) =>
     some.flatMap(each => Object.keys(answers).map(answer => ({ ...each, [name]: answer }))),
   [{}],
-) as readonly DatumAnswers[]
+) as readonly FieldAnswers[]
 
 /** What is right, as a person would decide it. */
-function byTree({ kind, lost, offline, both, moves, order, age, exact }: DatumAnswers): Guarantee | 'contradiction' {
+function byTree({ kind, lost, offline, both, moves, order, age, exact }: FieldAnswers): Guarantee | 'contradiction' {
   // What one takes of a stock nobody else may take.
   const isRefused = both === 'no' || kind === 'stock'
   if (exact === 'yes' || isRefused || age === 'never' || moves === 'yes') {
@@ -141,11 +141,11 @@ test('the picture in the guide says what is recommended for each need alone', ()
 })
 
 test('a question without an answer of its own is refused', () => {
-  const some = all[0] as DatumAnswers
+  const some = all[0] as FieldAnswers
   expect(() => recommend({ ...some, lost: 'perhaps' as 'yes' })).toThrow(
     'expected lost to be one of yes, no, got "perhaps"',
   )
-  expect(() => recommend({} as DatumAnswers)).toThrow('expected kind')
+  expect(() => recommend({} as FieldAnswers)).toThrow('expected kind')
 })
 
 test('the weaker alternative is the next weaker guarantee that the field can have', () => {

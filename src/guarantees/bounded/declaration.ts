@@ -95,7 +95,7 @@ export const boundedFacts = {
   write: 'receipt',
   accepts: 'every type',
   promise: 'A value marked `fresh` is never older than the limit you set.',
-  mechanism: 'Eventual or causal data; members are asked now and then, and the age is counted from the question.',
+  mechanism: 'Eventual or causal data, plus periodic polls of the members.',
   partition: 'Reads are marked `tooStale` once the limit has passed. You choose whether they still return a value.',
-  price: 'Reads may be as old as the limit. A value of unknown age counts as too old.',
+  price: 'Reads may be as old as the limit. A value of unknown age counts as stale.',
 } as const satisfies GuaranteeFacts

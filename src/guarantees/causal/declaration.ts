@@ -33,8 +33,8 @@ export const causalFacts = {
   read: 'value',
   write: 'receipt',
   accepts: 'every type',
-  promise: 'As `eventual`, and changes arrive in causal order: no answer before its question.',
-  mechanism: 'Joined after everything that its author had seen.',
-  partition: 'Works. Both sides merge after they reconnect.',
+  promise: 'Like `eventual`, but a change never appears before the changes it depends on.',
+  mechanism: 'Merges changes in causal order.',
+  partition: 'Works. Changes merge after reconnecting.',
   price: 'Reads may be out of date, and a change may wait for an earlier one.',
 } as const satisfies GuaranteeFacts

@@ -32,8 +32,8 @@ export const eventualFacts = {
   read: 'value',
   write: 'receipt',
   accepts: 'every type',
-  promise: 'Accepts every change at once, also offline. All replicas end up with the same value.',
-  mechanism: 'Joined as it arrives; anti-entropy brings what was missed.',
-  partition: 'Works. Both sides merge after they reconnect.',
-  price: 'Reads may be out of date, and an answer may arrive before its question.',
+  promise: 'Accepts every change immediately, even offline. All replicas end up with the same value.',
+  mechanism: 'Merges changes on arrival. Anti-entropy repairs gaps.',
+  partition: 'Works. Changes merge after reconnecting.',
+  price: 'Reads may be out of date, and a reply may arrive before the message it answers.',
 } as const satisfies GuaranteeFacts

@@ -76,7 +76,7 @@ export const quorumFacts = {
   write: 'asked',
   accepts: 'every type',
   promise: 'A read returns the last acknowledged write, or a newer one.',
-  mechanism: 'Asks R of N members, and stores at W of them, in one epoch.',
-  partition: 'Works on the side with enough members. On the other side the outcome is `failed` or `unknown`.',
+  mechanism: 'Reads from R of N members and writes to W, in one epoch.',
+  partition: 'Works where enough members are reachable. Elsewhere the outcome is `failed` or `unknown`.',
   price: 'One or two round trips for each operation. Two writers may still overwrite each other.',
 } as const satisfies GuaranteeFacts

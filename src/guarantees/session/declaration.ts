@@ -36,7 +36,7 @@ export const sessionFacts = {
   write: 'receipt',
   accepts: 'every type',
   promise: 'With a session token, you always see your own writes and what you read before, on any replica.',
-  mechanism: 'Causal data, and a small token that says what a reader has seen.',
+  mechanism: 'Causal data, plus a token that records what a client has seen.',
   partition: 'A read waits for missing changes, and fails at its deadline.',
-  price: 'Reads may wait after a change of replica. Changes of other users may be out of date.',
+  price: 'Reads may wait after switching replicas. Changes by other users may be out of date.',
 } as const satisfies GuaranteeFacts

@@ -53,7 +53,7 @@ export const strongFacts = {
   write: 'asked',
   accepts: 'register; every other type as a whole',
   promise: 'Behaves like a single copy: changes take effect one after another, and a read returns the latest.',
-  mechanism: 'A majority of the members agrees on each change, or an engine does.',
-  partition: 'Works on the side with a majority. On the other side the outcome is `failed` or `unknown`.',
+  mechanism: 'A majority of the members, or an engine, agrees on each change.',
+  partition: 'Works where a majority is reachable. Elsewhere the outcome is `failed` or `unknown`.',
   price: 'Round trips for reads and writes, and no result without a majority.',
 } as const satisfies GuaranteeFacts

@@ -81,8 +81,8 @@ export const weakFacts = {
   read: 'value',
   write: 'applied',
   accepts: 'presence, lwwRegister, register',
-  promise: 'You see what others last sent, until it expires.',
-  mechanism: 'Sent once and repeated now and then; a stamp for each writer, no dots, no disk.',
-  partition: 'Works. Values from the other side expire.',
+  promise: 'You see the last value that each peer sent, until it expires.',
+  mechanism: 'Sends the latest value of each writer periodically. Stores nothing.',
+  partition: 'Works. Values of unreachable peers expire.',
   price: 'Any update may be lost.',
 } as const satisfies GuaranteeFacts

@@ -1,5 +1,5 @@
 /** `meldkit recommend`: asks what is needed of a datum, and says which guarantee and which type that is. */
-import { type DatumAnswers, type Question, type QuestionName, questions } from '../../planner/questions'
+import { type FieldAnswers, type Question, type QuestionName, questions } from '../../planner/questions'
 import { type Advice, type Recommendation, recommend } from '../../planner/recommend'
 import { oneOf, parseCommand } from './arguments'
 import { type ExitCode, exitCode } from './exit-code'
@@ -24,7 +24,7 @@ export async function recommendCommand(args: readonly string[], shell: Shell): P
 }
 
 /** Answers such as `kind=set,offline=yes`. */
-function answersOf(text: string): DatumAnswers {
+function answersOf(text: string): FieldAnswers {
   const given = new Map<string, string>()
   for (const part of text.split(',')) {
     const [name = '', answer = ''] = part.split('=').map(word => word.trim())
@@ -44,11 +44,11 @@ function answersOf(text: string): DatumAnswers {
   const entries = names.map(name => {
     return [name, oneOf(`answers ${name}`, given.get(name) as string, Object.keys(questions[name].answers))]
   })
-  return Object.fromEntries(entries) as DatumAnswers
+  return Object.fromEntries(entries) as FieldAnswers
 }
 
 /** Asks one question after another; undefined when the terminal was closed. */
-async function asked(shell: Shell): Promise<DatumAnswers | undefined> {
+async function asked(shell: Shell): Promise<FieldAnswers | undefined> {
   const { ask } = shell
   if (ask === undefined) {
     throw new UsageError(
@@ -61,7 +61,7 @@ async function asked(shell: Shell): Promise<DatumAnswers | undefined> {
     if (answer === undefined) return undefined
     answers[name] = answer
   }
-  return answers as DatumAnswers
+  return answers as FieldAnswers
 }
 
 /** Asks until the answer is one of the words, its beginning, or its number. */
