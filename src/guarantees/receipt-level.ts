@@ -9,53 +9,49 @@ import type { Dot } from '../core/clock/dot'
 import { counterOf, type VersionVector } from '../core/clock/version-vector'
 
 /**
- * How safe a change is.
+ * The durability of a change.
  *
- * - `saved`: on the disk of the node that made it.
- * - a number: on the disks of so many members.
- * - `majority`, `all`: on the disks of more than half of the members, of all of them.
- * - `engine`: in the stream of an engine, which has said that it will not be lost.
+ * - `saved`: on the disk of the store that made it.
+ * - a number: on the disks of that many members.
+ * - `majority`, `all`: on the disks of more than half of the members, or of all members.
+ * - `engine`: in the stream of an engine, which has confirmed that it is durable.
  */
 export type ReceiptLevel = 'saved' | 'majority' | 'all' | 'engine' | number
 
-/** What is known about who has saved what. */
+/** A node's knowledge of which changes are saved where. */
 export interface SavedKnowledge {
-  /** What the node itself has on its disk. */
+  /** The changes on this node's own disk. */
   readonly own: VersionVector
-  /** The members of the current epoch; the node itself may be one. */
+  /** The members of the current epoch, which may include this node. */
   readonly members: readonly string[]
-  /** What a member has said in the current epoch that it has on its disk. */
+  /** Returns the changes that a member has reported as saved in the current epoch. */
   readonly savedBy: (member: string) => VersionVector | undefined
 }
 
-/** Who has a change on disk, as far as is known. */
+/** The replicas that are known to have saved a change. */
 export interface ReceiptState {
   readonly isSaved: boolean
-  /** The members that have it. */
+  /** The members that have saved it. */
   readonly by: readonly string[]
   readonly membersCount: number
-  /** Whether it is in the stream of an engine; absent where there is none. */
+  /** True if the change is in an engine's stream. Absent without an engine. */
   readonly isInEngine?: boolean
 }
 
+// O(members × log writers). The knowledge only grows within an epoch, and each epoch starts from zero.
 /**
- * Who is known to have a change on disk.
+ * Returns the replicas that are known to have saved a change.
  *
- * O(members × log writers). What is known only grows within an epoch; a new epoch counts anew.
- *
- * @param dot the last dot of the change.
+ * @param dot The last dot of the change.
  *
  * @example
  * ```ts
- * import { isReached, receiptOf, replicaId } from 'meldkit'
+ * import { receiptOf, replicaId } from 'meldkit'
  * import { versionVector } from 'meldkit/clocks'
  *
- * const saved = new Map([['ann', versionVector({ 'ann#2': 3 })], ['bob', versionVector({})]])
- * const known = { own: versionVector({ 'ann#2': 3 }), members: ['ann', 'bob'], savedBy: member => saved.get(member) }
- * const receipt = receiptOf({ id: replicaId('ann', 2), counter: 3 }, known)
- * receipt.by // => ['ann']
- * isReached(receipt, 'saved') // => true
- * isReached(receipt, 'majority') // => false
+ * const own = versionVector({ 'ann#2': 3 })
+ * const known = { own, members: ['ann', 'bob'], savedBy: (member: string) => (member === 'ann' ? own : undefined) }
+ * receiptOf({ id: replicaId('ann', 2), counter: 3 }, known).by // => ['ann']
  * ```
  */
 export function receiptOf({ id, counter }: Dot, { own, members, savedBy }: SavedKnowledge): ReceiptState {
@@ -64,9 +60,9 @@ export function receiptOf({ id, counter }: Dot, { own, members, savedBy }: Saved
 }
 
 /**
- * Whether a change is as safe as a level says.
+ * Returns true if a change has reached a durability level.
  *
- * @throws InvariantError `argument` when the level is a number but no safe integer of at least 1.
+ * @throws InvariantError `argument` if the level is a number but not a positive integer.
  *
  * @example
  * ```ts
@@ -83,7 +79,7 @@ export function isReached({ isSaved, by, membersCount, isInEngine }: ReceiptStat
   if (level === 'all') return membersCount > 0 && by.length === membersCount
   if (level === 'majority') return by.length * 2 > membersCount
   invariant(Number.isSafeInteger(level) && level >= 1, 'argument', () => {
-    return `Receipt: a level is saved, majority, all, engine, or a number of members from 1, got ${show(level)}.`
+    return `Receipt: the level must be "saved", "majority", "all", "engine" or a positive integer, got ${show(level)}.`
   })
   return by.length >= level
 }

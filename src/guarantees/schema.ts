@@ -1,11 +1,9 @@
-/**
- * A schema: data by name, each with its guarantee; and which of them travel together.
- */
+/** Schemas, and the types that sort their fields into sync classes. */
 
 import type { AnyCrdt } from '../types/contract'
 import type { Guarantee, Guaranteed } from './catalog'
 
-/** What a store is opened with: data by name. */
+/** The fields of a store by name, each with a guarantee and a data type. */
 export interface Schema {
   readonly [name: string]: Guaranteed
 }
@@ -31,8 +29,10 @@ export interface Migrating {
 }
 
 /**
- * The class of data in which a datum travels: `eventual` is joined as it arrives, `causal` in causal order. Sessions are over
- * causal data, bounded data are in the class that they name; the others are in none. A migrated field names its first class.
+ * The class in which a field syncs: `eventual` or `causal`.
+ *
+ * Session fields are causal, and bounded fields use their `over` option. Weak, quorum and strong fields have no class. A migrated
+ * field keeps its first class.
  */
 export type ClassOf<D> = D extends { readonly over: infer G extends 'eventual' | 'causal' }
   ? G
@@ -42,12 +42,12 @@ export type ClassOf<D> = D extends { readonly over: infer G extends 'eventual' |
       ? 'causal'
       : never
 
-/** The names of a schema's data that travel in a class. */
+/** The names of a schema's fields in one class. */
 export type NamesOf<S, G extends 'eventual' | 'causal'> = {
   readonly [Name in keyof S]: ClassOf<S[Name]> extends G ? ([ClassOf<S[Name]>] extends [never] ? never : Name) : never
 }[keyof S]
 
-/** The types of a schema's data that travel in a class, by name: its fields. */
+/** The data types of a schema's fields in one class, by name. */
 export type FieldsOf<S, G extends 'eventual' | 'causal'> = {
   readonly [Name in NamesOf<S, G>]: S[Name] extends { readonly type: infer T extends AnyCrdt } ? T : never
 }
@@ -66,7 +66,7 @@ export function classOf(datum: Guaranteed): 'eventual' | 'causal' | undefined {
   }
 }
 
-/** @deprecated Values have plain types. Leave it out. */
+/** @deprecated Values have plain types. Remove this type. */
 export type ReadUnder<_G extends Guarantee> = unknown
 
 /** @deprecated Values have plain types: write `T`. */

@@ -1,7 +1,7 @@
 /**
- * What others want to change here, as it is filtered before anything of it is taken in.
+ * Filters incoming changes before any part of them is applied.
  *
- * One question for all guarantees, so that a rule holds however a change arrives: alone, in a whole state, or forwarded by others.
+ * One filter serves all guarantees, so a rule holds whether a change arrives alone, in a snapshot, or through another peer.
  */
 
 import {
@@ -27,17 +27,20 @@ import { declaredField } from '../types/struct'
 import type { DataClass } from './node-message'
 import { fieldsAcross } from './sync/leaf-fields'
 
-/** A change that somebody else wants to make. `Values` is what fields show, by name. */
+/** A change from a peer, as `canApply` receives it. `Values` maps field names to their values. */
 export interface IncomingChange<Values = { readonly [field: string]: unknown }> {
-  /** `members`: it changes which stores agree on strong data. */
+  /** The kind of data that it changes. `members` is a change of the member list. */
   readonly of: DataClass | 'weak' | 'strong' | 'quorum' | 'members'
-  /** The peer that sent it, which may have it from others. */
+  /** The peer that sent it, which may only be forwarding it. */
   readonly from: string
   /** The names of the stores that made it. */
   readonly writers: readonly string[]
   /** Every field that it would change, including fields of other schema versions. */
   readonly data: readonly string[]
-  /** What these fields would show with it; of weak data, what the writer would show there. Undefined for unknown fields. */
+  /**
+   * The values that these fields would have after the change. For a weak field, the writer's own value. Undefined for unknown
+   * fields.
+   */
   readonly value: Values
 }
 

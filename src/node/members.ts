@@ -67,12 +67,12 @@ export function made<Whole>(make: () => Whole): Whole | undefined {
 
 /** The joint epoch towards other members. Names that were removed once do not come back. */
 export function jointMembers({ epoch, members, removed }: Members, next: readonly string[]): Members {
-  invariant(next.length > 0, 'argument', () => 'Members: at least one must stay. Add others first.')
+  invariant(next.length > 0, 'argument', () => 'Members: at least one must stay. Add another member first.')
   const back = next.find(name => removed.includes(name))
   invariant(
     back === undefined,
     'argument',
-    () => `Members: ${back} was removed before. Give the node that comes back a new name.`,
+    () => `Members: ${back} was removed before. Open that store with a new replica name.`,
   )
   const joint = membersOf(epoch + 1, members, next, removed)
   // What is decided cannot be taken back, so it must make a quorum system: this throws where it does not.

@@ -10,7 +10,7 @@ import type { IncomingChange } from './change-filter'
 import type { DataClass, NodeMessage } from './node-message'
 import type { Broadcast, PeerRole } from './sync/sync'
 
-/** What happens to a node. */
+/** An input of a node. */
 export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
   | Exclude<ProtocolEvent<Message, Request, Uint8Array>, { readonly kind: 'start' }>
   | NodeStart
@@ -43,7 +43,7 @@ export type PeerEvent =
   /** The connection to a peer takes less than it is sent, or has caught up. */
   | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
 
-/** What a node asks for. */
+/** An action that a node requests from its host. */
 export type NodeEffect<Message = NodeMessage> =
   | ProtocolEffect<Message, NodeReply, Uint8Array>
   /** A peer does not take a change that was made here. Said once for each. */

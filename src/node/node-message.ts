@@ -1,14 +1,13 @@
 /**
- * The messages that every node knows: those of replicated data and of members. Other parts declare their own.
- *
- * Left out: how it becomes bytes (`wire.ts`).
+ * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and `wire/` encodes
+ * them.
  */
 import type { OperationId } from '../core/base/operation-id'
 import type { CausalContext } from '../core/clock/causal-context'
 import type { Members } from './members'
 import type { SyncMessage } from './sync/sync-message'
 
-/** A class of data that is synchronized. */
+/** A group of fields that sync together: `eventual` in arrival order, `causal` in causal order. */
 export type DataClass = 'eventual' | 'causal'
 
 /** Which ask of which run an answer is for. */

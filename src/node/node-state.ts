@@ -1,6 +1,4 @@
-/**
- * What a node is made with and what it remembers.
- */
+/** The options and the state of a node. */
 
 import type { CausalContext } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
@@ -47,7 +45,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly changeFilter?: ChangeFilter
 }
 
-/** What of synchronization an application may set. */
+/** The sync options that an application can set. */
 export type NodeSyncOptions = Omit<SyncOptions<AnyCrdt>, 'type' | 'delivery' | 'canApply' | 'judge' | 'fits'>
 
 /** The state that every node has. Other parts add properties of their own (`Part.initial`). */
@@ -137,16 +135,18 @@ export interface Voting {
   readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined
 }
 
-/** What a store takes in: of one message, and in all. */
+/** The size limits of a store, for one message and for all its data. */
 export interface StoreLimits extends Limits {
   /**
-   * How many bytes of memory one field may take, about: texts with two bytes a letter, entries of maps with some 150 bytes beside
-   * their keys and values. Deleted content counts until it is compacted. 256 MiB if left out.
+   * The approximate memory limit of one field, in bytes. Default: 256 MiB.
+   *
+   * Text takes 2 bytes per character, and a map entry about 150 bytes plus its key and value. Deleted content counts until it is
+   * compacted.
    */
   readonly fieldBytesMax?: number
-  /** The same for all fields together. 384 MiB if left out. */
+  /** The approximate memory limit of all fields together, in bytes. Default: 384 MiB. */
   readonly storeBytesMax?: number
-  /** How many writers the history may name: each start of a store that changes something is one. 100,000 if left out. */
+  /** The maximum number of writers in the history. Each run of a store that changes something adds one. Default: 100,000. */
   readonly writersMax?: number
 }
 

@@ -129,7 +129,7 @@ function request(context: StepContext, event: RequestEvent<NodeRequest>): void {
     const { of } = event.request as CancelRequest
     let outcome: Outcome<NodeReply> | undefined
     for (const part of context.parts) outcome ??= part.cancel?.(context, of)
-    reply(context, event.operation, outcome ?? unknown(of, 'It is not under way here.'))
+    reply(context, event.operation, outcome ?? unknown(of, 'The operation is not running on this store.'))
   } else for (const part of context.parts) if (part.requests?.includes(kind)) part.request?.(context, event)
 }
 

@@ -178,7 +178,7 @@ describe('what must not be taken in', () => {
     b.likes.change(likes => likes.increment())
     await settled([a, b], 1)
     expect(refused.length).toBe(1)
-    expect(refused[0]).toContain('memory: The stream holds what is no message of this data.')
+    expect(refused[0]).toContain('memory: The stream holds an invalid message.')
     await closeAll([a, b])
   })
 })
@@ -221,7 +221,7 @@ test('how old bounded data are is proven by what comes back over the stream', as
   engine.cut()
   await expect.poll(() => a.price.value.kind).toBe('tooStale')
   expect(await a.price.fresh({ deadline: 10 })).toMatchObject({
-    reason: 'Nothing came back over memory. Timed out after 10 ms.',
+    reason: 'No response from the engine memory. Not within 10 ms.',
   })
   engine.heal()
   expect(await a.price.fresh()).toMatchObject({ kind: 'ok', value: 2 })

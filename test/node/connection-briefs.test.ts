@@ -43,7 +43,9 @@ test('brief changes arrive as they were, without what the one before had', () =>
 test('what refers to more than was sent is refused', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]
   const followsBrief = [0, 64 + 4]
-  expect(() => there.decode(Uint8Array.of(...followsBrief, 1, 1, 1, 1, 1), {})).toThrow('the lives of both ends')
+  expect(() => there.decode(Uint8Array.of(...followsBrief, 1, 1, 1, 1, 1), {})).toThrow('the sessions of both ends')
   there.decode(here.encode(letter(1, [1, 2, 3])), {})
-  expect(() => there.decode(Uint8Array.of(...followsBrief, 4, 1, 1, 1, 1), {})).toThrow('what the change before had')
+  expect(() => there.decode(Uint8Array.of(...followsBrief, 4, 1, 1, 1, 1), {})).toThrow(
+    'a prefix of the previous change',
+  )
 })

@@ -353,7 +353,8 @@ describe('members', () => {
     net.run(5000)
     expect(status(net.state('cy')).isRemoved).toBe(true)
     expect(ids.map(id => net.reply(id)?.kind)).toEqual(['failed', 'failed', 'unknown'])
-    for (const id of ids) expect(net.reply(id)).toMatchObject({ reason: expect.stringContaining('under a new name') })
+    for (const id of ids)
+      expect(net.reply(id)).toMatchObject({ reason: expect.stringContaining('with a new replica name') })
   })
 
   test('a ghost loses nothing that only it had, and nothing that was removed meanwhile returns', () => {

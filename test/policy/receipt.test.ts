@@ -45,7 +45,7 @@ describe('a level', () => {
   })
 
   test('that is no number of members is refused', () => {
-    for (const level of [0, 1.5, Number.NaN]) expect(() => reached(level, three, [])).toThrow(/a number of members/)
+    for (const level of [0, 1.5, Number.NaN]) expect(() => reached(level, three, [])).toThrow(/a positive integer/)
   })
 })
 

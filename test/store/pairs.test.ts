@@ -6,7 +6,7 @@ import { open } from '../../src/store/index'
 
 test.each([
   ['strong presence', strong(presence<string>()), 'Use weak(presence()), or strong(lwwMap())'],
-  ['strong presence within a type', strong(orMap(struct({ here: presence<string>() }))), 'one slot'],
+  ['strong presence within a type', strong(orMap(struct({ here: presence<string>() }))), 'share one entry'],
   ['a quorum stock', quorum(boundedCounter()), 'Use strong(register(0))'],
   ['a quorum stock within a type', quorum(struct({ left: boundedCounter() })), 'Use strong(register(0))'],
 ])('%s is refused', async (_, data, message) => {

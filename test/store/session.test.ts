@@ -58,7 +58,7 @@ describe('a session', () => {
     for (let i = 0; i < 10_005; i++) void b.profile.read({ token }).then(outcome => outcomes.push(outcome))
     await pause()
     expect(outcomes).toHaveLength(5)
-    expect(outcomes[0]).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/Not all is here .* 10000 session reads wait/) }) // biome-ignore format: one line
+    expect(outcomes[0]).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/This replica lacks changes .* 10000 session reads wait/) }) // biome-ignore format: one line
   })
 
   test('reads its own write on another server, once it is there', async () => {
@@ -69,7 +69,7 @@ describe('a session', () => {
     const carried = throughCookie(token)
     expect(await b.profile.read({ token: carried, deadline: 20 })).toEqual({
       kind: 'failed',
-      reason: 'Not all is here that the session has seen: changes of 1 writer are missing. Timed out after 20 ms.',
+      reason: 'This replica lacks changes of 1 writer that the session has seen. Not within 20 ms.',
     })
     const waiting = b.profile.read({ token: carried, deadline: '30s' })
     hub.heal('a', 'b')

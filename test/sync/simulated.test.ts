@@ -25,7 +25,7 @@ const rare = [
   'early interval dropped',
   'full-state fallback',
   'gap in delta interval',
-  'new life of a peer',
+  'peer restarted',
   'old session dropped',
   'sent again',
 ]

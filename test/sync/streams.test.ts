@@ -152,7 +152,7 @@ describe('a peer', () => {
     net.start('bob')
     net.run()
     expect(view(Likes, net.replica('bob'))).toBe(1)
-    expect(net.notes('alice')).toContain('new life of a peer')
+    expect(net.notes('alice')).toContain('peer restarted')
   })
 
   test('that is farther behind than the outbox gets what it lacks by what it has seen', () => {

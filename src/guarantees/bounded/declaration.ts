@@ -1,13 +1,11 @@
-/**
- * Bounded data: always at hand, and each read says how old it may be.
- */
+/** Declares bounded fields: local reads with a known maximum age. */
 
 import { type Duration, duration } from '../../core/base/duration'
 import { invariant, show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts } from '../facts'
 
-/** Eventual or causal data with a bound on their age. */
+/** The declaration of a bounded field: eventual or causal data with a limit on its staleness. */
 export interface Bounded<
   T extends AnyCrdt,
   Over extends 'eventual' | 'causal' = 'eventual' | 'causal',
@@ -16,47 +14,45 @@ export interface Bounded<
   readonly guarantee: 'bounded'
   readonly type: T
   readonly over: Over
-  /** Fresh up to this age. */
+  /** The maximum age of a `fresh` read, in milliseconds. */
   readonly stalenessMs: number
-  /** Fresh as long as at most so many writes are known to be missing. */
+  /** The maximum number of writes that may be known to be missing from a `fresh` read. */
   readonly versions: number
-  /** Whether what is too old is shown at all. */
+  /** The behavior of a stale read: `serve` includes the value, `fail` does not. */
   readonly otherwise: Otherwise
-  /** Up to which age it is shown. */
+  /** The maximum age at which a stale value is still returned, in milliseconds. */
   readonly serveMs: number
 }
 
-/** How old is too old, and what happens then. */
+/** Options of `bounded`. */
 export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise extends 'fail' | 'serve'> {
-  /** What is called fresh lacks nothing that a member had longer ago than this. */
+  /** The maximum age of a `fresh` read, such as `'5s'`. It includes every write that any member had that long ago. */
   readonly staleness: Duration
-  /** And at most so many writes that a member is known to have had. Any number if left out. */
+  /** The maximum number of writes that may be known to be missing from a `fresh` read. Default: no limit. */
   readonly versions?: number
-  /** Whether it is joined as it arrives, or after its causes. `eventual` if left out. */
+  /** The underlying guarantee. Default: `'eventual'`. */
   readonly over?: Over
-  /** What a read gives when it is too old: `fail`, its age alone; `serve`, the old value as well. `fail` if left out. */
+  /** The content of a stale read: only its age (`fail`), or also the old value (`serve`). Default: `'fail'`. */
   readonly otherwise?: Otherwise
-  /** With `serve`: up to which age the old value is given. Without end if left out. */
+  /** With `otherwise: 'serve'`, the maximum age at which the old value is returned. Default: no limit. */
   readonly serveUpTo?: Duration
 }
 
 /**
- * Declares a datum that is read at once, with the proof that it is not older than a bound.
+ * Declares a field whose reads are synchronous and report whether they are within a staleness limit.
  *
- * Under concurrency: by the rule of the type. The age is counted from the moment when a member was asked what it has, by the reader's
- * own clock, so clocks need not agree.
- *
- * @throws InvariantError `duration` when a length of time is none.
- * @throws InvariantError `argument` when the bound is 0, `versions` is no whole number of at least 0, or what is too old is served up to
- *   less than the bound.
+ * @throws InvariantError `duration` if a duration is missing or invalid.
+ * @throws InvariantError `argument` if `staleness` is 0, `versions` is not an integer of at least 0, or `serveUpTo` is less than
+ * `staleness`.
  *
  * @example
  * ```ts
  * import { bounded, lwwRegister } from 'meldkit'
  *
- * bounded(lwwRegister(0), { staleness: '5s' }).stalenessMs // => 5000
- * bounded(lwwRegister(0), { staleness: '5s', otherwise: 'serve', serveUpTo: '1m' }).serveMs // => 60000
+ * const schema = { price: bounded(lwwRegister(0), { staleness: '5s' }) }
  * ```
+ *
+ * @see docs/guarantees/bounded.md
  */
 export function bounded<
   T extends AnyCrdt,
@@ -64,19 +60,19 @@ export function bounded<
   Otherwise extends 'fail' | 'serve' = 'fail',
 >(type: T, options: BoundedOptions<Over, Otherwise>): Bounded<T, Over, Otherwise> {
   invariant(options?.staleness !== undefined, 'duration', () => {
-    return `Bounded: expected how old a value may be, such as { staleness: "5s" }, got ${show(options)}.`
+    return `Bounded: expected a staleness limit, such as { staleness: "5s" }, got ${show(options)}.`
   })
   const { staleness, versions = Number.MAX_SAFE_INTEGER, over = 'eventual', otherwise = 'fail', serveUpTo } = options
   const stalenessMs = duration(staleness)
   const serveMs = serveUpTo === undefined ? Number.MAX_SAFE_INTEGER : duration(serveUpTo)
   invariant(stalenessMs > 0, 'argument', () => {
-    return `Bounded: expected a staleness of at least 1 ms, got ${show(staleness)}. Data that are never old are strong().`
+    return `Bounded: expected a staleness of at least 1 ms, got ${show(staleness)}. Use strong() for data that must never be stale.`
   })
   invariant(Number.isSafeInteger(versions) && versions >= 0, 'argument', () => {
-    return `Bounded: expected a whole number of versions of at least 0, got ${show(versions)}.`
+    return `Bounded: versions must be an integer of at least 0, got ${show(versions)}.`
   })
   invariant(serveMs >= stalenessMs, 'argument', () => {
-    return `Bounded: expected old values to be served up to at least the staleness of ${stalenessMs} ms, got ${serveMs} ms.`
+    return `Bounded: serveUpTo must be at least the staleness of ${stalenessMs} ms, got ${serveMs} ms.`
   })
   return {
     guarantee: 'bounded',

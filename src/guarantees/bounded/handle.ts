@@ -1,8 +1,8 @@
 /**
- * The handle of a datum that is always here and says how old it may be.
+ * The handle of a bounded field.
  *
- * What a read gives is the same object as long as its kind and its value are the same: then there is nothing to tell a listener. How old
- * it may be is measured whenever somebody looks. Left out: how that is proven (`guarantees/bounded/age.ts`).
+ * A read returns the same object until its kind or value changes, so listeners are not called in between. The age is measured on
+ * each access. `age.ts` proves it.
  */
 
 import type { Outcome } from '../../core/base/outcome'
@@ -23,40 +23,80 @@ import type { Bounded } from './declaration'
 import { agePart } from './part'
 import type { WithAges } from './state'
 
-/** What a bounded read gives: a value that is young enough, or the news that it is not. */
+/** The result of reading a bounded field. Check `kind` before you use `value`. */
 export type BoundedRead<V, Otherwise extends 'fail' | 'serve'> =
   | Fresh<V>
   | (Otherwise extends 'serve' ? TooStale & { readonly value: V | undefined } : TooStale)
 
-/** How old what is shown may be, as far as it is proven. */
+/** The proven staleness of a bounded read. */
 export interface Age {
-  /** All that any member had so many milliseconds ago is in it; undefined when that was never proven. */
+  /** The maximum age in milliseconds, measured on each access. Undefined if no age has been proven since the store opened. */
   readonly stalenessMs: number | undefined
-  /** How many writes members are known to have that are not here, of all data of the class. */
+  /** The number of writes that members are known to have and this replica lacks. It counts all eventual or all causal fields. */
   readonly missing: number
 }
 
-/** A value within its bound. */
+/** A read within the staleness limit. */
 export interface Fresh<V> extends Age {
   readonly kind: 'fresh'
   readonly value: V
   readonly stalenessMs: number
 }
 
-/** A value that may be older than its bound. With `otherwise: 'serve'` it is told all the same, up to its second bound. */
+/** A read that may exceed the staleness limit. With `otherwise: 'serve'` it still has a `value`, up to `serveUpTo`. */
 export interface TooStale extends Age {
   readonly kind: 'tooStale'
 }
 
-/** A datum that is always here and says how old it may be. */
+/**
+ * The handle of a bounded field.
+ *
+ * @see docs/guarantees/bounded.md
+ */
 export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'serve'> {
-  /** What it shows now, if it is young enough now. */
+  /** The current read: `fresh` with a value, or `tooStale`. It is the same object until its kind or value changes. */
   readonly value: BoundedRead<Value<T>, Otherwise>
-  /** Waits until what it shows is young enough; `failed` when it is not by the deadline. */
+  /**
+   * Waits until the value is fresh and resolves to it. The outcome is `failed` if the deadline passes first.
+   *
+   * @example
+   * ```ts
+   * import { bounded, lwwRegister } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ price: bounded(lwwRegister(5), { staleness: '5s' }) }, { replica: 'a', members: ['a'] })
+   * const price = await store.price.fresh({ deadline: '1s' })
+   * price.kind === 'ok' && price.value // => 5
+   * ```
+   */
   readonly fresh: (options?: ReachedOptions) => Promise<Outcome<Value<T>>>
-  /** Changes it here, at once. */
+  /**
+   * Applies a change locally and returns its receipt. It also works while the value is stale.
+   *
+   * @example
+   * ```ts
+   * import { bounded, lwwRegister } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ price: bounded(lwwRegister(5), { staleness: '5s' }) }, { replica: 'a', members: ['a'] })
+   * store.price.change(price => price.set(6))
+   * store.price.value.kind === 'fresh' && store.price.value.value // => 6
+   * ```
+   */
   readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
-  /** Calls `listener` when the value becomes another, and when it becomes too old or young enough again. */
+  /**
+   * Calls `listener` when the value changes, becomes stale or becomes fresh again. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { bounded, lwwRegister } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ price: bounded(lwwRegister(5), { staleness: '5s' }) }, { replica: 'a', members: ['a'] })
+   * const unsubscribe = store.price.subscribe(price => console.log(price.kind === 'fresh' ? price.value : 'unavailable'))
+   * unsubscribe()
+   * ```
+   */
   readonly subscribe: Subscribe<BoundedRead<Value<T>, Otherwise>>
 }
 
@@ -193,10 +233,10 @@ function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: numbe
   const why =
     context.state().members.members.length === 0
       ? context.relay === undefined
-        ? 'No members are known.'
-        : `Nothing came back over ${context.relay.status().label}.`
+        ? 'No members are known. Open the store with the members option.'
+        : `No response from the engine ${context.relay.status().label}.`
       : silent.length > 0
-        ? `Not all is here that ${silent.join(', ')} had, or there is no answer.`
+        ? `Still waiting for changes or a response from ${silent.join(', ')}.`
         : 'Too many writes are missing.'
   return failed(`${why} ${reason}`, { needed: others.length, got: by.length, by })
 }

@@ -86,7 +86,7 @@ function receiveAge(context: AgeContext, from: string, message: AgeMessage): voi
     // What it is known to have need not be named: an idle member answers with a few bytes.
     const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
     send<AgeMessage>(context, from, { to: 'age', kind: 'answer', of, asker, number, epoch: context.members.epoch, has })
-  } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier life dropped')
+  } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier instance dropped')
   // There may be members of whom this node has not heard yet. They have not been asked.
   else if (message.epoch > context.members.epoch) askFor(context, from)
   else if (othersIn(context).includes(from))

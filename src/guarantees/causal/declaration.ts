@@ -5,24 +5,25 @@
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts } from '../facts'
 
-/** As eventual, and nobody sees an effect before its causes. */
+/** The declaration of a causal field. */
 export interface Causal<T extends AnyCrdt> {
   readonly guarantee: 'causal'
   readonly type: T
 }
 
 /**
- * Declares a datum like an eventual one, of which nobody sees an effect before its causes.
+ * Declares a field like `eventual`, except that a change never appears before the changes it depends on.
  *
- * Under concurrency: by the rule of the type. Causes are looked for among all causal data of a store: a replica that shows a
- * change shows all that its author had seen.
+ * The order holds across all causal fields of a store.
  *
  * @example
  * ```ts
- * import { addWinsSet, causal } from 'meldkit'
+ * import { causal, list } from 'meldkit'
  *
- * causal(addWinsSet<string>()).guarantee // => 'causal'
+ * const schema = { comments: causal(list<string>()) }
  * ```
+ *
+ * @see docs/guarantees/causal.md
  */
 export function causal<T extends AnyCrdt>(type: T): Causal<T> {
   return { guarantee: 'causal', type }

@@ -5,23 +5,23 @@
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts } from '../facts'
 
-/** Reads are synchronous; writes are accepted always; what others wrote is joined as it arrives. */
+/** The declaration of an eventual field. */
 export interface Eventual<T extends AnyCrdt> {
   readonly guarantee: 'eventual'
   readonly type: T
 }
 
 /**
- * Declares a datum that is always there to be read and written, also without a network.
- *
- * Under concurrency: by the rule of the type. Replicas that have seen the same changes show the same.
+ * Declares a field that you can always read and write, even offline. All replicas end up with the same value.
  *
  * @example
  * ```ts
  * import { eventual, pnCounter } from 'meldkit'
  *
- * eventual(pnCounter()).guarantee // => 'eventual'
+ * const schema = { likes: eventual(pnCounter()) }
  * ```
+ *
+ * @see docs/guarantees/eventual.md
  */
 export function eventual<T extends AnyCrdt>(type: T): Eventual<T> {
   return { guarantee: 'eventual', type }

@@ -110,6 +110,6 @@ export function isDamage({ code }: DecodeError): boolean {
 /** Says why a stream is not read any further. */
 export function problemOf({ code, message }: DecodeError): string {
   const isNewer = code === 'upgrade' || code === 'version'
-  const why = isNewer ? 'data of a newer program: update this one' : 'what this store cannot read'
-  return `The stream holds ${why}. Nothing more of it is read. ${message}`
+  const why = isNewer ? 'data of a newer program. Upgrade this one' : 'data that this store cannot decode'
+  return `The stream holds ${why}. The store has stopped reading it. ${message}`
 }

@@ -43,7 +43,7 @@ export function taking({ context, label, plan, changeFilter, refused }: TakingPa
   function reasonAgainst(of: DataClass, delta: Delta<AnyCrdt>, news: readonly ReplicaId[]): string | undefined {
     const { id, seen } = context.state()[of].sync.replica
     if (highestOf(delta.seen, id) > highestOf(seen, id))
-      return `It holds changes of ${id}, who has not made them: it is forged, or two stores use one name.`
+      return `A message has changes that ${id} never made. It is forged, or two stores use the same name.`
     const known = news.find(writer => forbidden.has(writer))
     if (known !== undefined) return `Changes of ${known} are rejected${andLater}.`
     const { replica } = context.state()[of].sync

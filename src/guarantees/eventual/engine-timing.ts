@@ -1,10 +1,10 @@
 /**
- * When a message goes to a stream: a lone change at once, and what comes soon after it together.
+ * Decides when to publish to a stream: a single change immediately, and the changes that follow it in batches.
  *
- * The store whose message makes a snapshot due writes it. All read the same order, so nobody needs to ask. If that store fails, the
- * snapshot is due again after a quarter as much; of two snapshots the engine keeps the later.
+ * The store whose message makes a snapshot due writes it. All stores read the same order, so they need no coordination. If that
+ * store fails, the snapshot is due again after a quarter of the interval. Of two snapshots, the engine keeps the later.
  *
- * Left out: what is in it (`engine-stream.ts`), which changes can wait (`engine-writers.ts`), and who sends it (`engine.ts`).
+ * See `engine-stream.ts` for the content, `engine-writers.ts` for changes that can wait, and `engine.ts` for sending.
  */
 import type { Clock } from '../../store/platform'
 
@@ -63,13 +63,13 @@ export function gatheringOf(
   }
 }
 
-/** Times and sizes of a stream. */
+/** Batching and snapshot options of a relay engine's stream. */
 export interface RelayOptions {
-  /** The time between two messages, in which changes gather; 5 ms if left out. Up to ten times as long while more than 20 changes a millisecond come. */
+  /** The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond. Default: 5. */
   readonly gatherMs?: number
-  /** After how many bytes of messages; at least twice the size of the last one. 1 MiB if left out. */
+  /** The bytes of messages after which a snapshot is written, but at least twice the size of the last snapshot. Default: 1 MiB. */
   readonly snapshotBytes?: number
-  /** After how many messages; 2,000 if left out. */
+  /** The number of messages after which a snapshot is written. Default: 2,000. */
   readonly snapshotMessages?: number
 }
 

@@ -237,7 +237,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
         hear(part)
       } catch (error) {
         if (error instanceof DecodeError && (isDamage(error) || isStray(error, part)))
-          parts.refused(`The stream holds what is no message of this data. ${error.message}`)
+          parts.refused(`The stream holds an invalid message. ${error.message}`)
         else blockAt(error)
       }
       if (blocked !== undefined) return
@@ -349,7 +349,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     // Parts that are too far from each other are given up by all, also here.
     const endMs = clock.monotonicMs() + snapshotMs
     while (messages.length > 1 && readBack < number && number >= firstSince && !isOver) {
-      if (clock.monotonicMs() > endMs) return 'A long message was not read back.'
+      if (clock.monotonicMs() > endMs) return 'A large message did not appear in the stream in time.'
       await pause(failureMs)
     }
     return undefined

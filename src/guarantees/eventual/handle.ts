@@ -1,6 +1,4 @@
-/**
- * The handle of a datum that is always here.
- */
+/** The handle of an eventual or causal field. */
 
 import { named } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
@@ -20,15 +18,55 @@ import { fieldView } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import type { Guarantee } from '../catalog'
 
-/** A datum that is always here: eventual or causal. `_G` only names its guarantee, where an editor shows the type. */
+/**
+ * The handle of an eventual or causal field. `_G` only makes the guarantee visible in editor tooltips.
+ *
+ * @see docs/guarantees/eventual.md
+ */
 export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual' | 'causal'> {
-  /** What it shows now; the same reference until it changes. */
+  /** The current value. It keeps the same reference until it changes. */
   readonly value: Value<T>
-  /** Changes it here, at once; others get the change as soon as they can be reached. A recipe that throws changes nothing. */
+  /**
+   * Applies a change locally, syncs it in the background, and returns its receipt. If `recipe` throws, nothing changes.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * store.likes.change(likes => likes.increment())
+   * store.likes.value // => 1
+   * ```
+   */
   readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
-  /** Calls `listener` after each batch of changes, by whomever, that made the value another. Gives back what ends that. */
+  /**
+   * Calls `listener` after each batch of local or remote changes that alters the value. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ likes: eventual(pnCounter()) })
+   * const unsubscribe = store.likes.subscribe(likes => console.log(`${likes} likes`))
+   * unsubscribe()
+   * ```
+   */
   readonly subscribe: Subscribe<Value<T>>
-  /** Why it shows what it shows, as a whole or at a path. */
+  /**
+   * Explains which writes produced the current value, or the part of it at `path`.
+   *
+   * @example
+   * ```ts
+   * import { eventual, lwwMap } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ prices: eventual(lwwMap<number>()) })
+   * store.prices.change(prices => prices.set('tea', 3))
+   * const explanation = store.prices.why(['tea'])
+   * ```
+   */
   readonly why: (path?: readonly Scalar[]) => Explanation
 }
 

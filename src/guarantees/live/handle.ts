@@ -11,19 +11,35 @@ import type { AskOptions } from '../../store/receipt'
 import type { Subscribe } from '../../store/watchers'
 import { answerMs, sourceOf } from './handle-source'
 
-/** What a subscriber knows about a strong or quorum field. Show `value` as up to date only if `kind` is `current`. */
+/** The last known value of a strong or quorum field. It is up to date only if `kind` is `current`. */
 export type LiveValue<V> =
-  /** Nothing was read yet. `reason` says why the last read failed. */
+  /** No value has been read yet. `reason` explains why the last read failed. */
   | { readonly kind: 'pending'; readonly value?: undefined; readonly reason?: string }
   | { readonly kind: 'current'; readonly value: V; readonly reason?: undefined }
-  /** It may have changed. Without a `reason`, a read is under way. */
+  /** The value may have changed. If there is no `reason`, a read is in progress. */
   | { readonly kind: 'stale'; readonly value: V; readonly reason?: string }
 
-/** A strong or quorum field that can be followed. */
+/**
+ * The subscription methods of a strong or quorum field.
+ *
+ * @see docs/store.md#live-values
+ */
 export interface LiveHandle<V> {
-  /** The latest value that was read for subscribers, and whether it is still current. The same reference until that changes. */
+  /** The last value read for subscribers, with its status. It keeps the same reference until either changes. */
   readonly value: LiveValue<V>
-  /** Calls `listener` with each newly agreed value, and when the last one becomes stale. Returns an unsubscribe function. */
+  /**
+   * Calls `listener` with each newly agreed value, and when the last one becomes stale. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ stock: strong(register(10)) })
+   * const unsubscribe = store.stock.subscribe(stock => console.log(stock.kind === 'current' ? stock.value : 'loading'))
+   * unsubscribe()
+   * ```
+   */
   readonly subscribe: Subscribe<LiveValue<V>>
 }
 
@@ -45,7 +61,7 @@ export function withLive<V>(context: StoreContext, field: Field, methods: { read
   let shown: LiveValue<V> = pending
   let count = 0
   const value = (): LiveValue<V> => {
-    const next = follower?.value() ?? staleCopy(shown, 'Nobody subscribes to it.')
+    const next = follower?.value() ?? staleCopy(shown, 'The field has no subscribers.')
     if (next.kind !== shown.kind || next.reason !== shown.reason || next.value !== shown.value)
       shown = Object.freeze(next)
     return shown

@@ -37,30 +37,95 @@ function whoIsAway(context: StoreContext, added: readonly string[]): string | un
   const { name: self, connected } = context.currentNode()
   const { members, removed } = context.state().members
   const away = added.find(name => ![self, ...members, ...removed, ...connected].includes(name))
-  return away && `The store ${away} is not connected to this one. Look at its name, and open it before you add it.`
+  return away && `The store ${away} is not connected to this one. Check its name, and open it before you add it.`
 }
 
-/** The members of an epoch. */
+/** The member list. `epoch` grows whenever it changes. */
 export interface StoreMembersValue {
   readonly epoch: number
   readonly members: readonly string[]
 }
 
-/** Who agrees on strong data, and whose disks receipts count. */
+/**
+ * Manages the members: the stores that vote on strong and quorum data, and whose disks count for receipts.
+ *
+ * @see docs/store.md#members
+ */
 export interface StoreMembers {
-  /** The members, by a majority of them. */
+  /**
+   * Reads the current members from a majority of them.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ stock: strong(register(10)) }, { replica: 'a', members: ['a'] })
+   * const list = await store.members.list()
+   * list.kind === 'ok' && list.value.members // => ['a']
+   * ```
+   */
   readonly list: (options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
   /**
-   * Makes stores members by their names; the registers' state is moved to them first. `failed` when one of them is not connected by the
-   * deadline, or within 5 s.
+   * Adds stores as members, after copying the strong and quorum data to them.
    *
-   * @throws InvariantError `replica-id` when a name is none, `argument` when it stands twice: nothing is changed then.
+   * The outcome is `failed` if one of them is not connected by the deadline, or within 5 s.
+   *
+   * @throws InvariantError `replica-id` if a name is invalid, or `argument` if it is listed twice. Nothing changes then.
+   *
+   * @example
+   * ```ts
+   * import type { StoreMembers } from 'meldkit/store'
+   *
+   * async function addServer(members: StoreMembers) {
+   *   const outcome = await members.add(['server-4'], { deadline: '10s' })
+   *   if (outcome.kind !== 'ok') console.error(outcome.reason)
+   * }
+   * ```
    */
   readonly add: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
-  /** Ends memberships for good: a name that was removed is not given again. */
+  /**
+   * Removes members permanently. A removed name cannot be added again.
+   *
+   * @example
+   * ```ts
+   * import type { StoreMembers } from 'meldkit/store'
+   *
+   * async function retireServer(members: StoreMembers) {
+   *   const outcome = await members.remove(['server-1'], { deadline: '10s' })
+   *   if (outcome.kind !== 'ok') console.error(outcome.reason)
+   * }
+   * ```
+   */
   readonly remove: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
-  /** Stops this member from voting until it has caught up from the others. Call it right after you open a restored storage. */
+  /**
+   * Stops this member from voting until it has caught up from the other members. Call it right after you open a restored storage.
+   *
+   * @example
+   * ```ts
+   * import type { StoreMembers } from 'meldkit/store'
+   *
+   * async function afterRestore(members: StoreMembers) {
+   *   await members.catchUp()
+   * }
+   * ```
+   *
+   * @see docs/lost-data.md#restore-a-member
+   */
   readonly catchUp: () => Promise<void>
-  /** Lets a member that has lost data vote again with what it has. Acknowledged changes that no other member has are lost. */
+  /**
+   * Lets a member that lost data vote again with the data it has. Acknowledged changes that no other member has are lost.
+   *
+   * @example
+   * ```ts
+   * import type { StoreMembers } from 'meldkit/store'
+   *
+   * async function afterMajorityLostData(members: StoreMembers) {
+   *   await members.acceptLoss()
+   * }
+   * ```
+   *
+   * @see docs/lost-data.md#when-too-few-members-have-their-data
+   */
   readonly acceptLoss: () => Promise<void>
 }

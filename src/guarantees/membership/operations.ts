@@ -19,7 +19,7 @@ import { fieldsIn, hiddenFor, holdsHidden } from '../../node/replicated/partial-
 import type { OperationEffect, OperationEvent } from '../../quorum/operation'
 import { runEffects } from '../../quorum/operation'
 
-/** An operation under way. */
+/** A running operation. */
 export interface Run {
   readonly id: OperationId
   /** Tells the runs of one operation apart, also across restarts. */
@@ -48,7 +48,7 @@ export function admissionProblem(context: StepContext, count: number, operations
   if (votersOf(context.members).length === 0) return noMembers(context.self)
   if (count < operationsMax) return undefined
   note(context, 'operation refused')
-  return `${operationsMax} operations are under way. Try again later.`
+  return `${operationsMax} operations are in progress. Retry later.`
 }
 
 /** The number of a new run. It has 52 bits, so answers from before a restart match none. */
@@ -174,7 +174,7 @@ export function dropDamaged(context: StepContext, prefix: string, keys: readonly
 }
 
 /** Why nothing more comes of what is asked of a node that was removed. */
-export const removed = 'This node is no member any more. Open the store under a new name.'
+export const removed = 'This store is no longer a member. Open it with a new replica name.'
 
 /** Why nothing can be agreed on, and what to open the store with. */
 const noMembers = (self: string): string =>

@@ -60,7 +60,7 @@ export function requestQuorum(
   const { key } = request
   const problem = data.has(key)
     ? admissionProblem(context, running.length + waiting.length, operationsMax)
-    : `There is no quorum datum ${key}.`
+    : `There is no quorum field ${key}.`
   if (problem !== undefined) reply(context, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
   else {
     context.quorum = { ...context.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
@@ -220,12 +220,12 @@ function found(
   if (next === 'nothing') finish(context, data, run, ok({ kind: 'shown', value: copies.shown(copy) }, answers))
   else if (next !== 'forgotten') begin(context, data, { ...run, made: next })
   else {
-    note(context, 'change of another life')
+    note(context, 'change of another instance')
     finish(
       context,
       data,
       run,
-      unknown(run.id, 'It was begun by another store, or before this one was opened. Read what came of it.'),
+      unknown(run.id, 'The operation started on another store, or before a restart. Read the field to see its result.'),
     )
   }
 }
@@ -302,7 +302,7 @@ export function endQuorum(
   }
   // A round of writes that is under way may have reached somebody.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
-  const outcome = outcomeOf({ ...given, mayHold }, failed('It found no quorum in time.'))
+  const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum responded in time.'))
   reply(context, id, outcome)
   pump(context, data, given.key)
   return outcome

@@ -1,22 +1,20 @@
-/**
- * Quorum data: each read and write says how many members take part.
- */
+/** Declares quorum fields: reads and writes each involve a set number of members. */
 
 import { invariant, show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts, Unreachable } from '../facts'
 
-/** How many members take part. */
+/** The number of members that must take part in a read or write. */
 export type QuorumSize = number | 'majority' | 'all'
 
 export function isQuorumSize(size: unknown): size is QuorumSize {
   return size === 'majority' || size === 'all' || (Number.isSafeInteger(size) && (size as number) >= 1)
 }
 
-/** When a read tells members what they lack: after its answer, or before it, so that no later read is older. */
+/** The timing of read repair: after the read returns (`background`), or before it (`awaited`). */
 export type QuorumRepair = 'background' | 'awaited'
 
-/** Regular data: a read meets the last acknowledged write. */
+/** The declaration of a quorum field. */
 export interface Quorum<T extends AnyCrdt> {
   readonly guarantee: 'quorum'
   readonly type: T
@@ -26,45 +24,42 @@ export interface Quorum<T extends AnyCrdt> {
   readonly otherwise: Unreachable
 }
 
-/** How many members take part in reads and writes. */
+/** Options of `quorum`. */
 export interface QuorumOptions {
-  /** `majority` if left out. */
+  /** The number of members that must answer a read. Default: `'majority'`. */
   readonly read?: QuorumSize
-  /** `majority` if left out. */
+  /** The number of members that must store a write. Default: `'majority'`. */
   readonly write?: QuorumSize
   /**
-   * What a read does about members that lack what it found. `background` if left out: it tells them and answers at once. `awaited`: it
-   * answers when enough members have it, a second round trip where they differ, and then no read is older than one before it.
+   * The timing of read repair. With `awaited`, a read waits until enough members have its result, so no later read is older. That
+   * takes a second round trip if members differ. Default: `'background'`.
    */
   readonly repair?: QuorumRepair
-  /** What an operation does that finds too few members. `fail` if left out. */
+  /** The behavior without a quorum: `fail` after a few seconds, or `queue` until the deadline. Default: `'fail'`. */
   readonly otherwise?: Unreachable
 }
 
 /**
- * Declares a datum that is read from some members and written to some, of which at least one is the same.
+ * Declares a field whose reads return the last acknowledged write, or a newer one.
  *
- * Under concurrency: a register keeps the later write; other types join what was written. A read may miss a write that was not yet
- * acknowledged, and see it the next time.
+ * A read takes one round trip to the members, and a write takes two.
  *
- * Whether the two sizes meet depends on how many members there are: `quorumLevel` says what they are worth. Cost: a read takes a round trip
- * to the members, a write two.
- *
- * @throws InvariantError `argument` when a size is neither a whole number of at least 1 nor `majority` nor `all`.
+ * @throws InvariantError `argument` if a size is not a positive integer, `majority` or `all`.
  *
  * @example
  * ```ts
  * import { quorum, register } from 'meldkit'
  *
- * const motd = quorum(register(''), { read: 1, write: 'all' })
- * ;[motd.read, motd.write] // => [1, 'all']
+ * const schema = { banner: quorum(register(''), { read: 1, write: 'all' }) }
  * ```
+ *
+ * @see docs/guarantees/quorum.md
  */
 export function quorum<T extends AnyCrdt>(type: T, options: QuorumOptions = {}): Quorum<T> {
   const { read = 'majority', write = 'majority', repair = 'background', otherwise = 'fail' } = options
   for (const [name, size] of Object.entries({ read, write })) {
     invariant(isQuorumSize(size), 'argument', () => {
-      return `Quorum: expected ${name} to be a number of members from 1, "majority" or "all", got ${show(size)}.`
+      return `Quorum: ${name} must be a positive integer, "majority" or "all", got ${show(size)}.`
     })
   }
   return { guarantee: 'quorum', type, read, write, repair, otherwise }

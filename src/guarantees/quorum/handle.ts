@@ -1,6 +1,4 @@
-/**
- * The handles of quorum data: what they ask of the members, and what they make of the answer.
- */
+/** The handles of quorum fields: they turn calls into requests to the members, and replies into outcomes. */
 
 import { invariant, named, show } from '../../core/base/error'
 import { mapOutcome, type Outcome } from '../../core/base/outcome'
@@ -22,19 +20,75 @@ import type { Quorum } from './declaration'
 import { quorumProblem } from './level'
 import { quorumPart } from './part'
 
-/** A register that is read from some members and written to some. */
+/**
+ * The handle of a quorum register.
+ *
+ * @see docs/guarantees/quorum.md
+ */
 export interface QuorumRegisterHandle<V> extends LiveHandle<V> {
-  /** The last acknowledged value, or a newer one. */
+  /**
+   * Reads the last acknowledged value, or a newer one.
+   *
+   * @example
+   * ```ts
+   * import { quorum, register } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ banner: quorum(register('Welcome')) }, { replica: 'a', members: ['a'] })
+   * const banner = await store.banner.read({ deadline: '5s' })
+   * banner.kind === 'ok' && banner.value // => 'Welcome'
+   * ```
+   */
   readonly read: (options?: AskOptions) => Promise<Outcome<V>>
-  /** Writes a value over the newest that the members it asks have. */
+  /**
+   * Replaces the value on a quorum of members. Of two concurrent writes, one wins.
+   *
+   * @example
+   * ```ts
+   * import { quorum, register } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ banner: quorum(register('')) }, { replica: 'a', members: ['a'] })
+   * const outcome = await store.banner.write('Closed today', { deadline: '5s' })
+   * outcome.kind // => 'ok'
+   * ```
+   */
   readonly write: (value: V, options?: AskOptions) => Promise<Outcome<V>>
 }
 
-/** Any other datum that is read from some members and written to some. */
+/**
+ * The handle of a quorum field of any type except `register`.
+ *
+ * @see docs/guarantees/quorum.md
+ */
 export interface QuorumHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
-  /** All acknowledged changes are in it. */
+  /**
+   * Reads a value that includes all acknowledged changes.
+   *
+   * @example
+   * ```ts
+   * import { pnCounter, quorum } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ votes: quorum(pnCounter()) }, { replica: 'a', members: ['a'] })
+   * const votes = await store.votes.read({ deadline: '5s' })
+   * votes.kind === 'ok' && votes.value // => 0
+   * ```
+   */
   readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
-  /** Changes it; the recipe sees what a read gives. */
+  /**
+   * Reads the value, runs `recipe` on it, and stores the change on a quorum of members. Concurrent changes are merged.
+   *
+   * @example
+   * ```ts
+   * import { pnCounter, quorum } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ votes: quorum(pnCounter()) }, { replica: 'a', members: ['a'] })
+   * const votes = await store.votes.change(votes => votes.increment())
+   * votes.kind === 'ok' && votes.value // => 1
+   * ```
+   */
   readonly change: (
     recipe: (edit: Edit<T>, value: Value<T>) => unknown,
     options?: AskOptions,
@@ -48,10 +102,14 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
   check(fields, _, members) {
     for (const { label: name, type, datum } of fields) {
       invariant(!containsType(type, 'boundedCounter'), 'argument', () => {
-        return `Schema: quorum data have other writers all the time, so nobody keeps the rights of the boundedCounter() in ${show(name)}. Use strong(register(0)).`
+        return `Schema: the quorum field ${show(name)} cannot contain a boundedCounter(), because no writer keeps its quota. Use strong(register(0)).`
       })
       const problem = members.length === 0 ? undefined : quorumProblem(datum, members)
-      invariant(problem === undefined, 'argument', () => `Schema: ${show(name)} is no quorum datum here. ${problem}`)
+      invariant(
+        problem === undefined,
+        'argument',
+        () => `Schema: the quorum sizes of ${show(name)} do not fit the members. ${problem}`,
+      )
     }
   },
   part: (fields, options) =>

@@ -10,29 +10,35 @@ import type { QuorumSystem } from '../../quorum/quorums'
 import type { AnyCrdt } from '../../types/contract'
 import type { Quorum, QuorumSize } from './declaration'
 
+// O(members).
 /**
- * The guarantee that reads and writes of a quorum datum have among these members: what holds always.
+ * Computes the consistency level that a quorum field has with the given members.
  *
- * `stale` means that a read may miss an acknowledged write: a store refuses such data. O(n), n = members.
+ * `stale` means that a read may miss an acknowledged write. A store rejects such sizes.
  *
- * @throws InvariantError `argument` when there are no members, more than 64, or one stands twice.
+ * @throws InvariantError `argument` if there are no members, more than 64, or duplicates.
  *
  * @example
  * ```ts
  * import { quorum, quorumLevel, register } from 'meldkit'
  *
- * const motd = quorum(register(''), { read: 1, write: 2 })
- * quorumLevel(motd, ['ann', 'bob']).level // => 'regular'
- * quorumLevel(motd, ['ann', 'bob', 'cy']).level // => 'stale'
- * quorumLevel(motd, ['ann', 'bob', 'cy']).missing // => 'Use read: 2 or write: 3.'
+ * const banner = quorum(register(''), { read: 1, write: 2 })
+ * quorumLevel(banner, ['a', 'b']).level // => 'regular'
+ * quorumLevel(banner, ['a', 'b', 'c']).missing // => 'Use read: 2 or write: 3.'
  * ```
+ *
+ * @see docs/guarantees/quorum.md#choose-the-sizes
  */
 export function quorumLevel(datum: Quorum<AnyCrdt>, members: readonly string[]): Level {
   const { type, repair } = datum
   const [read, write, count] = [sizeAmong(datum.read, members), sizeAmong(datum.write, members), members.length]
   if (read > count || write > count) {
     const [name, size] = read > count ? ['read', read] : ['write', write]
-    return { level: 'stale', because: `There are no ${size} members, but ${count}.`, missing: `Use ${name}: 'all'.` }
+    return {
+      level: 'stale',
+      because: `The quorum needs ${size} members, but the store has ${count}.`,
+      missing: `Use ${name}: 'all'.`,
+    }
   }
   const versioning = type.tag === 'register' ? 'query phase' : 'join'
   const level = levelOf({ system: counts(members, { read, write }), versioning, repair })

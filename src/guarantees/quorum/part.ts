@@ -42,7 +42,7 @@ export function quorumPart(
   const keys = Object.keys(fields)
   const twice = keys.find(key => key === membersKey || Object.hasOwn(groups, key))
   invariant(twice === undefined, 'argument', () => {
-    return `Node: a quorum datum has a key of its own, got ${show(twice)}, which is the members' or that of a strong datum.`
+    return `Node: the key ${show(twice)} of a quorum field is already used by the members or a strong field. Rename the field.`
   })
   const data = new Map(
     Object.entries(fields).map(([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }]),

@@ -66,7 +66,7 @@ export interface QuorumAsked {
   readonly isRetry: boolean
 }
 
-/** An operation under way. */
+/** A running operation. */
 export interface QuorumRun extends QuorumAsked {
   /** Tells its rounds apart. */
   readonly attempt: number

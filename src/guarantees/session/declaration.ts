@@ -1,30 +1,26 @@
-/**
- * Session data: whoever brings a token sees on any replica what it has written and read before.
- */
+/** Declares session fields: with a token, a client sees its earlier reads and writes on any replica. */
 
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts } from '../facts'
 
-/** Causal data that are read with a token. */
+/** The declaration of a session field: causal data that is read with a token. */
 export interface Session<T extends AnyCrdt> {
   readonly guarantee: 'session'
   readonly type: T
 }
 
+// Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session Guarantees for Weakly Consistent Replicated Data" (PDIS 1994).
 /**
- * Declares a datum whose readers carry a token from replica to replica, and never see less than before.
- *
- * Under concurrency: by the rule of the type, as causal data. For the holder of a token: it reads its own writes, reads never go
- * back, and its writes are seen after each other and after what it had read, by everybody.
+ * Declares a field where a client with a session token always sees its own writes, on any server.
  *
  * @example
  * ```ts
  * import { lwwMap, session } from 'meldkit'
  *
- * session(lwwMap<string>()).guarantee // => 'session'
+ * const schema = { profile: session(lwwMap<string>()) }
  * ```
  *
- * @see Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session Guarantees for Weakly Consistent Replicated Data" (PDIS 1994).
+ * @see docs/guarantees/session.md
  */
 export function session<T extends AnyCrdt>(type: T): Session<T> {
   return { guarantee: 'session', type }

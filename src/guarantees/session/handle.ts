@@ -1,7 +1,7 @@
 /**
- * The handle of session data: reads wait for what a token has seen, writes are refused where that is not here.
+ * The handle of a session field. If changes of a token are missing, reads wait and writes throw.
  *
- * Left out: what a token says (`guarantees/session/token.ts`) and which changes it names (`guarantees/session/frontier.ts`).
+ * See `token.ts` for the format of a token, and `frontier.ts` for the changes that it names.
  */
 
 import { InvariantError } from '../../core/base/error'
@@ -18,32 +18,59 @@ import { localChange, localReader } from '../eventual/handle'
 import { isTokenLong, missingIn, tokenIn } from './frontier'
 import type { SessionToken } from './token'
 
-/** Who reads: the token of what was seen before, and how long it is awaited. */
+/** Options of a session read. */
 export interface SessionOptions extends ReachedOptions {
-  /** From an earlier read or write, here or at another replica; nothing was seen if left out. */
+  /** The token of an earlier read or change, from any replica. Default: none, which starts a new session. */
   readonly token?: SessionToken
 }
 
-/** A value, and the token of all that its reader has seen now. */
+/** A value, and the token to send with the next request. */
 export interface SessionRead<V> {
   readonly value: V
   readonly token: SessionToken
 }
 
-/** The receipt of a change in a session. */
+/** The receipt of a change to a session field. */
 export interface SessionReceipt extends Receipt {
-  /** All that the session had seen, and this change. */
+  /** The token for the next request. It covers this change and everything that the session has seen. */
   readonly token: SessionToken
 }
 
-/** A datum that is read by whoever brings a token. */
+/**
+ * The handle of a session field.
+ *
+ * @see docs/guarantees/session.md
+ */
 export interface SessionHandle<T extends AnyCrdt> {
-  /** What it shows, once all is here that the token has seen; `failed` when that is not so by the deadline. */
+  /**
+   * Reads the value once this replica has everything that the token covers. The outcome is `failed` if the deadline passes first.
+   *
+   * @example
+   * ```ts
+   * import { lwwRegister, session } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ name: session(lwwRegister('')) })
+   * const { token } = store.name.change(name => name.set('Ann'))
+   * const read = await store.name.read({ token, deadline: '5s' })
+   * read.kind === 'ok' && read.value.value // => 'Ann'
+   * ```
+   */
   readonly read: (options?: SessionOptions) => Promise<Outcome<SessionRead<Value<T>>>>
   /**
-   * Changes it here, at once.
+   * Applies a change locally and returns a receipt with the next token.
    *
-   * @throws InvariantError `session` when something is not here that the token has seen: read with the token first.
+   * @throws InvariantError `session` if this replica lacks changes that the token covers. Read with the token first.
+   *
+   * @example
+   * ```ts
+   * import { lwwRegister, session } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ name: session(lwwRegister('')) })
+   * const { token } = store.name.change(name => name.set('Ann'))
+   * const cookie = `seen=${token}`
+   * ```
    */
   readonly change: (recipe: (edit: Edit<T>) => unknown, options?: { readonly token?: SessionToken }) => SessionReceipt
 }
@@ -68,10 +95,7 @@ function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalFie
       context.assertOpen()
       const missing = token === undefined ? 0 : missingIn(context.state(), token)
       if (missing > 0)
-        throw new InvariantError(
-          'session',
-          `Session: ${textOf(missing)} Read with the token first, which waits for it.`,
-        )
+        throw new InvariantError('session', `Session: ${textOf(missing)} Read with the token first to wait for them.`)
       const receipt = change(recipe)
       return { ...receipt, token: tokenNow(context) }
     },
@@ -107,7 +131,7 @@ async function arrived(
 }
 
 function textOf(missing: number): string {
-  return `Not all is here that the session has seen: changes of ${missing} ${missing === 1 ? 'writer' : 'writers'} are missing.`
+  return `This replica lacks changes of ${missing} ${missing === 1 ? 'writer' : 'writers'} that the session has seen.`
 }
 
 /** The token of all that is here now. */

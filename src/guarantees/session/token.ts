@@ -1,9 +1,8 @@
 /**
- * What a session has seen, as a small text that fits a cookie, a header or a link.
+ * Encodes what a session has seen as a short string that fits a cookie, header or URL.
  *
- * A token names changes, each by a hash of its writer's id and its number. Causal data are joined in causal order, so whoever has a
- * change has everything that its author had seen, and a few changes stand for all of it. Left out: which changes those are
- * (`guarantees/session/frontier.ts`).
+ * A token names changes by a hash of the writer's id and a counter. A replica with a causal change also has everything its author
+ * had seen, so a few changes stand for all. `frontier.ts` chooses them.
  */
 import type { Brand } from '../../core/base/brand'
 import { memoByIdentity } from '../../core/base/memo'
@@ -18,7 +17,7 @@ import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
 import { keyHash } from '../../quorum/key-hash'
 
-/** The text of a token. Opaque: `read` and `change` of session data make one. */
+/** An opaque string that records what a session has seen. `read` and `change` of a session field return one. */
 export type SessionToken = Brand<string, 'SessionToken'>
 
 /** The number of the last change that a session has seen of a writer, by the hash of the writer's id, ascending by hash. */
@@ -26,41 +25,35 @@ type Entries = readonly (readonly [hash: number, counter: number])[]
 
 const version = 1
 const checksumSize = 4
-const form = 'the text of a session token, whole, as read and change give it'
+const form = 'a complete session token, as returned by read or change'
 
 /**
- * Checks the text of a token, as it comes back from a cookie, a header or a link.
+ * Validates a session token from a cookie, header or URL.
  *
- * Whoever sends another's token reads what that one has seen at least; whoever makes one up waits for what does not exist. So a
- * token gives no rights, and needs no signature. Its checksum finds accidents.
+ * A token grants no permissions and needs no signature. Its checksum detects accidental damage.
  *
- * @throws DecodeError when the text is no token, was cut or was changed.
+ * @throws DecodeError if the text is not a token, or was truncated or altered.
  *
  * @example
  * ```ts
- * import { DecodeError, sessionToken } from 'meldkit'
+ * import { sessionToken } from 'meldkit'
  *
- * const empty = sessionToken('AQBC9DbB') // => 'AQBC9DbB'
- * let caught: unknown
- * try {
- *   sessionToken('AQBC9Db')
- * } catch (error) {
- *   caught = error
- * }
- * caught instanceof DecodeError // => true
+ * sessionToken('AQBC9DbB') // => 'AQBC9DbB'
+ * sessionToken('AQBC9Db') // => throws DecodeError
  * ```
+ *
+ * @see docs/guarantees/session.md
  */
 export function sessionToken(text: string): SessionToken {
   entriesOf(text)
   return text as SessionToken
 }
 
+// Associative, commutative and idempotent. O(n) for n named writers.
 /**
- * The token of all that two sessions have seen: for a page that gets answers from several servers at once.
+ * Combines two session tokens into one that covers both. Use it after parallel requests.
  *
- * Associative, commutative and idempotent; O(n) for n writers named.
- *
- * @throws DecodeError when one of them is no token.
+ * @throws DecodeError if either is not a token.
  *
  * @example
  * ```ts

@@ -62,7 +62,7 @@ export function filteredChange(
     const isNext = data.length === 0 || isNextEpoch(members, found, asked)
     const why = isNext
       ? changeFilter?.({ of: 'members', from, writers: [from], data: [], value: {} })
-      : 'They do not follow on the present ones.'
+      : 'The change is not based on the current members.'
     return { data, reason: why && rejectedBy(self, [], why) }
   }
   // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.

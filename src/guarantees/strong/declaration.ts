@@ -6,43 +6,40 @@ import { invariant, show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts, Unreachable } from '../facts'
 
-/** Linearizable: reads and writes are agreed on by a majority of the members, and fail without one. */
+/** The declaration of a strong field. Its reads and changes are linearizable. */
 export interface Strong<T extends AnyCrdt> {
   readonly guarantee: 'strong'
   readonly type: T
-  /** Data of one group are agreed on together; undefined for a datum of its own. */
+  /** The group of fields that can change together. Undefined if the field has none. */
   readonly group: string | undefined
   readonly otherwise: Unreachable
 }
 
-/** How a strong datum is kept. */
+/** Options of `strong`. */
 export interface StrongOptions {
-  /** Data of one group share a register, so that one change may concern several of them. */
+  /** A name shared by fields that must change atomically: 1 to 64 characters, without `/`. Default: no group. */
   readonly group?: string
-  /** What a read or change does that finds no majority. `fail` if left out. */
+  /** The behavior without a majority: `fail` after a few seconds, or `queue` until the deadline. Default: `'fail'`. */
   readonly otherwise?: Unreachable
 }
 
 /**
- * Declares a datum that behaves as if there were one copy of it.
+ * Declares a field that behaves like a single copy. A majority of the members agrees on each read and change.
  *
- * Under concurrency: changes take effect one after another, each between its call and its answer; a majority of the members agrees
- * on each. Without a majority there is no answer but `failed` or `unknown`. A `register` holds a plain value; of every other
- * type the whole state is agreed on, with each change.
- *
- * Data of one `group` share a register; its name has 1 to 64 characters, without `/`.
- * @throws InvariantError `argument` when the group's name is not of that form.
+ * @throws InvariantError `argument` if the group name is invalid.
  *
  * @example
  * ```ts
  * import { register, strong } from 'meldkit'
  *
- * strong(register(10), { group: 'stock' }).group // => 'stock'
+ * const schema = { stock: strong(register(10)) }
  * ```
+ *
+ * @see docs/guarantees/strong.md
  */
 export function strong<T extends AnyCrdt>(type: T, { group, otherwise = 'fail' }: StrongOptions = {}): Strong<T> {
   invariant(group === undefined || /^[^/]{1,64}$/.test(group), 'argument', () => {
-    return `Strong: a group has a name of 1 to 64 characters without "/", got ${show(group)}.`
+    return `Strong: a group name must have 1 to 64 characters without "/", got ${show(group)}.`
   })
   return { guarantee: 'strong', type, group, otherwise }
 }

@@ -1,7 +1,7 @@
 /**
- * Reads of copies that lag behind, with the guarantees of a session: what a store has seen is never missing in what it reads next.
+ * Reads from an engine's read replicas, with session guarantees: a store never reads less than it has already seen.
  *
- * All copies take over all changes in one order, so a position says what was seen, whichever copy was read.
+ * All read replicas apply changes in one order, so a position describes what was seen on any of them.
  */
 
 import { duration } from '../../core/base/duration'
@@ -72,13 +72,13 @@ export function copyReader({ copies, waiters, nameOf }: CopyParts): {
   }
 }
 
-/** What the reader of a copy has seen before. */
+/** Options of `readCopy`. */
 export interface CopyOptions extends ReachedOptions {
-  /** From an earlier read of a copy, here or elsewhere. What this store itself has written and read is always in it. */
+  /** The token of an earlier `readCopy`, from any store. This store's own reads and writes are always covered. */
   readonly token?: string
 }
 
-/** A value as a copy has it, and the token of all that its reader has seen now. */
+/** A value from a read replica, and the token for the next `readCopy`. */
 export interface CopyRead<V> {
   readonly value: V
   readonly token: string

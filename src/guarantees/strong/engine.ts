@@ -133,7 +133,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
 
   function heard<T>(run: Running, outcome: EngineOutcome<T>): void {
     problem = outcome.kind === 'ok' ? undefined : outcome.reason
-    run.problem = problem ?? 'Others changed it each time.'
+    run.problem = problem ?? 'Every attempt conflicted with another write.'
   }
 
   /** After an unknown outcome operations go under another name, so that its row stays for who resumes it. */

@@ -1,6 +1,4 @@
-/**
- * The handles of strong data: what they ask of the members, and what they make of the answer.
- */
+/** The handles of strong fields: they turn calls into requests to the members, and replies into outcomes. */
 
 import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
@@ -35,19 +33,64 @@ import { checkData, checkSize, datumIn, isPlainDatum } from './register-value'
 import { keepRuns, takeRuns, withDigest } from './result-recovery'
 import { isDigest } from './results'
 
-/** What a recipe for strong data may return: it is kept with the register, so that a resumed change is answered as the first was. */
+/** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
 export type RecipeResult = Json | undefined | void
 
-/** A strong field: only a majority can say what its value is, so read it or subscribe to it. */
+/**
+ * The handle of a strong field of any type except `register`.
+ *
+ * @see docs/guarantees/strong.md
+ */
 export interface StrongHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
-  /** What it is: all changes that were answered before the call are in it. */
+  /**
+   * Reads the latest value. It includes every change that completed before the call.
+   *
+   * @example
+   * ```ts
+   * import { lwwMap, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ owners: strong(lwwMap<string>()) })
+   * const owners = await store.owners.read({ deadline: '5s' })
+   * owners.kind === 'ok' && owners.value.size // => 0
+   * ```
+   */
   readonly read: (options?: AskOptions) => Promise<Outcome<Value<T>>>
-  /** What a copy has that lags behind, with the guarantees of a session; for engines with copies. */
+  /**
+   * Reads from an engine's read replica. The value may be stale, but is never older than what the session has seen.
+   *
+   * @throws InvariantError `argument` if the store has no engine with `copies`.
+   *
+   * @example
+   * ```ts
+   * import type { LwwMap } from 'meldkit'
+   * import type { StrongHandle } from 'meldkit/store'
+   *
+   * async function ownerOf(owners: StrongHandle<LwwMap<string>>, name: string) {
+   *   const copy = await owners.readCopy({ deadline: '1s' })
+   *   return copy.kind === 'ok' ? copy.value.value.get(name) : undefined
+   * }
+   * ```
+   */
   readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<Value<T>>>>
   /**
-   * Changes it. The recipe also gets what the datum shows; what it returns is the outcome's value. It must depend on its arguments
-   * alone, since it may run several times; one run counts.
+   * Runs `recipe` atomically on the latest value. The outcome holds what `recipe` returns.
+   *
+   * `recipe` must be pure: it may run several times, and only one run takes effect. Throw to reject the change.
+   *
+   * @example
+   * ```ts
+   * import { lwwMap, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ owners: strong(lwwMap<string>()) })
+   * const claim = await store.owners.change((owners, current) => {
+   *   if (!current.has('ada')) owners.set('ada', 'Ann')
+   *   return !current.has('ada')
+   * })
+   * claim.kind === 'ok' && claim.value // => true
+   * ```
    */
   readonly change: <R extends RecipeResult>(
     recipe: (edit: Edit<T>, value: Value<T>) => R,
@@ -55,17 +98,58 @@ export interface StrongHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
   ) => Promise<Outcome<R>>
 }
 
-/** A strong register: a plain value that all agree on. */
+/**
+ * The handle of a strong register: a plain value that all replicas agree on.
+ *
+ * @see docs/guarantees/strong.md
+ */
 export interface StrongRegisterHandle<V> extends LiveHandle<V> {
-  /** What it is: all updates that were answered before the call are in it. */
+  /**
+   * Reads the latest value. It includes every update that completed before the call.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ stock: strong(register(10)) })
+   * const stock = await store.stock.read({ deadline: '5s' })
+   * stock.kind === 'ok' && stock.value // => 10
+   * ```
+   */
   readonly read: (options?: AskOptions) => Promise<Outcome<V>>
   /**
-   * What a copy has that lags behind: cheaper than `read`, and perhaps old, but never older than what the session has seen.
+   * Reads from an engine's read replica. It is cheaper than `read` and may be stale, but is never older than what the session has
+   * seen.
    *
-   * @throws InvariantError `argument` when strong data are in no engine with copies.
+   * @throws InvariantError `argument` if the store has no engine with `copies`.
+   *
+   * @example
+   * ```ts
+   * import type { StrongRegisterHandle } from 'meldkit/store'
+   *
+   * async function approximateStock(stock: StrongRegisterHandle<number>) {
+   *   const copy = await stock.readCopy({ deadline: '1s' })
+   *   return copy.kind === 'ok' ? copy.value.value : undefined
+   * }
+   * ```
    */
   readonly readCopy: (options?: CopyOptions) => Promise<Outcome<CopyRead<V>>>
-  /** Replaces the value by `f` of it, which is the outcome's value. `f` must be pure: it may run several times; one run counts. */
+  /**
+   * Atomically replaces the value with `f(value)`. The outcome holds the new value.
+   *
+   * `f` must be pure: it may run several times, and only one run takes effect. Throw to reject the update.
+   *
+   * @example
+   * ```ts
+   * import { register, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ stock: strong(register(10)) })
+   * const sale = await store.stock.update(left => left - 1, { deadline: '5s' })
+   * sale.kind === 'ok' && sale.value // => 9
+   * ```
+   */
   readonly update: (f: (value: V) => V, options?: AskOptions) => Promise<Outcome<V>>
 }
 
@@ -76,17 +160,17 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
   check(fields, plan) {
     for (const { name, key, type, datum } of fields) {
       invariant(!containsType(type, 'presence'), 'argument', () => {
-        return `Schema: strong data have one writer, so all stores would share one slot of the presence() in ${show(name)}. Use weak(presence()), or strong(lwwMap()) with a key for each.`
+        return `Schema: the strong field ${show(name)} cannot contain presence(), because all stores would share one entry. Use weak(presence()), or strong(lwwMap()) with a key per store.`
       })
       if (key === name) continue
       invariant(!plan.fields.some(other => other.name === key), 'argument', () => {
-        return `Schema: the group ${show(key)} of ${show(name)} has the name of a datum. Give it another name.`
+        return `Schema: the group ${show(key)} of ${show(name)} has the same name as a field. Rename the group.`
       })
       invariant(
         fields.every(other => other.key !== key || other.datum.otherwise === datum.otherwise),
         'argument',
         () => {
-          return `Schema: data of one group wait for each other, so all of ${show(key)} must say the same "otherwise", got ${show(datum.otherwise)} for ${show(name)} and another.`
+          return `Schema: the fields of the group ${show(key)} differ in "otherwise". ${show(name)} has ${show(datum.otherwise)}. Use the same value for all.`
         },
       )
     }
@@ -226,7 +310,7 @@ async function readCopy(
   checkDeadline(options.deadline)
   const copies = context.strong?.copies
   invariant(copies !== undefined, 'argument', () => {
-    return 'Reading a copy: strong data must be in an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Use read.'
+    return `${place.label}.readCopy needs an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Without one, use read().`
   })
   return copies(place.key, options)
     .then(outcome => mapOutcome(outcome, ({ value: data, token }) => ({ value: shown(context, place, data), token })))
@@ -289,7 +373,7 @@ async function update(
   if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
     return failureOf((thrown as { readonly error: unknown }).error)
   if (outcome.kind !== 'ok') return outcome
-  return failed('Its function threw when it was tried before, so nothing was changed. Begin another operation.')
+  return failed('The function threw in an earlier attempt, so nothing was changed. Start a new operation.')
 }
 
 const resultDropped =
@@ -306,7 +390,7 @@ function groupOf({ plan, strong }: StoreContext, names: readonly string[]): read
   const keys = new Set(places.map(place => place?.key))
   const canBeMany = strong?.engine.isTransactional === true
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
-    return `Update: expected the names of strong registers of one group, got ${show(names)}. Several groups at once take an engine with transactions, such as etcd or PostgreSQL.`
+    return `Update: expected the names of strong registers of one group, got ${show(names)}. Updating several groups needs an engine with transactions, such as etcd or PostgreSQL.`
   })
   return places as readonly StrongField[]
 }

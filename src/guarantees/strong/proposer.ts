@@ -81,7 +81,7 @@ export function requestStrong(
   const isKnown = request.kind === 'members' || keys.includes(key)
   const problem = isKnown
     ? admissionProblem(context, running.length + waiting.length, operationsMax)
-    : `There is no strong datum or group ${key}.`
+    : `There is no strong field or group ${key}.`
   if (problem === undefined) enqueue(context, asked)
   else reply(context, id, refusalOf(asked, problem))
 }
@@ -297,7 +297,7 @@ export function endStrong(context: StrongContext, id: WaitingOperation['id']): O
   const asked = waiting.find(each => each.id === id)
   if (asked !== undefined) {
     context.strong = strongWith(context.strong, { waiting: waiting.filter(each => each !== asked) })
-    return refusalOf(asked, 'It found no majority in time.')
+    return refusalOf(asked, 'No majority responded in time.')
   }
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined

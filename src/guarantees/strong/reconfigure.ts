@@ -79,7 +79,7 @@ function replyMembers(context: StrongContext, { id, work }: WaitingOperation): v
   const isDone =
     work.kind !== 'members' ||
     (work.add.every(name => members.includes(name)) && !work.remove.some(name => members.includes(name)))
-  const other = failed('Another change of the members was made. Look at them and ask again.')
+  const other = failed('The members changed concurrently. Check members.list(), then retry.')
   reply(context, id, isDone ? ok({ kind: 'members', epoch, members }) : other)
 }
 

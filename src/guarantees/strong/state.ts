@@ -159,7 +159,7 @@ export interface WaitingOperation {
   readonly isRetry: boolean
 }
 
-/** An operation under way. */
+/** A running operation. */
 export interface RunningOperation extends WaitingOperation {
   readonly attempt: number
   readonly operation: CasOperation<RegisterValue, unknown>

@@ -1,6 +1,4 @@
-/**
- * The handle of a weak datum: what it shows now, and what this store says under it.
- */
+/** The handle of a weak field. */
 
 import { InvariantError, invariant, named } from '../../core/base/error'
 import { once } from '../../core/base/memo'
@@ -24,33 +22,86 @@ import { weakPart } from './part'
 import type { WeakDatum, WithWeak } from './state'
 import { latestOf, type Shown, type ShownSlot, shownOf } from './state'
 
-/** What weak data show: presence by the names of stores, a register its value. */
+/** The value of a weak field: for `presence` a map by replica name, for a register its value. */
 export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
 
-/** What a store says under weak data: one thing, until it says another or leaves. */
+/** The editing methods of a weak field. Each store has one value in it. */
 export interface WeakEdit<V> {
-  /** Says it anew, also when it is the same. */
+  /**
+   * Sets this store's value, of at most 4,096 bytes. It is sent even if it is unchanged.
+   *
+   * @example
+   * ```ts
+   * import { presence, weak } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ status: weak(presence<string>()) }, { replica: 'ann' })
+   * store.status.change(me => me.set('typing'))
+   * store.status.value.get('ann') // => 'typing'
+   * ```
+   */
   set(value: V): void
-  /** Takes back what this store has said. */
+  /**
+   * Removes this store's value.
+   *
+   * @example
+   * ```ts
+   * import { presence, weak } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ status: weak(presence<string>()) }, { replica: 'ann' })
+   * store.status.change(me => me.set('typing'))
+   * store.status.change(me => me.leave())
+   * store.status.value.size // => 0
+   * ```
+   */
   leave(): void
 }
 
-/** What came of a weak change: it is shown here. Nobody says who else has got it. */
+/** The result of a weak change. It was applied locally, and delivery is never confirmed. */
 export interface Applied {
   readonly level: 'applied'
 }
 
-/** A weak datum: here at once, elsewhere perhaps. */
+/**
+ * The handle of a weak field.
+ *
+ * @see docs/guarantees/weak.md
+ */
 export interface WeakHandle<T extends WeakType> {
-  /** What it shows now; the same reference until it changes. */
+  /** The current value. It keeps the same reference until it changes. */
   readonly value: WeakValue<T>
-  /** Says something, to whom it reaches. A recipe that throws changes nothing. */
+  /**
+   * Sets or removes this store's value, and sends it to the connected peers. If `recipe` throws, nothing changes.
+   *
+   * @example
+   * ```ts
+   * import { presence, weak } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ cursors: weak(presence<{ x: number }>()) }, { replica: 'ann' })
+   * store.cursors.change(cursor => cursor.set({ x: 3 }))
+   * store.cursors.value.get('ann') // => { x: 3 }
+   * ```
+   */
   readonly change: (recipe: (edit: WeakEdit<Said<T>>) => unknown) => Applied
-  /** Calls `listener` after each batch that made the value another, also when something expired. Gives back what ends that. */
+  /**
+   * Calls `listener` when the value changes, including when an entry expires. Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * import { presence, weak } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ online: weak(presence<string>()) })
+   * const unsubscribe = store.online.subscribe(users => console.log(`${users.size} online`))
+   * unsubscribe()
+   * ```
+   */
   readonly subscribe: Subscribe<WeakValue<T>>
 }
 
-/** What one store says under a weak type. */
+/** The value that one store sets in a weak field. */
 export type Said<T extends WeakType> = T extends Presence<infer V> ? V : Value<T>
 
 const applied: Applied = /* @__PURE__ */ Object.freeze({ level: 'applied' })
@@ -124,7 +175,7 @@ function saidBy(
   let isOver = false
   const say = (content: Json | undefined): void => {
     if (isOver)
-      throw new InvariantError('edit-outside-change', 'This change is over: its recipe has returned. Make another one.')
+      throw new InvariantError('edit-outside-change', 'Cannot edit after the recipe has returned. Call change() again.')
     last = { content }
   }
   const edit: WeakEdit<Json> = { set: value => say(checked(back(value) as Json)), leave: () => say(undefined) }
@@ -143,7 +194,7 @@ function checked(value: Json): Json {
   const content = checkValue(value)
   const size = contentBytes(content)
   invariant(size <= contentBytesMax, 'value', () => {
-    return `Weak data are sent again and again: expected at most ${contentBytesMax} bytes, got ${size}. Keep what is large in eventual data.`
+    return `A weak value can have at most ${contentBytesMax} bytes, got ${size}. Use an eventual field for large values.`
   })
   return content
 }

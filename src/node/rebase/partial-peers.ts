@@ -144,7 +144,7 @@ export function isSilent(context: StepContext, settings: Classes, of: DataClass,
   if (retake?.fewer !== undefined) return retake.peer !== from
   const { lacks, peers } = context.partial
   if (!(peers.get(from)?.isSilent ?? lacks.length > 0)) return false
-  note(context, 'peer has not said what it lacks')
+  note(context, 'peer has not reported its hidden fields')
   tellLacks(context, settings, from, false)
   return true
 }

@@ -205,7 +205,7 @@ export function tellFetching(context: StepContext, { of, machine }: ClassSetting
     if (effect.kind !== 'joined' && effect.kind !== 'rejected') carryOut(context, of, 'retake', effect)
 }
 
-const cannotRemake = 'Changes from before the last start cannot be made again on the copy of the other store.'
+const cannotRemake = 'Changes from before the last restart cannot be replayed on the snapshot of the other store.'
 
 /** Whether all is here that the peer said it has. */
 export function isFetched(running: Retake<AnyCrdt> | undefined): running is Retake<AnyCrdt> {
@@ -271,7 +271,7 @@ function replace(
       peer,
       of,
       data: [...unreadable],
-      reason: 'This store may not read them any more.',
+      reason: 'This store may no longer read these fields.',
     })
   // With fields that were rejected, changes go of which the peer did not know.
   if (

@@ -114,7 +114,8 @@ export function lackingProblem(
 ): string | undefined {
   const [name] = heldOf(settings.type, delta, lacksOf(context, settings))
   return (
-    name && `${name}: it cannot be changed here, since this store cannot read it. Ask its server for the permission.`
+    name &&
+    `${name}: the field cannot be changed here, because this store cannot read it. Grant read permission on the server.`
   )
 }
 

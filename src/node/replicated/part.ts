@@ -108,7 +108,7 @@ function request(
   else if (isRetry === true) {
     // A second change would be another one; whether the first was made is seen from its receipt.
     note(context, 'retried change')
-    reply(context, operation, unknown(operation, 'A local change is not made again. Look for its receipt.'))
+    reply(context, operation, unknown(operation, 'A local change cannot be retried. Check its receipt.'))
   } else if (context.life === 0) reply(context, operation, failed('The node has not started.'))
   else edit(context, settings, operation, asked)
 }

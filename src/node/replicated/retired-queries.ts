@@ -130,7 +130,7 @@ export function inEdition(
   const since = here === '' ? 0 : (getOf(replica.chains, here)?.at(-1)?.stamp ?? 0)
   const isLater = (_: ReplicaId, i: number): boolean => (version.chains.values[i]?.at(-1)?.stamp ?? 0) > since
   if (there === '' && version.seen.ids.every(isLater)) return version
-  return 'It is too old for this client, or from another store. Import it on the server.'
+  return 'The data is older than the history of this client, or from another store. Import it on the server.'
 }
 
 /**

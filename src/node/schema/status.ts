@@ -13,7 +13,7 @@ import type { NodeOptions, NodeState } from '../node-state'
 import { hasMoreFields, layoutOfAll, withoutNames } from './description'
 import type { PeerVersion, SchemaState } from './state'
 
-/** The schema versions around a store. */
+/** The schema versions of a store and its peers. */
 export interface SchemaStatus {
   /** The number of `evolve` calls behind this store's schema. */
   readonly version: number
@@ -23,9 +23,9 @@ export interface SchemaStatus {
   readonly newerWriters: readonly string[]
   /** The fields that a connected peer has under another guarantee or type. */
   readonly conflicts: readonly string[]
-  /** About how many bytes of memory the eventual and causal data takes that this schema does not declare. */
+  /** The approximate memory, in bytes, of eventual and causal data that this schema does not declare. */
   readonly unknownBytes: number
-  /** The same by top-level field. Unknown fields inside records count for the field that contains them. */
+  /** `unknownBytes` by top-level field. Unknown fields inside records count for the field that contains them. */
   readonly unknownFields: { readonly [name: string]: number }
 }
 

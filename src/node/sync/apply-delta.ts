@@ -76,7 +76,7 @@ export function applyDelta<T extends AnyCrdt>(
   const { replica } = state
   const { id, seen } = replica
   if (Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id)) > highestOf(seen, id)) {
-    const reason = `It holds changes of ${id}, who has not made them: it is forged, or two nodes use one id.`
+    const reason = `A message has changes that ${id} never made. It is forged, or two nodes use the same id.`
     return { kind: 'refused', reason }
   }
   return catchInvalid(() => {

@@ -16,7 +16,7 @@ import type { Delta } from '../../replica/replica'
 import { makeDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 
-/** A change without the id of its writer, which stands beside it: a connection names it once. */
+/** The compact encoding of one change. The writer's id is separate, so that a connection sends it only once. */
 export interface Brief {
   readonly writer: ReplicaId
   readonly bytes: Uint8Array

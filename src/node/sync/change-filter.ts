@@ -57,7 +57,7 @@ export function filterChange<T extends AnyCrdt>(
   return isAhead ? rejected({ reason: tooFarAhead, data: [] }, now.toMs) : undefined
 }
 
-const tooFarAhead = 'Its time is too far ahead of the clock of the other store.'
+const tooFarAhead = 'Its timestamp is too far ahead of the clock of the other store.'
 
 function rejectionBody(
   { barred }: SyncState<AnyCrdt>,

@@ -8,10 +8,10 @@ import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits, Memory, MemoryLimits } from '../../core/codec/format'
 import type { Schemas } from '../../types/contract'
 
-/** Memory that is left. */
+/** The memory that is available for a message. */
 export interface Room {
   readonly bytes: number
-  /** The option that says so, for messages. */
+  /** The name of the option that sets the limit, for error messages. */
   readonly option: string
 }
 

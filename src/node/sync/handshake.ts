@@ -30,7 +30,7 @@ import {
 
 type Hello = MessageOf<'hello'>
 
-const neverSent = 'It acknowledges what was never sent to it.'
+const neverSent = 'The peer acknowledged changes that were never sent to it.'
 
 /** Sends `hello` to a peer. */
 export function sendHandshake<T extends AnyCrdt>(state: SyncState<T>, name: string, nowMs: number): Next<T> {
@@ -75,7 +75,7 @@ export function receiveHandshake<T extends AnyCrdt>(
   const isNew = known.out?.life !== hello.session
   const peer = isNew ? withNewSession(state, known, hello) : withSameSession(state, known, hello, nowMs)
   const matrix = (isNew ? withNewRow : withRow)(state, name, hello.epoch, hello.saved)
-  const notes: SyncEffect<T>[] = isNew && known.out !== undefined ? [{ kind: 'note', note: 'new life of a peer' }] : []
+  const notes: SyncEffect<T>[] = isNew && known.out !== undefined ? [{ kind: 'note', note: 'peer restarted' }] : []
   let next: Next<T> = { state: withPeer(stateWith(state, { matrix }), name, peer), effects: notes }
   if (isUnheard && !isMeeting) next = after(next, now => sendHandshake(now, name, nowMs))
   // Earlier releases say hello again and again, and forget who is silent.

@@ -6,44 +6,44 @@
  */
 import type { CausalContext } from '../../core/clock/causal-context'
 
-/** Why a change is not taken. */
+/** The reason why a change was rejected. */
 export interface Rejection {
   readonly reason: string
   /** The fields that it would change. */
   readonly data: readonly string[]
-  /** The peer at whose word it is not taken; undefined for who judges itself. */
+  /** The peer that first rejected it. Undefined if this replica did. */
   readonly word?: string | undefined
 }
 
-/** A change that this replica gave up, and that it does not take again from others. */
+/** A change that this replica discarded, and does not accept again from other peers. */
 export interface Barred extends Rejection {
   readonly dots: CausalContext
-  /** The peer at whose word it was given up; whatever comes from it is taken. */
+  /** The peer that rejected it. Changes from that peer are always accepted. */
   readonly peer: string
-  /** Whether only its time was wrong: then its author makes it again. */
+  /** True if only its timestamp was wrong. Its author then replays it. */
   readonly isFast?: boolean
 }
 
-/** What a session began with, if that was the copy of a peer. */
+/** The peer's snapshot from which a session started. */
 export interface Copied {
   readonly from: string
   readonly seen: CausalContext
 }
 
-/** What a peer has said about a change of ours. */
+/** A peer's rejection of changes that this replica sent. */
 export interface Rejected extends Rejection {
   readonly from: string
-  /** The changes, each whole. */
+  /** The dots of the rejected changes, each complete. */
   readonly dots: CausalContext
-  /** Changes that the peer had given up and has made again itself. */
+  /** Changes that the peer discarded and has replayed itself. */
   readonly again: CausalContext
-  /** `made` here; `passed` on from others; `mixed`: changes that were sent as one, and cannot be sent apart. */
+  /** The source of the changes: `made` locally, `passed` on from another peer, or `mixed` in one delta that cannot be split. */
   readonly origin: 'made' | 'passed' | 'mixed'
-  /** The time there, if that is the reason: the stamp of the change is too far ahead of it. */
+  /** The peer's time, if the change was rejected because its timestamp is too far in the future. */
   readonly wallMs: number | undefined
 }
 
-/** The span in which the time here is known to be: one moment, but for a while after the clock has jumped. */
+/** The interval that contains the current time. It is a single instant, except shortly after a clock jump. */
 export interface Span {
   readonly fromMs: number
   readonly toMs: number

@@ -10,53 +10,51 @@ import type { CausalContext } from '../../core/clock/causal-context'
 import type { VersionVector } from '../../core/clock/version-vector'
 import type { Brief } from './brief'
 
-/** Identifies one run of a node. It is drawn at the start. */
+/** Identifies one run of a node. It is chosen at random on start. */
 export type SyncSession = number
 
-/** What a replica of one class of data sends to another. */
+/** A message of the sync protocol. */
 export type SyncMessage =
-  /** Who I am in this session, whom I heard, and what I have. Repeated until answered, then as heartbeat. */
+  /** The handshake, with the sender's session and version. It is repeated until answered, and then serves as a heartbeat. */
   | {
       readonly kind: 'hello'
       readonly session: SyncSession
-      /** The other's session as far as it was heard; undefined before. */
+      /** The receiver's session, if the sender knows it. */
       readonly heard: SyncSession | undefined
       readonly seen: CausalContext
-      /** The part of it that would survive a crash, and the epoch in which that is said. */
+      /** The part of `seen` that is on disk, as reported in `epoch`. */
       readonly saved: VersionVector
       readonly epoch: number
     }
   /**
-   * The deltas of my outbox from number `from` to before `upTo`, joined into one, less what you are known to have. From 0: all
-   * that you lack of mine before `upTo`, after what you have told me.
+   * The sender's outbox from `from` up to but excluding `upTo`, merged into one delta, without what the receiver is known to have.
+   * If `from` is 0, it holds everything before `upTo` that the receiver lacks.
    */
   | {
       readonly kind: 'changes'
       readonly session: SyncSession
-      /** The session of the receiver for which it was made; any other does not take it. */
+      /** The receiver's session. Any other session drops the message. */
       readonly to: SyncSession
       readonly from: number
       readonly upTo: number
       readonly bytes: Uint8Array
-      /** The same in fewer bytes, where it is a single change. What comes may have just this, and no `bytes`. */
+      /** The compact encoding, for a single change. A received message may have this and no `bytes`. */
       readonly brief?: Brief | undefined
-      /** Whether the acknowledgement may come late. Earlier releases do not say it, and do not wait. */
+      /** True if the acknowledgement may be delayed. Earlier releases do not set it, and do not wait. */
       readonly isPatient?: boolean | undefined
     }
-  /** I have joined all of your outbox to before `upTo`; this much of everything would survive a crash here. */
+  /** Acknowledges the receiver's outbox before `upTo`. `saved` is the sender's version on disk. */
   | {
       readonly kind: 'ack'
-      /** Of whom is acknowledged. */
+      /** The session whose changes are acknowledged. */
       readonly session: SyncSession
-      /** Of whom acknowledges. */
+      /** The acknowledging session. */
       readonly by: SyncSession
       readonly upTo: number
       readonly saved: VersionVector
       readonly epoch: number
     }
-  /**
-   * A part of all that I have, for who has nothing of it; it stands for my outbox to before `upTo`. The first has the head.
-   */
+  /** A fragment of the sender's snapshot, which replaces its outbox before `upTo`. The first fragment holds the header. */
   | {
       readonly kind: 'fragment'
       readonly session: SyncSession
@@ -67,7 +65,7 @@ export type SyncMessage =
       readonly head: Uint8Array | undefined
       readonly bytes: Uint8Array
     }
-  /** A part of a long fragment, which has `size` bytes: those from `from` on. */
+  /** A part of a long fragment of `size` bytes, starting at offset `from`. */
   | {
       readonly kind: 'part'
       readonly session: SyncSession
@@ -79,10 +77,10 @@ export type SyncMessage =
       readonly from: number
       readonly size: number
       readonly bytes: Uint8Array
-      /** The whole fragment, for peers that know no parts; undefined where the message has come. */
+      /** The whole fragment, for peers that do not support parts. Undefined in a received message. */
       readonly whole: Uint8Array | undefined
     }
-  /** I have so many bytes of a fragment. */
+  /** Acknowledges the received bytes of a fragment. */
   | {
       readonly kind: 'had part'
       readonly session: SyncSession
@@ -91,7 +89,7 @@ export type SyncMessage =
       readonly number: number
       readonly had: number
     }
-  /** I have the first `count` fragments of what stands for your outbox to before `upTo`. */
+  /** Acknowledges the first `count` fragments of the snapshot for `upTo`. */
   | {
       readonly kind: 'had'
       readonly session: SyncSession
@@ -99,24 +97,27 @@ export type SyncMessage =
       readonly upTo: number
       readonly count: number
     }
-  /** I do not take these changes of yours, and nothing that you have joined after them. */
+  /** Rejects these changes, and everything that the receiver merged after them. */
   | {
       readonly kind: 'rejected'
-      /** Whose changes they are, and who rejects them. */
+      /** The session that sent the changes. `by` is the session that rejects them. */
       readonly session: SyncSession
       readonly by: SyncSession
       readonly seen: CausalContext
-      /** Changes of others that I had given up and have made again myself. */
+      /** Changes of other writers that the sender discarded and has replayed itself. */
       readonly again: CausalContext
       /** The fields that they would change. */
       readonly data: readonly string[]
       readonly reason: string
-      /** The peer at whose word I gave them up; undefined if I reject them myself. */
+      /** The peer that first rejected them. Undefined if the sender did. */
       readonly word: string | undefined
-      /** My time, if your clock is the reason. */
+      /** The sender's time, if the receiver's clock is the reason. */
       readonly wallMs: number | undefined
     }
-  /** What do you have in these ranges, where I have this? The version that I compare was begun with at `begun`, by my clock. */
+  /**
+   * Requests the receiver's content in ranges whose fingerprints differ. `begun` is the start of the comparison, by the sender's
+   * clock.
+   */
   | {
       readonly kind: 'ask'
       readonly session: SyncSession
@@ -125,7 +126,7 @@ export type SyncMessage =
       readonly round: number
       readonly bytes: Uint8Array
     }
-  /** What I have there, all of one version of mine; the first answer has its head. */
+  /** The sender's content in the requested ranges, all from one version. The first answer holds the header. */
   | {
       readonly kind: 'answer'
       readonly session: SyncSession

@@ -14,92 +14,103 @@ import type { Room } from './decode-limit'
 import type { Barred, Copied, Rejected, Rejection, Span } from './rejection'
 import type { SyncMessage, SyncSession } from './sync-message'
 
-/** What is synchronized, and how. Numbers of milliseconds and bytes have defaults. */
+/**
+ * Options of `sync`.
+ *
+ * @see docs/sync.md
+ */
 export interface SyncOptions<T extends AnyCrdt> {
   readonly type: T
-  /** `arrival`: joined as it comes. `causal`: only after everything that its author had seen. */
+  /** The order in which changes are merged: on `arrival`, or after the changes they depend on (`causal`). */
   readonly delivery: 'arrival' | 'causal'
-  /** How long changes are gathered while others are in flight; a lone change leaves at once. 5 if left out. */
+  /**
+   * The time for which changes are batched while earlier ones are in flight, in milliseconds. A single change is sent immediately.
+   * Default: 5.
+   */
   readonly batchMs?: number
   /**
-   * Whether messages keep their order, and none is lost while a peer is connected, of which the machine is told. Then it is silent while
-   * nothing changes, and clients acknowledge late what their servers send. Connections of a store are so; false if left out.
+   * True if connections deliver all messages in order and report disconnects, as those of a store do. Default: false.
+   *
+   * The machine then sends no heartbeats, and clients delay their acknowledgements.
    */
   readonly isReliable?: boolean
-  /** How often peers that say nothing are told what is here; 1,000 if left out, and never where connections are reliable. */
+  /** The interval between heartbeats, in milliseconds. Reliable connections have none. Default: 1,000. */
   readonly heartbeatMs?: number
-  /** How long an acknowledgement is awaited before what it is for is sent again; 500 if left out, 5,000 where connections are reliable. */
+  /** The time before an unacknowledged message is resent, in milliseconds. Default: 500, or 5,000 on reliable connections. */
   readonly retryMs?: number
-  /** How long a client may wait until it acknowledges what its server sends, where connections are reliable; 1,500 if left out. */
+  /** The time a client may delay an acknowledgement on a reliable connection, in milliseconds. Default: 1,500. */
   readonly ackMs?: number
-  /** How many deltas are kept for peers that lag behind; beyond, they get what they lack by what they have seen. 1,024 if left out. */
+  /** The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024. */
   readonly outboxMax?: number
-  /** How many bytes are in flight to one peer at most; 1 MiB if left out. */
+  /** The maximum bytes in flight to one peer. Default: 1 MiB. */
   readonly windowBytes?: number
-  /** What has more bytes than this is sent in fragments, as far as it can be cut; 16 MiB less 64 KiB if left out. */
+  /** The size in bytes above which data is sent in fragments, if it can be split. Default: 16 MiB minus 64 KiB. */
   readonly messageBytes?: number
-  /** How many bytes that cannot be applied yet are held at most: early, or of a newer schema. 4 MiB if left out. */
+  /** The maximum bytes of pending changes: those that arrived early or need a newer schema. Default: 4 MiB. */
   readonly heldBytesMax?: number
-  /** States with more entries than this in maps and sets travel in fragments, or only where they differ. 2,000 if left out. */
+  /** The number of map and set entries above which a state is sent in fragments or as a difference. Default: 2,000. */
   readonly largeEntries?: number
-  /** What decoding refuses. */
+  /** The limits for decoding messages. */
   readonly limits?: Limits
-  /**
-   * Decides about changes of others before anything of them is applied: `true` allows them, a text says why not. What it forbids
-   * ends as the effect `refused`.
-   */
+  /** Checks an incoming change before it is applied. Return `true` to allow it, or a reason to cause the effect `refused`. */
   readonly canApply?: (delta: Delta<T>, from: string, versions: Versions<T>) => boolean | string
-  /** Decides the same, but the peer is told what is rejected and why, and everything else goes on. Undefined allows the changes. */
+  /**
+   * Checks an incoming change like `canApply`, but reports a rejection to the peer and keeps the connection. Return undefined to
+   * allow it.
+   */
   readonly judge?: (from: string, versions: Versions<T>, delta: Delta<T>) => Rejection | undefined
-  /** Says why there is no room for a change; undefined if there is. `elsewhere`: the bytes of memory that the node's other data take. */
+  /**
+   * Returns the reason why a change exceeds the memory limits, or undefined. `elsewhere` is the memory of the node's other data, in
+   * bytes.
+   */
   readonly fits?: (delta: Delta<T>, versions: Versions<T>, elsewhere: number) => string | undefined
-  /** By how many milliseconds stamps of others may be ahead of the clock here; any number if left out. */
+  /** The maximum time by which incoming timestamps may be in the future, in milliseconds. Default: no limit. */
   readonly clockAheadMs?: number
 }
 
-/** What a peer is to this node: one that it connected to, or one that connected to it. */
+/** The role of a peer: `server` if this node connected to it, `client` if it connected to this node. */
 export type PeerRole = 'server' | 'client'
 
-/** The replica as it is, and as it would be with a change. */
+/** The replica before and after a change. */
 export interface Versions<T extends AnyCrdt> {
   readonly before: Replica<T>
   readonly after: Replica<T>
 }
 
-/** What happens to the machine. */
+/** An input of the sync machine. */
 export type SyncEvent<T extends AnyCrdt> = Moment &
   (
     | {
         readonly kind: 'start'
-        /** With a fresh id: what is on disk, in the hands of this session's writer. */
+        /** The replica loaded from disk, with a new writer id for this session. */
         readonly replica: Replica<T>
         readonly members: readonly string[]
         readonly epoch: number
-        /** What of it would survive a crash; all if left out. */
+        /** The changes that are on disk. Default: all. */
         readonly saved?: CausalContext
         /** Changes that are not applied again. */
         readonly barred?: readonly Barred[]
-        /** If the replica is the copy of a peer. */
+        /** Set if the replica is a peer's snapshot. */
         readonly copied?: Copied | undefined
       }
-    /** The node has changed the replica itself. `bytes` are those of the delta where they are at hand; `from`: who had sent it. */
+    /** The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it. */
     | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array; readonly from?: string | undefined } // biome-ignore format: one line
-    /** What would survive a crash now. */
+    /** Reports the changes that are now on disk. */
     | { readonly kind: 'saved'; readonly seen: CausalContext }
-    /** A way to a peer was found or lost, where the network tells. Everything works without being told. */
+    /** Reports that a peer connected or disconnected. These events are optional. */
     | { readonly kind: 'connected'; readonly peer: string; readonly role?: PeerRole | undefined }
     | { readonly kind: 'disconnected'; readonly peer: string }
-    /** The connection to a peer takes less than it is sent: it gets nothing until it has caught up, and then all that is new as one. */
+    /** Reports backpressure. A slow peer receives nothing until its connection has drained, and then one merged delta. */
     | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
     | {
         readonly kind: 'message'
         readonly from: string
         readonly message: SyncMessage
-        /** The time, where more is known about it than `wallMs` says. */
+        /** The current time, if more is known about it than `wallMs`. */
         readonly time?: Span | undefined
-        /** The bytes of memory that the node's other data take; 0 if left out. @internal */
+        /** The memory of the node's other data, in bytes. Default: 0. @internal */
         readonly elsewhere?: number | undefined
-        /** The memory that is left for this message; any if left out. @internal */
+        /** The memory available for this message. Default: no limit. @internal */
         readonly room?: Room | undefined
         /** Reads the bytes of the sender, if it has another schema. @internal */
         readonly schemas?: Schemas | undefined
@@ -113,51 +124,51 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
 /** Changes for many peers. */
 export interface Broadcast {
   readonly to: readonly string[]
-  /** The session of each of them, in the same order. */
+  /** The session of each peer, in the same order. */
   readonly lives: readonly SyncSession[]
   readonly message: Omit<Extract<SyncMessage, { kind: 'changes' }>, 'to'>
 }
 
-/** What the machine asks for. */
+/** An action that the sync machine requests from its host. */
 export type SyncEffect<T extends AnyCrdt> =
   | { readonly kind: 'send'; readonly to: string; readonly message: SyncMessage }
-  /** One message to many peers, each in a session of its own: only where connections are reliable. */
+  /** Sends one message to many peers. Only used on reliable connections. */
   | ({ readonly kind: 'broadcast' } & Broadcast)
   | { readonly kind: 'timer'; readonly timer: string; readonly afterMs: number }
   | { readonly kind: 'cancel'; readonly timer: string }
-  /** The replica has grown by what came: to be persisted. `bytes` are those of the delta where they are at hand. */
+  /** A received delta was merged and must be persisted. `bytes` is its encoding, if available. */
   | { readonly kind: 'joined'; readonly delta: Delta<T>; readonly bytes: Uint8Array | undefined; readonly from: string }
-  /** A peer does not take a change, and nothing else is sent to it in this stream of changes. It has all that came before it. */
+  /** A peer rejected a change. It has all earlier changes, and receives nothing more in this stream. */
   | ({ readonly kind: 'rejected' } & Rejected)
-  /** What came is no message of this protocol, is forged or forbidden: end the connection. Nothing was changed. */
+  /** A message was malformed, forged or forbidden. Nothing changed, and the host must close the connection. */
   | { readonly kind: 'refused'; readonly from: string; readonly reason: string }
   | { readonly kind: 'note'; readonly note: string }
 
-/** What is known of a peer, for people and for receipts. */
+/** The known state of a peer, for status displays and receipts. */
 export interface PeerKnowledge {
-  /** What it said that it has. */
+  /** The changes that the peer has reported. */
   readonly seen: CausalContext
-  /** The part of it that would survive a crash there. */
+  /** The changes that are on the peer's disk. */
   readonly saved: VersionVector
-  /** When it was heard last, by the monotonic clock; undefined for never in this session. */
+  /** The monotonic time of its last message. Undefined if there was none in this session. */
   readonly heardMs: number | undefined
-  /** What it is to this node; undefined where neither has connected to the other, or nobody has said so. */
+  /** Its role. Undefined if neither node connected to the other, or the host did not report it. */
   readonly role: PeerRole | undefined
-  /** Whether it runs a newer schema: something of it is held and not joined. */
+  /** True if it runs a newer schema, so that some of its changes cannot be merged. */
   readonly needsUpgrade: boolean
-  /** In which of its sessions it was heard; undefined until it has said hello. */
+  /** Its current session. Undefined before its handshake. */
   readonly out: { readonly life: SyncSession } | undefined
 }
 
-/** The parts of the machine's state that others may read; the rest is its own. */
+/** The public part of the sync machine's state. */
 export interface SyncView<T extends AnyCrdt> {
-  /** Tells this session of the node from its others; 0 before the start. */
+  /** The id of this run of the node. It is 0 before `start`. */
   readonly session: SyncSession
   readonly replica: Replica<T>
   readonly peers: ReadonlyMap<string, PeerKnowledge>
-  /** What the members of this epoch are known to have saved: for receipts and stability. */
+  /** The changes that the members of this epoch are known to have saved. Receipts and compaction use it. */
   readonly matrix: MatrixClock
 }
 
-/** The machine of one class of data. */
+/** The state machine that `sync` returns. */
 export type SyncMachine<T extends AnyCrdt, State extends SyncView<T>> = Machine<State, SyncEvent<T>, SyncEffect<T>>

@@ -1,10 +1,12 @@
 /**
- * Messages over one connection, which keeps their order and loses none: what both ends remember is not said again.
+ * Compresses messages on one ordered, lossless connection by omitting what both ends remember.
  *
- * Changes and acknowledgements name two lives, a position and a writer, which mostly are those of the message before. So a change that
- * many connections carry has the same few bytes on all of them, which are made once. Of the state of a brief change the beginning is left out that
- * the one before had, too: when somebody types, all but the letter. Format: the byte 0, with which no other message
- * begins, then flags, then what they announce. Left out: all other messages (`wire.ts`).
+ * Changes and acknowledgements name two sessions, a position and a writer, which are usually those of the previous message. So a
+ * broadcast change has the same few bytes on all connections, and is encoded once. A compact change also omits the prefix that it
+ * shares with the previous one: for typing, all but the character.
+ *
+ * Format: the byte 0, which starts no other message, then flags, then the parts that they announce. `wire.ts` encodes all other
+ * messages.
  */
 
 import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
@@ -24,7 +26,7 @@ import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
 /** Encodes and decodes the messages of one connection, each direction in its order. */
 export interface ConnectionCodec {
   readonly encode: (message: NodeMessage) => Uint8Array
-  /** The same for changes that go to many peers. `to`: the life of this one. */
+  /** Encodes changes that are broadcast to many peers. `to` is the session of this connection's peer. */
   readonly changes: (of: DataClass, message: Broadcast['message'], to: SyncSession) => Uint8Array
   /** Throws `DecodeError`. */
   readonly decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
@@ -248,7 +250,7 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
 
 function readLives(said: Said, flags: number, reader: ByteReader): void {
   if ((flags & hasLives) !== 0) isOther(said, reader.uint(), reader.uint())
-  else if (said.own === 0) reader.refuse('the lives of both ends', flags)
+  else if (said.own === 0) reader.refuse('the sessions of both ends', flags)
 }
 
 function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
@@ -268,7 +270,7 @@ function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: Byt
   const shared = (flags & isAck) === 0 ? 0 : reader.uint()
   const left = bytes.subarray(reader.offset())
   if (shared > 0 && shared > (said.brief?.length ?? 0) - stateStart(said.brief ?? nothing))
-    reader.refuse('what the change before had, too', shared)
+    reader.refuse('a prefix of the previous change', shared)
   const whole = shared === 0 ? left : withShared(left, shared, said.brief as Uint8Array)
   said.brief = remembered(whole)
   const brief = { writer, bytes: whole }

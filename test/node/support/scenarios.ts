@@ -209,12 +209,12 @@ export const allScenarios: readonly TriedScenario[] = [
 
 /** Rare states that a long run must have reached. */
 export const rareNodeStates: readonly string[] = [
-  'answer to an earlier life dropped',
+  'answer to an earlier instance dropped',
   'ask of a later epoch',
   'ask of an earlier epoch',
   'ballot conflict',
   'causal record damaged',
-  'change of another life',
+  'change of another instance',
   'eventual record damaged',
   'full-state fallback',
   'gap in delta interval',
@@ -223,7 +223,7 @@ export const rareNodeStates: readonly string[] = [
   'member caught up',
   'member lost data',
   'members not believed',
-  'new life of a peer',
+  'peer restarted',
   'no answer',
   'no quorum, asked again',
   'old session dropped',

@@ -207,7 +207,7 @@ function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): Answered
   } = readPlace(placesOf(type), reader, isNamed)
   if (names.length === 0 && number === 0) return undefined
   if (place === undefined)
-    return reader.refuse('fields that this program knows (a newer one answers: upgrade)', names.join('.'), 'upgrade')
+    return reader.refuse('known fields (the peer is newer: upgrade this application)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
   if (kind === 'unknown') return { place, prefix: [], holds: { kind } }
   if (!isNamed && number !== typeNumber(place)) refuseType(reader, place, number)
