@@ -1,34 +1,30 @@
-// The code of docs/guarantees/quorum.md: three stations with a notice board, and what the checker says of it.
+// The code of docs/guarantees/quorum.md: three stations share a notice board.
 
-// #region open
 import { pnCounter, quorum, quorumLevel, register } from 'meldkit'
+import { checkRegister, checkRegular, historyRecorder } from 'meldkit/check'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub() // in place of a network
-/** Takes one of the three away from the others, or brings it back. */
+const hub = inProcessHub()
+/** Disconnects or reconnects the third station. */
 const cut = (isCut: boolean) => {
   for (const other of ['north', 'south']) hub[isCut ? 'cut' : 'heal']('west', other)
 }
 
+// #region use
 const schema = {
   notice: quorum(register('')),
   votes: quorum(pnCounter()),
-  // Read from one member, written to all.
   gate: quorum(register('shut'), { read: 1, write: 'all' }),
 }
 const members = ['north', 'south', 'west']
-const [north, south, west] = await Promise.all(
-  members.map(replica => open(schema, { replica, members, peers: [hub.transport(replica)] })),
-)
-// #endregion
-if (north === undefined || south === undefined || west === undefined) throw new Error('three stations')
+const start = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })
+const [north, south, west] = await Promise.all([start('north'), start('south'), start('west')])
 
-// #region use
-const written = await north.notice.write('closed at noon', { deadline: '5s' })
-written.kind // => 'ok'
-const seen = await west.notice.read({ deadline: '5s' })
-seen.kind === 'ok' && seen.value // => 'closed at noon'
+await north.notice.write('Closed')
+const notice = await west.notice.read()
+notice.kind === 'ok' && notice.value // => 'Closed'
+// #endregion
 
 const votes = await Promise.all(
   [north, south, west].map(station => station.votes.change(votes => votes.increment(), { deadline: '5s' })),
@@ -36,18 +32,13 @@ const votes = await Promise.all(
 votes.every(({ kind }) => kind === 'ok') // => true
 const counted = await south.votes.read({ deadline: '5s' })
 counted.kind === 'ok' && counted.value // => 3
-// #endregion
 
 // #region level
-const worth = quorumLevel(schema.notice, members)
-worth.level // => 'regular'
-worth.missing // => 'A read can miss a value that an earlier read returned. Use repair `awaited`.'
+quorumLevel(schema.notice, members).level // => 'regular'
 quorumLevel(quorum(register(''), { repair: 'awaited' }), members).level // => 'linearizable'
 quorumLevel(quorum(pnCounter(), { repair: 'awaited' }), members).level // => 'monotonic'
-quorumLevel(quorum(register(''), { read: 1, write: 2 }), members).missing // => 'Use read: 2 or write: 3.'
 // #endregion
 
-// #region partition
 cut(true)
 const majority = await north.votes.change(votes => votes.increment(), { deadline: '5s' })
 majority.kind // => 'ok'
@@ -55,14 +46,10 @@ const alone = await west.votes.change(votes => votes.increment(), { deadline: 50
 alone.kind === 'ok' // => false
 cut(false)
 
-// #endregion
-
-// #region linearizable
-import { checkRegister, checkRegular, historyRecorder } from 'meldkit/check'
-
+// The default is regular, but not linearizable.
 const recorder = historyRecorder()
 cut(true)
-// It takes all three to write. Two have it, and nobody can say what becomes of it.
+// The write needs all three members and reaches two, so its outcome is unknown.
 const opening = recorder.invoke('north', { name: 'write', input: 'open' })
 const opened = await north.gate.write('open', { deadline: 100 })
 opened.kind // => 'unknown'
@@ -82,14 +69,12 @@ checkRegular(history, 'weak', { initial: 'shut' }).kind // => 'ok'
 const verdict = checkRegister(history, { initial: 'shut' })
 verdict.kind === 'violation' && verdict.anomaly // => 'new-old inversion'
 cut(false)
-// #endregion
 
-// #region resume
+// A retry with the same operation id finishes the write.
 if (opened.kind !== 'unknown') throw new Error('This write cannot be finished yet.')
 const again = await north.gate.write('open', { operation: opened.operation, deadline: '5s' })
 again.kind // => 'ok'
 const later = await west.gate.read({ deadline: '5s' })
 later.kind === 'ok' && later.value // => 'open'
-// #endregion
 
 await Promise.all([north, south, west].map(station => station.close()))

@@ -1,67 +1,37 @@
-// The code of docs/guarantees/session.md: a browser whose requests come to one server or another.
+// The code of docs/guarantees/session.md: a browser whose requests reach different servers.
 
-// #region open
-import { addWinsSet, joinTokens, type SessionToken, session, sessionToken } from 'meldkit'
+import { addWinsSet, joinTokens, session, sessionToken } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
+const hub = inProcessHub()
+
+// #region use
 const schema = { posts: session(addWinsSet<string>()) }
+const members = ['east', 'west']
+const start = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })
+const [east, west] = await Promise.all([start('east'), start('west')])
 
-const hub = inProcessHub() // in place of a network
-const members = ['server-1', 'server-2']
-const openServer = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })
-const [one, two] = await Promise.all([openServer('server-1'), openServer('server-2')])
+// The first request writes, and returns the token in a cookie.
+const { token } = east.posts.change(posts => posts.add('hello'))
+const cookie: string = token
+
+// The next request reaches the other server, which waits for the post.
+const read = await west.posts.read({ token: sessionToken(cookie), deadline: '5s' })
+read.kind === 'ok' && read.value.value.has('hello') // => true
 // #endregion
-
-// #region cookie
-const toCookie = (token: SessionToken): string => `seen=${token}; Path=/; HttpOnly; SameSite=Lax`
-
-/** The token of a request, or none: of a first visit, or a cookie that was cut. */
-function fromCookie(header: string): { readonly token?: SessionToken } {
-  const text = /(?:^|; )seen=([^;]*)/.exec(header)?.[1]
-  try {
-    return text === undefined ? {} : { token: sessionToken(text) }
-  } catch {
-    return {}
-  }
-}
-// #endregion
-
-// #region write
-// The first request comes to server-1, which writes, and sends a cookie back.
-const written = one.posts.change(posts => posts.add('hello'))
-const cookie = toCookie(written.token)
 cookie.length < 100 // => true
-// #endregion
 
-// #region read
-// The next one comes to server-2, perhaps before the post is there. The read waits for it.
-const seen = await two.posts.read({ ...fromCookie(cookie), deadline: '5s' })
-seen.kind === 'ok' && seen.value.value.has('hello') // => true
-// #endregion
-
-// #region join
-// A page that has asked both servers at once has seen what both had.
-const other = two.posts.change(posts => posts.add('from two'))
-const both = joinTokens(written.token, other.token)
-const all = await one.posts.read({ token: both, deadline: '5s' })
+// After parallel requests, join their tokens.
+const other = west.posts.change(posts => posts.add('from west'))
+const all = await east.posts.read({ token: joinTokens(token, other.token), deadline: '5s' })
 all.kind === 'ok' && all.value.value.size // => 2
-// #endregion
 
-// #region partition
-hub.cut('server-1', 'server-2')
-const next = one.posts.change(posts => posts.add('again'), fromCookie(cookie))
-const late = await two.posts.read({ token: next.token, deadline: 20 })
+// During a partition, a read fails and a change throws.
+hub.cut('east', 'west')
+const next = east.posts.change(posts => posts.add('again'), { token })
+const late = await west.posts.read({ token: next.token, deadline: 20 })
 late.kind // => 'failed'
+west.posts.change(posts => posts.remove('again'), { token: next.token }) // => throws session
 
-const codeOf = (run: () => unknown): unknown => {
-  try {
-    return run()
-  } catch (error) {
-    return (error as { readonly code: string }).code
-  }
-}
-codeOf(() => two.posts.change(posts => posts.remove('again'), { token: next.token })) // => 'session'
-// #endregion
-
-await Promise.all([one.close(), two.close()])
+await Promise.all([east.close(), west.close()])

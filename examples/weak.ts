@@ -1,79 +1,35 @@
-// The code of docs/guarantees/weak.md: who is in a room, and where the players of a game are.
+// The code of docs/guarantees/weak.md: a list of the users that are online.
 
-// #region open
-import { lwwRegister, presence, weak } from 'meldkit'
+// #region online
+import { presence, weak } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-type Point = { readonly x: number; readonly y: number }
+const schema = { online: weak(presence<{ name: string }>()) }
+const hub = inProcessHub() // simulates a network
+const ann = await open(schema, { replica: 'ann', peers: [hub.transport('ann')] })
+const bob = await open(schema, { replica: 'bob', peers: [hub.transport('bob')] })
 
-const schema = {
-  // Who is here: as long as the store is open, and five seconds longer when its program crashes.
-  here: weak(presence<{ readonly name: string }>()),
-  // Where the players are: sent 20 times a second at most, and not shown when nothing was said for 2 seconds.
-  where: weak(presence<Point>(), { gather: 50, expire: '2s', repeat: false }),
-  // What all look at: the latest that anybody has said.
-  slide: weak(lwwRegister(1), { expire: '1m' }),
-}
-const hub = inProcessHub() // in place of a network
-const [ann, bob] = await Promise.all([
-  open(schema, { replica: 'ann', peers: [hub.transport('ann')] }),
-  open(schema, { replica: 'bob', peers: [hub.transport('bob')] }),
-])
+let names: string[] = []
+bob.online.subscribe(users => {
+  names = [...users.values()].map(user => user.name)
+})
+ann.online.change(me => me.set({ name: 'Ann' })) // names becomes ['Ann']
 // #endregion
 
-// #region say
-ann.here.change(edit => edit.set({ name: 'Ann' }))
-ann.here.value // => { ann: { name: 'Ann' } }
-bob.here.change(edit => edit.set({ name: 'Bob' }))
-// #endregion
-
-// A listener does not hold a process; servers and pages live on by themselves.
-const alive = setInterval(() => undefined, 1000)
-
-// #region listen
-/** The first value that is as wanted. */
-function shown<T>(
-  handle: { readonly value: T; readonly subscribe: (listener: (value: T) => void) => () => void },
-  isWanted: (value: T) => boolean,
-): Promise<T> {
-  return new Promise(resolve => {
-    const look = (value: T) => {
-      if (!isWanted(value)) return
-      stop()
-      resolve(value)
-    }
-    const stop = handle.subscribe(look)
-    look(handle.value)
-  })
+/** Waits until a condition is true. The timer also keeps the process alive, which a listener does not. */
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise(resolve => setTimeout(resolve, 5))
 }
 
-const both = await shown(ann.here, here => here.size === 2)
-both // => { ann: { name: 'Ann' }, bob: { name: 'Bob' } }
-ann.here.value === both // => true
-// #endregion
+await until(() => names.length === 1)
+names // => ['Ann']
 
-// #region move
-for (let x = 0; x <= 10; x++) bob.where.change(edit => edit.set({ x, y: 3 }))
-const where = await shown(ann.where, where => where.has('bob'))
-where.get('bob') // => { x: 10, y: 3 }
-// #endregion
-
-// #region register
-ann.slide.change(edit => edit.set(2))
-const seen = await shown(bob.slide, slide => slide !== 1) // => 2
-bob.slide.change(edit => edit.set(3))
-bob.slide.value // => 3
-// #endregion
-
-// #region leave
-await bob.close()
-const left = await shown(ann.here, here => here.size === 1)
-left // => { ann: { name: 'Ann' } }
-ann.here.change(edit => edit.leave())
-ann.here.value.size // => 0
-// #endregion
-
-clearInterval(alive)
+// Closing a store removes its entry.
 await ann.close()
-void [seen, left]
+await until(() => names.length === 0)
+
+bob.online.change(me => me.set({ name: 'Bob' }))
+bob.online.change(me => me.leave())
+bob.online.value.size // => 0
+await bob.close()

@@ -1,4 +1,4 @@
-// The code of docs/guarantees/weaker-values.md: a value that may be out of date decides about one that all agree on.
+// The code of docs/guarantees/weaker-values.md: a strong change reads a value that may be stale.
 
 import { assume, eventual, pnCounter, register, strong } from 'meldkit'
 import { open } from 'meldkit/store'

@@ -4,24 +4,22 @@
  * Rows of cells by the name of their table. `links` makes links of names; by default there are none.
  */
 export function matrixTables(matrix, links = {}) {
-  const { guarantee = same, checker = same, clients = same } = links
+  const { guarantee = same, checker = same } = links
   const { rows, outside, ages, weaker, schedules } = matrix
   const kinds = [...new Set([...rows, ...outside].flatMap(row => kindsOf(row)))]
+  // Exclusions with the same reason share a footnote.
+  const reasons = [...new Set(outside.map(({ why }) => why))]
   const reasonOf = (row, kind) =>
-    outside.findIndex(
-      each => each.guarantee === row.guarantee && each.checker === row.checker && each.faults.includes(kind),
+    reasons.indexOf(
+      outside.find(
+        each => each.guarantee === row.guarantee && each.checker === row.checker && each.faults.includes(kind),
+      )?.why,
     )
   return {
     'matrix-checkers': [
-      ['guarantee', 'judged by', 'what clients saw of', 'schedules', 'wrong'],
-      ...rows.map(row => [
-        guarantee(row.guarantee),
-        checker(row.checker),
-        row.clients.map(clients).join(', '),
-        number(row.schedules),
-        '0',
-      ]),
-      ['all, with those of several guarantees', '', '', number(schedules), '0'],
+      ['guarantee', 'checker', 'schedules', 'violations'],
+      ...rows.map(row => [guarantee(row.guarantee), checker(row.checker), number(row.schedules), '0']),
+      ['total, including mixed scenarios', '', number(schedules), '0'],
     ],
     matrix: [
       ['fault', ...rows.map(row => `${row.guarantee}, ${checker(row.checker)}`)],
@@ -29,25 +27,18 @@ export function matrixTables(matrix, links = {}) {
         kind,
         ...rows.map(row => {
           const reason = reasonOf(row, kind)
-          return reason === -1 ? number(row.faults[kind] ?? 0) : `outside (${reason + 1})`
+          return reason === -1 ? number(row.faults[kind] ?? 0) : `(${reason + 1})`
         }),
       ]),
     ],
-    'matrix-outside': [
-      ['', 'guarantee', 'faults', 'why'],
-      ...outside.map((row, i) => [String(i + 1), guarantee(row.guarantee), row.faults.join(', '), row.why]),
-    ],
+    'matrix-outside': [['note', 'why the fault is excluded'], ...reasons.map((why, i) => [`(${i + 1})`, why])],
     'matrix-weaker': [
-      ['data', 'held to the promise of', 'by', 'what it finds', 'schedules until then'],
-      ...weaker.map(row => [guarantee(row.data), guarantee(row.as), checker(row.checker), row.finds, number(row.gap)]),
+      ['data', 'checked as', 'violation', 'mean schedules to find it'],
+      ...weaker.map(row => [guarantee(row.data), guarantee(row.as), row.finds, number(row.gap)]),
     ],
     'matrix-ages': [
-      ['guarantee', 'scenario', 'schedules', 'bound, ms', 'with the slowest clock, ms', 'oldest that was read, ms'],
-      ...ages.map(row => [
-        guarantee(row.guarantee),
-        row.scenario,
-        ...[row.schedules, row.boundMs, row.allowedMs, row.oldestMs].map(number),
-      ]),
+      ['scenario', 'schedules', 'limit, ms', 'allowed with the slowest clock, ms', 'oldest read, ms'],
+      ...ages.map(row => [row.scenario, ...[row.schedules, row.boundMs, row.allowedMs, row.oldestMs].map(number)]),
     ],
   }
 }

@@ -85,7 +85,7 @@ export function tableMaker(root, meldkit) {
     if (!name.startsWith('matrix')) return undefined
     const matrix = JSON.parse(readFileSync(join(root, 'test/guarantees/matrix.json'), 'utf8'))
     const checker = text => (text.startsWith('check') ? linkTo(`\`${text}\``, 'docs/check.md') : `\`${text}\``)
-    const rows = matrixTables(matrix, { guarantee: link, checker, clients: file => `\`${file}\`` })[name]
+    const rows = matrixTables(matrix, { guarantee: link, checker })[name]
     return rows && linesOf(rows)
   }
 }

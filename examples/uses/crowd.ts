@@ -1,27 +1,24 @@
-// What the crowds of these examples share: patience with a network, and a list of what went wrong.
+// Helpers shared by the concurrent tests of these examples.
 
 import type { OperationId, Outcome } from 'meldkit'
 import { randomFrom, randomInt } from 'meldkit/quorum'
 import type { AskOptions } from 'meldkit/store'
 
 // #region resumed
-/**
- * Asks until somebody can say what came of it. The operation that is unknown goes on under its name, so it is done once, however
- * often it is asked for.
- */
+/** Retries until the operation succeeds. It takes effect exactly once. */
 export async function resumed<T>(ask: (options: AskOptions) => Promise<Outcome<T>>): Promise<T> {
   let operation: OperationId | undefined
   for (;;) {
     const outcome = await ask({ deadline: '2s', ...(operation && { operation }) })
     if (outcome.kind === 'ok') return outcome.value
-    // What has failed had no effect, and may be tried anew.
+    // Reuse the id after `unknown`. A failed operation had no effect.
     operation = outcome.kind === 'unknown' ? outcome.operation : undefined
     await sleep(50)
   }
 }
 // #endregion
 
-/** Whole numbers from 0 to below a bound, the same each time for a seed. */
+/** Returns a seeded generator of integers from 0 to below a bound. */
 export function draws(seed: number): (bound: number) => number {
   let random = randomFrom(seed)
   return bound => {
@@ -33,7 +30,7 @@ export function draws(seed: number): (bound: number) => number {
 
 export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))
 
-/** Looks again and again; false when it is not so within 20 s. */
+/** Polls a condition. Resolves to false if it is not true within 20 s. */
 export async function becomes(isSo: () => boolean): Promise<boolean> {
   const endMs = performance.now() + 20_000
   while (!isSo()) {

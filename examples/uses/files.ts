@@ -1,20 +1,17 @@
-// A small tree of files in which a rename, also of a whole folder, happens at once for everybody.
+// A small file tree in which renaming a file or folder is atomic.
 
 import { mapOutcome, register, strong } from 'meldkit'
 import type { AskOptions, Store } from 'meldkit/store'
 import { draws, resumed } from './crowd'
 
-// #region declaration
-/** Contents by path; a folder is there as long as something is in it. */
+/** Contents by path. A folder exists while it contains a file. */
 type Files = { readonly [path: string]: string }
 export const schema = { files: strong(register<Files>({})) }
-// #endregion
 export type Disk = Store<typeof schema>
 
-// #region verb
 const isAt = (path: string, place: string) => path === place || path.startsWith(`${place}/`)
 
-/** Everything at `from` is at `to` afterwards; nothing happens when something is there already, or `to` is inside of `from`. */
+/** Moves everything at `from` to `to`, unless `to` exists or is inside `from`. */
 function renamed(files: Files, from: string, to: string): Files {
   const paths = Object.keys(files)
   if (isAt(to, from) || paths.some(path => isAt(path, to) || isAt(to, path))) return files
@@ -25,9 +22,8 @@ function renamed(files: Files, from: string, to: string): Files {
 
 export const rename = async (disk: Disk, from: string, to: string, options?: AskOptions) =>
   mapOutcome(await disk.files.update(files => renamed(files, from, to), options), Object.keys)
-// #endregion
 
-/** All move the same files and folders about; gives what is wrong with what was where. */
+/** All stores move the same files and folders. Returns the problems found. */
 export async function crowd(disks: readonly Disk[], rounds: number, move = rename): Promise<readonly string[]> {
   const problems = new Set<string>()
   const names = ['plan', 'bill', 'song', 'map']
@@ -42,7 +38,7 @@ export async function crowd(disks: readonly Disk[], rounds: number, move = renam
         const [from, to] = below(4) === 0 ? [`${here}`, `${there}`] : [`${here}/${name}`, `${there}/${name}`]
         const paths = await resumed(options => move(disk, from, to, options))
         const found = paths.map(path => path.slice(path.lastIndexOf('/') + 1)).sort()
-        if (found.join() !== [...names].sort().join()) problems.add(`these files were there: ${found}`)
+        if (found.join() !== [...names].sort().join()) problems.add(`unexpected files: ${found}`)
       }
     }),
   )

@@ -1,22 +1,18 @@
-// Positions in a game: the newest one counts, and one that is a moment old is worth nothing.
+// Positions in a game: only the newest one matters.
 
 import { presence, weak } from 'meldkit'
 import type { Store } from 'meldkit/store'
 import { becomes, sleep } from './crowd'
 
-// #region declaration
 export const schema = {
-  // Twenty messages a second at most; who says nothing for 3 s is not shown.
+  // At most 20 messages per second. A position expires after 3 s.
   positions: weak(presence<{ x: number; y: number }>(), { gather: 50, expire: '3s', repeat: false }),
 }
-// #endregion
 export type Game = Store<typeof schema>
 
-// #region verb
 export const moveTo = (game: Game, x: number, y: number) => game.positions.change(position => position.set({ x, y }))
-// #endregion
 
-/** All run to the right, and watch each other; gives what is wrong with what they saw. */
+/** All players run to the right and watch each other. Returns the problems found. */
 export async function crowd(games: readonly Game[], steps: number): Promise<readonly string[]> {
   const problems = new Set<string>()
   const ends = games.map((game, at) => {
@@ -24,7 +20,7 @@ export async function crowd(games: readonly Game[], steps: number): Promise<read
     return game.positions.subscribe(positions => {
       for (const [player, { x, y }] of positions) {
         if (x < (last.get(player) ?? 0)) problems.add(`player ${at} saw ${player} go back to ${x}`)
-        if (y !== 2 * x) problems.add(`player ${at} saw ${player} at ${x}, ${y}, where nobody was`)
+        if (y !== 2 * x) problems.add(`player ${at} saw ${player} at ${x}, ${y}, a position that was never sent`)
         last.set(player, x)
       }
     })
@@ -35,7 +31,7 @@ export async function crowd(games: readonly Game[], steps: number): Promise<read
   }
   let next = steps
   const all = await becomes(() => {
-    // A player who stands still says so, too.
+    // Positions expire, so keep sending them.
     for (const game of games) moveTo(game, ++next, 2 * next)
     return games.every(({ positions }) => {
       const seen = [...positions.value.values()]
@@ -43,5 +39,5 @@ export async function crowd(games: readonly Game[], steps: number): Promise<read
     })
   })
   for (const end of ends) end()
-  return all ? [...problems] : [...problems, 'not everybody saw everybody arrive']
+  return all ? [...problems] : [...problems, 'a player missed the arrival of another']
 }

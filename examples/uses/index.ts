@@ -1,4 +1,4 @@
-// All uses: which engines fit each of them, and a crowd that tries whether it keeps its promise.
+// All use cases, with their engines and a concurrent test of their invariant.
 
 import * as call from './call'
 import * as files from './files'
@@ -13,11 +13,11 @@ export interface Use {
   readonly promise: string
   readonly guarantee: 'weak' | 'eventual' | 'strong'
   readonly engines: readonly EngineName[]
-  /** Lets several stores use it at once; gives what went wrong. */
+  /** Runs it on several stores concurrently, and returns the problems found. */
   readonly run: (place: Place, stores: number, rounds: number) => Promise<readonly string[]>
 }
 
-/** Opens stores, lets the crowd in, and closes them. */
+/** Runs a concurrent test on the stores, then closes them. */
 async function through<S extends { readonly close: () => Promise<void> }>(
   opening: Promise<readonly S[]>,
   crowd: (stores: readonly S[]) => Promise<readonly string[]>,
@@ -32,43 +32,43 @@ async function through<S extends { readonly close: () => Promise<void> }>(
 
 export const uses = {
   game: {
-    promise: 'nobody is seen going back, or where nobody was',
+    promise: 'positions are never reordered or invented',
     guarantee: 'weak',
     engines: ['memcached', 'redis'],
     run: (place, stores, rounds) => through(place(game.schema, stores), all => game.crowd(all, rounds)),
   },
   call: {
-    promise: 'who comes, raises a hand or leaves is noticed by all',
+    promise: 'everyone sees joins, raised hands and leaves',
     guarantee: 'weak',
     engines: ['memcached', 'redis'],
     run: (place, stores) => through(place(call.schema, stores), call.crowd),
   },
   records: {
-    promise: 'all servers come to the same records, and no last write is lost',
+    promise: 'servers converge on the last writes',
     guarantee: 'eventual',
     engines: ['nats', 'redis', 'postgres'],
     run: (place, stores, rounds) => through(place(records.schema, stores), all => records.crowd(all, rounds)),
   },
   mailboxes: {
-    promise: 'no letter is lost, and what was filed stays filed',
+    promise: 'no message or move is lost',
     guarantee: 'eventual',
     engines: ['nats', 'redis', 'postgres'],
     run: (place, stores, rounds) => through(place(mailboxes.schema, stores), all => mailboxes.crowd(all, rounds)),
   },
   transfer: {
-    promise: 'no money is lost or made, and nobody owes any',
+    promise: 'the total is constant, and no balance is negative',
     guarantee: 'strong',
     engines: ['postgres', 'etcd', 'nats'],
     run: (place, stores, rounds) => through(place(transfer.schema, stores), all => transfer.crowd(all, rounds)),
   },
   seats: {
-    promise: 'each seat is sold once, to the one who was told so',
+    promise: 'each seat has exactly one confirmed buyer',
     guarantee: 'strong',
     engines: ['postgres', 'etcd', 'nats'],
     run: (place, stores, rounds) => through(place(seats.schema, stores), all => seats.crowd(all, rounds)),
   },
   files: {
-    promise: 'every file is in one place at any time',
+    promise: 'each file always has exactly one path',
     guarantee: 'strong',
     engines: ['postgres', 'etcd', 'nats'],
     run: (place, stores, rounds) => through(place(files.schema, stores), all => files.crowd(all, rounds)),

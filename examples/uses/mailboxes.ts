@@ -1,16 +1,13 @@
-// A mailbox at several servers: letters come in at any of them, and are read and filed at others.
+// A mailbox on several servers: messages arrive at one server, and are read and filed at another.
 
 import { enableWinsFlag, eventual, lwwRegister, orMap, struct } from 'meldkit'
 import type { Store } from 'meldkit/store'
 import { becomes } from './crowd'
 
-// #region declaration
 const Letter = struct({ subject: lwwRegister(''), folder: lwwRegister('inbox'), isRead: enableWinsFlag() })
 export const schema = { letters: eventual(orMap(Letter, { onConflict: 'delete' })) }
-// #endregion
 export type Mailbox = Store<typeof schema>
 
-// #region verb
 export const deliver = (mailbox: Mailbox, id: string, subject: string) =>
   mailbox.letters.change(letters => letters.at(id).subject.set(subject))
 
@@ -19,9 +16,8 @@ export const file = (mailbox: Mailbox, id: string, folder: string) =>
     letters.at(id).folder.set(folder)
     letters.at(id).isRead.enable()
   })
-// #endregion
 
-/** Letters come in everywhere, and the next server files them as soon as it has them; gives what is wrong in the end. */
+/** Every server receives messages, and the next server files them. Returns the problems found. */
 export async function crowd(mailboxes: readonly Mailbox[], letters: number): Promise<readonly string[]> {
   for (let number = 0; number < letters; number++)
     for (const [at, mailbox] of mailboxes.entries()) deliver(mailbox, `${at}/${number}`, `letter ${number}`)

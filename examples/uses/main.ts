@@ -1,4 +1,4 @@
-// `npm run uses`: lets a crowd try the uses of docs/uses.md, among the stores themselves or in an engine.
+// `npm run uses`: runs the use cases of docs/uses.md on concurrent stores, with or without an engine.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -6,10 +6,10 @@ import { type Use, uses } from './index'
 import { type EngineName, embedded, inEngine } from './places'
 
 const usage = `npm run uses                              all, without servers
-npm run uses -- transfer seats            these alone
-npm run uses -- --engine etcd             those that fit etcd, on what \`npm run servers\` has started
+npm run uses -- transfer seats            only these
+npm run uses -- --engine etcd             those that fit etcd, on the servers of \`npm run servers\`
 npm run uses -- --engine etcd --address 127.0.0.1:2379 --address 127.0.0.1:22379
-   --stores 4 --rounds 50                 how large the crowd is, and how often each does something
+   --stores 4 --rounds 50                 the number of stores, and of operations per store
 
 Uses: ${Object.keys(uses).join(', ')}. Engines: memcached, redis, nats, etcd, postgres.`
 
@@ -35,7 +35,7 @@ if (values.help || chosen.length === 0) {
   process.exitCode = values.help ? 0 : 2
 } else if (values.engine !== undefined && addresses.length === 0) {
   console.error(
-    `No ${values.engine} runs here. Start it with npm run servers -- --only ${values.engine}, or name its --address.`,
+    `${values.engine} is not running. Start it with npm run servers -- --only ${values.engine}, or pass its --address.`,
   )
   process.exitCode = 2
 } else {
@@ -51,7 +51,7 @@ if (values.help || chosen.length === 0) {
   }
 }
 
-/** What `npm run servers` has written down. */
+/** Returns the addresses that `npm run servers` recorded. */
 function runningServers(): { readonly [engine: string]: readonly string[] } {
   const file = '.generated/servers.json'
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')).addresses : {}

@@ -1,4 +1,4 @@
-// Where the data of these examples live: among the stores themselves, or in an engine.
+// Opens the stores of these examples, either as peers or on an engine.
 
 import type { Schema } from 'meldkit'
 import { type Engines, open, type RelayEngine, type Store, type StoreVerbs, type StrongEngine } from 'meldkit/store'
@@ -7,27 +7,24 @@ import type pg from 'pg'
 
 export type EngineName = 'memcached' | 'redis' | 'nats' | 'etcd' | 'postgres'
 
-/** Opens stores of one schema that know of each other. */
+/** Opens connected stores with one schema. */
 export type Place = <const S extends Schema>(
   schema: S & { readonly [name in keyof StoreVerbs<S>]?: never },
   count: number,
 ) => Promise<readonly Store<S>[]>
 
-// #region embedded
-/** Without servers: the stores are each other's peers, and those of one process need no network. */
+/** Opens the stores as peers in one process. */
 export const embedded: Place = async (schema, count) => {
   const hub = inProcessHub()
   const members = Array.from({ length: count }, (_, at) => `store-${at}`)
   return Promise.all(members.map(replica => open(schema, { replica, members, peers: [hub.transport(replica)] })))
 }
-// #endregion
 
-// #region engine
-/** In an engine: the stores need not know each other. */
+/** Opens the stores on an engine. They need no connection to each other. */
 export const inEngine =
   (name: EngineName, addresses: readonly string[]): Place =>
   async (schema, count) => {
-    // A name that no run had before, so that each begins with nothing.
+    // A unique name makes each run start empty.
     const store = `uses ${crypto.randomUUID()}`
     const replicas = Array.from({ length: count }, (_, at) => `store-${at}`)
     return Promise.all(
@@ -35,7 +32,7 @@ export const inEngine =
     )
   }
 
-/** A pool that was given ready made is left open by its engine; here nobody else uses it. */
+/** Closes the pool with the engine, which would otherwise leave it open. */
 function withPool<E extends StrongEngine | RelayEngine>(engine: E, pool: pg.Pool): E {
   let closed: Promise<void> | undefined
   const close = () => {
@@ -45,7 +42,7 @@ function withPool<E extends StrongEngine | RelayEngine>(engine: E, pool: pg.Pool
   return { ...engine, close }
 }
 
-/** Each client is loaded by who uses it, and each store has engines of its own. */
+/** Creates the engines of one store. Each driver is loaded on first use. */
 const enginesOf: Readonly<Record<EngineName, (addresses: readonly string[]) => Promise<Engines>>> = {
   async memcached(servers) {
     const { memcached } = await import('meldkit/engine/memcached')
@@ -72,4 +69,3 @@ const enginesOf: Readonly<Record<EngineName, (addresses: readonly string[]) => P
     return { strong: withPool(postgresStrong(one), one), relay: withPool(postgresRelay(other), other) }
   },
 }
-// #endregion

@@ -1,20 +1,16 @@
-// Names and addresses as in DNS: written here and there, read everywhere, at once.
+// DNS-style records that every server can read and write locally.
 
 import { eventual, lwwMap } from 'meldkit'
 import type { Store } from 'meldkit/store'
 import { becomes } from './crowd'
 
-// #region declaration
 export const schema = { records: eventual(lwwMap<string>()) }
-// #endregion
 export type Zone = Store<typeof schema>
 
-// #region verb
 export const point = (zone: Zone, name: string, address: string) =>
   zone.records.change(records => records.set(name, address))
-// #endregion
 
-/** Every server has names of its own, and all write one; gives what is wrong with what they hold in the end. */
+/** Each server writes its own name and one shared name. Returns the problems found. */
 export async function crowd(zones: readonly Zone[], rounds: number): Promise<readonly string[]> {
   for (let round = 1; round <= rounds; round++) {
     for (const [at, zone] of zones.entries()) {

@@ -1,17 +1,15 @@
-// Accounts at a bank with several counters: what leaves one account arrives in another, and nobody spends what is not there.
+// Bank accounts with atomic transfers and no overdrafts.
 
 import { register, strong } from 'meldkit'
 import { checkTransactions, historyRecorder, type TransactionStep, verdictText } from 'meldkit/check'
 import type { AskOptions, Store } from 'meldkit/store'
 import { resumed } from './crowd'
 
-// #region declaration
-/** An account is what was booked on it, and its balance the sum. */
+/** An account is a list of entries. Its balance is their sum. */
 type Account = readonly { readonly id: string; readonly amount: number }[]
 const account = strong(register<Account>([{ id: 'opening', amount: 100 }]), { group: 'bank' })
 
 export const schema = { ann: account, ben: account, cleo: account }
-// #endregion
 export type Bank = Store<typeof schema>
 type Name = keyof typeof schema
 
@@ -22,10 +20,9 @@ export interface Order {
   readonly amount: number
 }
 
-// #region verb
 const balance = (entries: Account) => entries.reduce((sum, { amount }) => sum + amount, 0)
 
-/** Both accounts change, or none, when there is too little. */
+/** Changes both accounts, or neither if the balance is too low. */
 export const transfer = (bank: Bank, { id, from, to, amount }: Order, options?: AskOptions) =>
   bank.update(
     ['ann', 'ben', 'cleo'],
@@ -38,11 +35,10 @@ export const transfer = (bank: Bank, { id, from, to, amount }: Order, options?: 
           },
     options,
   )
-// #endregion
 
 const names = Object.keys(schema) as readonly Name[]
 
-/** All counters transfer at once; gives what is wrong with what they saw. */
+/** All stores transfer concurrently. Returns the problems found. */
 export async function crowd(banks: readonly Bank[], rounds: number, move = transfer): Promise<readonly string[]> {
   const problems: string[] = []
   const recorder = historyRecorder()
@@ -59,7 +55,7 @@ export async function crowd(banks: readonly Bank[], rounds: number, move = trans
     })
     recorder.ok(call, { output: isDone ? [...seen, ...appends] : seen })
     const balances = names.map(name => balance(accounts[name]))
-    if (balances.some(each => each < 0)) problems.push(`somebody has less than nothing: ${balances}`)
+    if (balances.some(each => each < 0)) problems.push(`a balance is negative: ${balances}`)
     if (balances.reduce((sum, each) => sum + each, 0) !== 300) problems.push(`money was lost or made: ${balances}`)
   }
   await Promise.all(

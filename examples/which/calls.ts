@@ -1,4 +1,4 @@
-// A call: who is muted and who has a hand up is told again and again; who may come in is not.
+// A call: the mute status is weak, and the guest list is eventual.
 
 import { eventual, presence, removeWinsSet, weak } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const schema = {
   people: weak(presence<{ isMuted: boolean; hasHandUp: boolean }>(), { expire: '5s' }),
   invited: eventual(removeWinsSet<string>()),
@@ -15,12 +14,12 @@ const members = ['ann', 'bob']
 const openFor = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })
 const [ann, bob] = [await openFor('ann'), await openFor('bob')]
 
-const heard = new Promise<void>(resolve => ann.people.subscribe(people => people.has('bob') && resolve()))
+const joined = new Promise<void>(resolve => ann.people.subscribe(people => people.has('bob') && resolve()))
 bob.people.change(me => me.set({ isMuted: true, hasHandUp: true }))
-await heard
+await joined
 ann.people.value.get('bob')?.hasHandUp // => true
 
-// Ann takes Cy off the list while Bob puts him on: out is the safe side.
+// Ann removes Cy while Bob adds him. The removal wins.
 const first = ann.invited.change(list => list.add('cy'))
 await first.reached('all')
 hub.cut('ann', 'bob')
@@ -29,6 +28,5 @@ const back = bob.invited.change(list => list.add('cy'))
 hub.heal('ann', 'bob')
 await Promise.all([out.reached('all'), back.reached('all')])
 bob.invited.value.has('cy') // => false
-// #endregion
 
 await Promise.all([ann.close(), bob.close()])

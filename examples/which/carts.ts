@@ -1,4 +1,4 @@
-// A cart on two devices, one of them in a tunnel.
+// A cart on two devices, one of them offline.
 
 import { eventual, orMap, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub() // in place of a network
 
-// #region story
 const members = ['phone', 'laptop']
 const openOn = (replica: string) =>
   open({ cart: eventual(orMap(pnCounter())) }, { replica, members, peers: [hub.transport(replica)] })
@@ -21,6 +20,5 @@ hub.heal('phone', 'laptop')
 await Promise.all([two.reached('all'), one.reached('all')])
 phone.cart.value.get('milk') // => 3
 laptop.cart.value.get('milk') // => 3
-// #endregion
 
 await Promise.all([phone.close(), laptop.close()])

@@ -1,4 +1,4 @@
-// Folders and files that several people edit and move, also while they are apart. What is in a file is stored elsewhere, by its hash.
+// Files and folders that several users edit offline. File contents are stored elsewhere, by hash.
 
 import { causal, lwwRegister, mvRegister, struct, tree } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const members = ['ann', 'bob']
 const File = struct({ name: lwwRegister(''), hash: mvRegister<string>() })
 const openFor = (replica: string) =>
@@ -25,9 +24,8 @@ const edits = [ann, bob].map(({ files }, at) => files.change(edit => edit.at(pla
 hub.heal('ann', 'bob')
 await Promise.all(edits.map(edit => edit.reached('all')))
 
-// Neither edit is lost: a person chooses, or both are kept as files.
+// Both edits are kept, so the user can choose one.
 const versions = [...(ann.files.value.get(plan)?.value.hash ?? [])].sort() // => ['hash-0', 'hash-1']
-// #endregion
 
 await Promise.all([ann.close(), bob.close()])
 void versions

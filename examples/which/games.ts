@@ -1,4 +1,4 @@
-// A game has data of three kinds: where players are, what they have scored, and who has the flag.
+// A game with three guarantees: weak positions, an eventual score and a strong flag.
 
 import { eventual, pnCounter, presence, register, strong, weak } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,9 +6,8 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const schema = {
-  // Twenty messages a second at most; a position that nobody has told for a second is not shown.
+  // At most 20 messages per second. A position expires after one second.
   positions: weak(presence<{ x: number; y: number }>(), { gather: 50, expire: '1s', repeat: false }),
   score: eventual(pnCounter()),
   flag: strong(register('')),
@@ -22,12 +21,11 @@ red.positions.value.get('red') // => { x: 1, y: 2 }
 
 const take = (game: typeof red, by: string) => game.flag.update(holder => (holder === '' ? by : holder))
 const [first, second] = await Promise.all([take(red, 'red'), take(blue, 'blue')])
-// Both are told the same holder.
+// Both players see the same holder.
 first.kind === 'ok' && second.kind === 'ok' && first.value === second.value // => true
 
 const points = [red.score.change(score => score.increment(3)), blue.score.change(score => score.increment())]
 await Promise.all(points.map(point => point.reached('all')))
 server.score.value // => 4
-// #endregion
 
 await Promise.all([red.close(), blue.close(), server.close()])

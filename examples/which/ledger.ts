@@ -1,4 +1,4 @@
-// Two accounts whose sum never changes, and from which nobody takes what is not there.
+// Two accounts with a constant total and no overdrafts.
 
 import { register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const members = ['bank-1', 'bank-2', 'bank-3']
 const schema = {
   checking: strong(register(50), { group: 'accounts' }),
@@ -19,12 +18,11 @@ const save = (bank: typeof one, amount: number) =>
   bank.update(['checking', 'savings'], ({ checking, savings }) =>
     checking < amount ? {} : { checking: checking - amount, savings: savings + amount },
   )
-// Both see 50, and only one of them gets 30 of it.
+// The balance is 50, so only one transfer of 30 succeeds.
 await Promise.all([save(one, 30), save(two, 30)])
 const checking = await three.checking.read()
 checking.kind === 'ok' && checking.value // => 20
 const savings = await three.savings.read()
 savings.kind === 'ok' && savings.value // => 30
-// #endregion
 
 await Promise.all([one.close(), two.close(), three.close()])

@@ -1,4 +1,4 @@
-// A mailbox on two servers: who has moved a letter on the phone does not find it in its old place on the laptop.
+// A mailbox on two servers: a message archived on the phone is also archived on the laptop.
 
 import { lwwRegister, orMap, session, struct } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub({ delayMs: 20 })
 
-// #region story
 const members = ['east', 'west']
 const Letter = struct({ subject: lwwRegister(''), folder: lwwRegister('inbox') })
 const openAt = (replica: string) =>
@@ -16,10 +15,9 @@ const openAt = (replica: string) =>
   )
 const [east, west] = [await openAt('east'), await openAt('west')]
 
-// The phone talks to one server, the laptop to the other. The token goes along, as a cookie does.
+// The phone uses one server and the laptop the other. The app passes the token between them.
 const { token } = east.letters.change(letters => letters.at('7').folder.set('archive'))
 const read = await west.letters.read({ token, deadline: '5s' })
 read.kind === 'ok' && read.value.value.get('7')?.folder // => 'archive'
-// #endregion
 
 await Promise.all([east.close(), west.close()])

@@ -1,4 +1,4 @@
-// Who is in a document, and where.
+// The carets of the users in a document.
 
 import { presence, weak } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const schema = { carets: weak(presence<{ line: number }>(), { expire: '10s' }) }
 const openFor = (replica: string) => open(schema, { replica, peers: [hub.transport(replica)] })
 const [ann, bob] = [await openFor('ann'), await openFor('bob')]
@@ -16,11 +15,10 @@ ann.carets.change(caret => caret.set({ line: 3 }))
 await seen
 bob.carets.value.get('ann') // => { line: 3 }
 
-// A program that is closed takes its caret along. That of one that crashes goes after 5 s, and after 10 s at the latest.
+// Closing the store removes its caret. After a crash it disappears in 5 s, or at the latest after 10 s.
 const left = new Promise<void>(resolve => bob.carets.subscribe(carets => carets.size === 0 && resolve()))
 await ann.close()
 await left
 bob.carets.value.size // => 0
-// #endregion
 
 await bob.close()

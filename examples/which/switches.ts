@@ -1,4 +1,4 @@
-// A switch that turns a feature off: once that is saved, nobody who asks is told that it is on.
+// A feature flag: once it is switched off, no read returns on.
 
 import { quorum, register } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const members = ['n1', 'n2', 'n3']
 const openAt = (replica: string) =>
   open({ checkout: quorum(register(true)) }, { replica, members, peers: [hub.transport(replica)] })
@@ -17,6 +16,5 @@ saved.kind // => 'ok'
 await n1.close()
 const read = await n3.checkout.read()
 read.kind === 'ok' && read.value // => false
-// #endregion
 
 await Promise.all([n2.close(), n3.close()])

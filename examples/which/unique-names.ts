@@ -1,4 +1,4 @@
-// A name that only one can have.
+// A name that only one user can claim.
 
 import { lwwMap, strong } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -6,7 +6,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub()
 
-// #region story
 const members = ['n1', 'n2', 'n3']
 const openAt = (replica: string) =>
   open({ names: strong(lwwMap<string>()) }, { replica, members, peers: [hub.transport(replica)] })
@@ -20,7 +19,6 @@ const claim = (at: typeof n1, name: string, by: string) =>
   })
 const claims = await Promise.all([claim(n1, 'ada', 'ann'), claim(n2, 'ada', 'bob')])
 const won = claims.map(claim => claim.kind === 'ok' && claim.value).sort() // => [false, true]
-// #endregion
 
 await Promise.all([n1.close(), n2.close(), n3.close()])
 void won

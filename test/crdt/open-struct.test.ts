@@ -77,7 +77,7 @@ describe('programs with and without a field', () => {
     })
     const fault = faultOf(Before, encode(After, delta))
     expect(fault?.code).toBe('upgrade')
-    expect(fault?.message).toMatch(/known fields.*upgrade.*"likes"/)
+    expect(fault?.message).toMatch(/fields that this program knows.*upgrade.*"likes"/)
     expect(() => fromJson(Before, toJson(After, delta))).toThrow(/"likes"/)
   })
 

@@ -14,25 +14,25 @@ export const outside: readonly Outside[] = [
     guarantee: 'weak',
     checker: 'checkWeak',
     faults: ['lost-write', 'torn-write', ...dataLossFaults],
-    why: 'Nothing is on a disk. Every crash takes everything, so this is `crash`.',
+    why: 'Weak data is never stored, so these equal `crash`.',
   },
   {
     guarantee: 'eventual',
     checker: 'checkAcknowledged',
     faults: [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace'],
-    why: "A change was saved on one disk, and that disk is gone. Await `reached('majority')` where it must outlast one. What is left converges.",
+    why: "A change saved on one disk is lost with it, unless you await `reached('majority')`. The rest converges.",
   },
   {
     guarantee: 'bounded',
     checker: 'checkTimeStaleness',
     faults: dataLossFaults,
-    why: 'A member that has forgotten what it had cannot tell of it, so nobody knows that it is missing. Who has lost a disk comes back under a new name.',
+    why: 'A member cannot report writes that it lost. After losing a disk, rejoin under a new name.',
   },
   {
     guarantee: 'permissions',
     checker: 'lackingIn',
     faults: [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace'],
-    why: 'What only one node had is gone with it. What is forbidden stays out all the same.',
+    why: 'Data on only one node is lost with it. Forbidden changes still stay out.',
   },
   ...[
     ['eventual', 'checkConvergence'],
@@ -43,6 +43,6 @@ export const outside: readonly Outside[] = [
     guarantee,
     checker,
     faults: ['truncated-log', 'clone'] as const,
-    why: 'Tried as `rollback`: each start is a new writer, whichever storage it finds.',
+    why: 'Covered by `rollback`: each start is a new writer, on any storage.',
   })),
 ]

@@ -40,10 +40,10 @@ const asStrong: AnyScenario = quorumCluster('quorum data judged as strong', {
 })
 
 export const weaker: readonly Weaker[] = [
-  clients('weak', 'eventual', 'checkAcknowledged', 'what somebody has said is lost with them'),
+  clients('weak', 'eventual', 'checkAcknowledged', 'a write is lost with its writer'),
   clients('eventual', 'causal', 'checkCausalDots', 'an effect is seen before its cause'),
-  clients('causal', 'session', 'checkSessions', 'who goes to another node sees less than before'),
-  clients('session', 'bounded', 'checkTimeStaleness', 'what is read is older than the bound'),
+  clients('causal', 'session', 'checkSessions', 'a client sees less after switching nodes'),
+  clients('session', 'bounded', 'checkTimeStaleness', 'a read exceeds the staleness limit'),
   clients('bounded', 'quorum', 'checkRegular', 'a read misses an acknowledged write'),
   {
     name: asStrong.name,

@@ -179,7 +179,7 @@ describe('a client', () => {
     link('ann', ['plans'])
     expect(add('ann', 'plans', 'mine')).toMatchObject({
       kind: 'failed',
-      reason: expect.stringMatching(/^plans: it cannot/),
+      reason: expect.stringMatching(/^plans: the field cannot be changed/),
     })
     expect(add('ann', 'chat', 'mine')).toMatchObject({ kind: 'ok' })
   })

@@ -473,7 +473,7 @@ describe('a hostile peer', () => {
       Array.from({ length: 500 }, (_, i) => ({ ...slot, writer: `ghost ${i}` })),
     )
     expect(net.state('hub').weak.data[0]?.slots.size).toBe(50)
-    expect(net.notes).toContain('weak datum full')
+    expect(net.notes).toContain('weak field full')
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ghost 7', stamp: 2, content: undefined as never }])
     say(net, 'ann', 'hi')
     net.run(50)

@@ -65,7 +65,10 @@ describe('a bounded datum', () => {
     expect(lost.banner.value).toMatchObject({ kind: 'tooStale', value: undefined })
     expect(lost.stock.value).toMatchObject({ kind: 'tooStale', value: 0 })
     const fresh = await lost.price.fresh({ deadline: 10 })
-    expect(fresh).toMatchObject({ kind: 'failed', reason: 'No members are known. Timed out after 10 ms.' })
+    expect(fresh).toMatchObject({
+      kind: 'failed',
+      reason: 'No members are known. Open the store with the members option. Not within 10 ms.',
+    })
   })
 
   test('becomes fresh when the members have answered, and has what they had', async () => {

@@ -227,7 +227,7 @@ describe('what is asked until it is answered', () => {
       one: strong(register(1), { group: 'both' }),
       two: strong(register(1), { group: 'both', otherwise: 'queue' }),
     }
-    await expect(world(Mixed).open('a')).rejects.toThrow(/same "otherwise"/)
+    await expect(world(Mixed).open('a')).rejects.toThrow(/differ in "otherwise"/)
   })
 })
 

@@ -58,5 +58,5 @@ test('where every run threw, nothing can have happened', async () => {
 
 test('an operation that threw and is resumed has failed', async () => {
   const resumed = await handleAfter([], () => isDone(null)).update(sell, { operation })
-  expect(resumed).toMatchObject({ kind: 'failed', reason: expect.stringContaining('Begin another') })
+  expect(resumed).toMatchObject({ kind: 'failed', reason: expect.stringContaining('Start a new operation') })
 })

@@ -74,7 +74,7 @@ describe('one store', () => {
     room.where.change(edit => {
       kept = edit
     })
-    expect(() => kept?.set({ x: 1, y: 1 })).toThrow(/over/)
+    expect(() => kept?.set({ x: 1, y: 1 })).toThrow(/after the recipe has returned/)
   })
 
   test('wakes nobody who listens to other data, and is no part of the value of the store', async () => {

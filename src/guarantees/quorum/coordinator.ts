@@ -160,7 +160,7 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
       running: withRun(context.quorum.running, { ...next, misses: run.misses + 1 }),
     }
     setTimer(context, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
-    note(context, 'no quorum, asked again')
+    note(context, 'no quorum, retried')
   } else {
     take(context, run)
     finish(context, data, next, ofRemoved(context, outcome))
@@ -302,7 +302,7 @@ export function endQuorum(
   }
   // A round of writes that is under way may have reached somebody.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
-  const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum responded in time.'))
+  const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum was reached in time.'))
   reply(context, id, outcome)
   pump(context, data, given.key)
   return outcome

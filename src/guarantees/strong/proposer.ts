@@ -297,7 +297,7 @@ export function endStrong(context: StrongContext, id: WaitingOperation['id']): O
   const asked = waiting.find(each => each.id === id)
   if (asked !== undefined) {
     context.strong = strongWith(context.strong, { waiting: waiting.filter(each => each !== asked) })
-    return refusalOf(asked, 'No majority responded in time.')
+    return refusalOf(asked, 'No majority was reached in time.')
   }
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined

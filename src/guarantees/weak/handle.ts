@@ -35,9 +35,9 @@ export interface WeakEdit<V> {
    * import { presence, weak } from 'meldkit'
    * import { open } from 'meldkit/store'
    *
-   * const store = await open({ status: weak(presence<string>()) }, { replica: 'ann' })
-   * store.status.change(me => me.set('typing'))
-   * store.status.value.get('ann') // => 'typing'
+   * const store = await open({ activity: weak(presence<string>()) }, { replica: 'ann' })
+   * store.activity.change(me => me.set('typing'))
+   * store.activity.value.get('ann') // => 'typing'
    * ```
    */
   set(value: V): void
@@ -49,10 +49,10 @@ export interface WeakEdit<V> {
    * import { presence, weak } from 'meldkit'
    * import { open } from 'meldkit/store'
    *
-   * const store = await open({ status: weak(presence<string>()) }, { replica: 'ann' })
-   * store.status.change(me => me.set('typing'))
-   * store.status.change(me => me.leave())
-   * store.status.value.size // => 0
+   * const store = await open({ activity: weak(presence<string>()) }, { replica: 'ann' })
+   * store.activity.change(me => me.set('typing'))
+   * store.activity.change(me => me.leave())
+   * store.activity.value.size // => 0
    * ```
    */
   leave(): void

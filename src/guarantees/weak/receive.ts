@@ -151,7 +151,7 @@ function takeIn(
     return
   }
   if (known === undefined && !hasRoom(context, at, field)) {
-    note(context, 'weak datum full')
+    note(context, 'weak field full')
     return
   }
   const isOver = untilMs <= nowMs

@@ -119,8 +119,8 @@ const weakScenarios: readonly Row<WeakClusterOptions>[] = [
   { name: 'weak data', share: 5, judged: ['weak', 'checkWeak'], faults: allFaults },
   // Not those after which the one in the middle is gone for good.
   { name: 'weak data that are passed on', share: 1, judged: ['weak', 'checkWeak'], isStar: true, faults: [...usualFaults, 'join', 'amnesia-same-id'] }, // biome-ignore format: one line
-  { name: 'weak data that expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, ...strict },
-  { name: 'weak data that are passed on and expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, isStar: true, ...strict }, // biome-ignore format: one line
+  { name: 'weak values that expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, ...strict },
+  { name: 'weak values that are forwarded and expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, isStar: true, ...strict }, // biome-ignore format: one line
 ]
 
 /** Data that are at hand, as clients see them who go from node to node. */
@@ -225,7 +225,7 @@ export const rareNodeStates: readonly string[] = [
   'members not believed',
   'peer restarted',
   'no answer',
-  'no quorum, asked again',
+  'no quorum, retried',
   'old session dropped',
   'one round trip',
   'operation goes on in a new epoch',
