@@ -22,7 +22,7 @@ const left = await c.stock.read({ deadline: '5s' })
 left.kind === 'ok' && left.value // => 0
 
 // Without a majority nothing is sold. The majority keeps working.
-await c.stock.update(() => 2)
+await a.stock.update(() => 2)
 for (const other of ['b', 'c']) hub.cut('a', other)
 const offline = await a.stock.update(takeOne, { deadline: 50 })
 offline.kind === 'ok' // => false

@@ -96,7 +96,7 @@ test('what was under way at a member that is removed says so', () => {
     from: 'ann',
     message: { to: 'members', members: membersOf(3, ['ann', 'bob'], undefined, ['cy']) },
   })
-  expect(net.reply('app')).toMatchObject({ kind: 'failed', reason: expect.stringContaining('under a new name') })
+  expect(net.reply('app')).toMatchObject({ kind: 'failed', reason: expect.stringContaining('with a new replica name') })
 })
 
 describe('copies on disk', () => {

@@ -40,7 +40,7 @@ describe('a verb that reads, and writes what it made of it', () => {
       )
     }
     const problems = await found(() => transfer.crowd(banks, 8, careless))
-    expect(problems).toMatch(/money was lost or made|less than nothing/)
+    expect(problems).toMatch(/money was lost or made|a balance is negative/)
     expect(problems).toContain('serializable')
     await Promise.all(banks.map(bank => bank.close()))
   })
@@ -77,7 +77,7 @@ describe('a verb that reads, and writes what it made of it', () => {
       })
       return mapOutcome(rest, Object.keys)
     }
-    expect(await found(() => files.crowd(disks, 40, careless))).toContain('these files were there')
+    expect(await found(() => files.crowd(disks, 40, careless))).toContain('unexpected files')
     await Promise.all(disks.map(disk => disk.close()))
   })
 })
