@@ -221,7 +221,7 @@ test('how old bounded data are is proven by what comes back over the stream', as
   engine.cut()
   await expect.poll(() => a.price.value.kind).toBe('tooStale')
   expect(await a.price.fresh({ deadline: 10 })).toMatchObject({
-    reason: 'No response from the engine memory. Not within 10 ms.',
+    reason: 'No response from the engine memory. Timed out after 10 ms.',
   })
   engine.heal()
   expect(await a.price.fresh()).toMatchObject({ kind: 'ok', value: 2 })

@@ -67,7 +67,7 @@ describe('a bounded datum', () => {
     const fresh = await lost.price.fresh({ deadline: 10 })
     expect(fresh).toMatchObject({
       kind: 'failed',
-      reason: 'No members are known. Open the store with the members option. Not within 10 ms.',
+      reason: 'No members are known. Open the store with the members option. Timed out after 10 ms.',
     })
   })
 

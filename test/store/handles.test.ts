@@ -262,7 +262,7 @@ describe('strong data', () => {
   test('are not changed by a function that gives a promise, and say so', async () => {
     const shop = await open({ stock: strong(register(10)) }, { replica: 'till-1', members: ['till-1'] })
     opened.push(shop)
-    const message = 'The function of an update must be synchronous, got one that returns a promise.'
+    const message = 'The function of an update must be synchronous, but it returned a promise.'
     await expect(shop.stock.update((async (n: number) => n - 1) as never)).rejects.toThrow(message)
     await expect(shop.update(['stock'], (async () => ({ stock: 9 })) as never)).rejects.toThrow(message)
     expect(await shop.stock.read()).toMatchObject({ kind: 'ok', value: 10 })

@@ -69,7 +69,7 @@ describe('a session', () => {
     const carried = throughCookie(token)
     expect(await b.profile.read({ token: carried, deadline: 20 })).toEqual({
       kind: 'failed',
-      reason: 'This replica lacks changes of 1 writer that the session has seen. Not within 20 ms.',
+      reason: 'This replica lacks changes of 1 writer that the session has seen. Timed out after 20 ms.',
     })
     const waiting = b.profile.read({ token: carried, deadline: '30s' })
     hub.heal('a', 'b')

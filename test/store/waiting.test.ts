@@ -189,7 +189,7 @@ test(
     for (let i = 0; i < 999; i++) void visits.read()
     for (let round = 0; round < 2; round++)
       expect(await wait(Promise.all([visits.read({ deadline: 10 }), visits.read({ deadline: 10 })]))).toMatchObject([
-        { reason: expect.stringContaining('Not within 10 ms') },
+        { reason: expect.stringContaining('Timed out after 10 ms') },
         { reason: expect.stringContaining('1000 operations are in progress') },
       ])
   }),

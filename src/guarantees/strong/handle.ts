@@ -272,7 +272,7 @@ function checkedFor<V>(name: string, value: V): V {
 function atOnce<T>(given: T): T {
   refusePromise(
     given,
-    'The function of an update must be synchronous, got one that returns a promise. Await first, then update.',
+    'The function of an update must be synchronous, but it returned a promise. Await first, then update.',
   )
   return given
 }

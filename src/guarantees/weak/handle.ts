@@ -182,7 +182,7 @@ function saidBy(
   try {
     refusePromise(
       recipe(edit as WeakEdit<never>),
-      'The recipe of a change must be synchronous, got one that returns a promise. Await first, then change.',
+      'The recipe of a change must be synchronous, but it returned a promise. Await first, then change.',
     )
   } finally {
     isOver = true
