@@ -1,14 +1,14 @@
-// A component that shows the store of shop.tsx.
+// A component that uses the store from shop.tsx.
 
 // #region cart
 'use client'
 
-import { useDatum } from 'meldkit/react'
+import { useField } from 'meldkit/react'
 import { useShop } from './shop'
 
 export function Cart() {
   const shop = useShop()
-  const cart = useDatum(shop.cart)
+  const cart = useField(shop.cart)
   return (
     <button type="button" onClick={() => shop.cart.change(cart => cart.add('milk'))}>
       {cart.size} in the cart

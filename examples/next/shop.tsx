@@ -14,7 +14,7 @@ type Shop = Store<typeof schema>
 
 let opening: Promise<Shop> | undefined
 
-/** Opens the store once, however often effects run: in StrictMode they run twice. */
+// StrictMode runs effects twice. Open only once.
 function openShop(): Promise<Shop> {
   opening ??= open(schema, {
     storage: indexedDbStorage('shop'),
@@ -25,13 +25,11 @@ function openShop(): Promise<Shop> {
 
 const ShopContext = createContext<Shop | undefined>(undefined)
 
-/** The store, in components below `ShopProvider`. */
 export const useShop = () => useContext(ShopContext) as Shop
 
 export function ShopProvider({ children }: { children: ReactNode }) {
   const [shop, setShop] = useState<Shop>()
   useEffect(() => {
-    // Effects run in the browser only.
     openShop().then(setShop)
   }, [])
   if (shop === undefined) return <p>One moment</p>

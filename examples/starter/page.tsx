@@ -1,4 +1,4 @@
-import { useDatum, useReadOnly, useStatus, useTextarea } from 'meldkit/react'
+import { useField, useReadOnly, useStatus, useTextarea } from 'meldkit/react'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
@@ -31,7 +31,7 @@ async function signIn(form: FormData) {
 
 function App() {
   const { user, refused, peers } = useStatus(store)
-  const [list, here, stock] = [useDatum(store.list), useDatum(store.here), useDatum(store.stock)]
+  const [list, here, stock] = [useField(store.list), useField(store.here), useField(store.stock)]
   const isGuest = useReadOnly(store, 'list') || !session
   const [message, setMessage] = useState('')
   useEffect(() => void (user && store.here.change(here => here.set(String(user)))), [user])

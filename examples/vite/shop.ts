@@ -1,7 +1,6 @@
 /// <reference types="vite/client" />
-// The store of a page that Vite serves: a module, which Vite runs again when it is edited.
+// The store of a Vite app. Vite runs this module again when you edit it.
 
-// #region shop
 import { addWinsSet, eventual } from 'meldkit'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
@@ -9,7 +8,8 @@ import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 
 const schema = { cart: eventual(addWinsSet<string>()) }
 
-// After an edit of this module Vite runs it again. Close the store of the run before: two would hold one storage.
+// #region shop
+// Close the previous store, which still holds the storage.
 await import.meta.hot?.data.shop?.close()
 
 export const shop = await open(schema, {

@@ -8,20 +8,31 @@ import { invariant, show } from '../core/base/error'
 /** For each store and handle the one that has what the server had. */
 const ServerSide = /* @__PURE__ */ createContext<ReadonlyMap<object, object>>(/* @__PURE__ */ new Map())
 
-/** What `Hydration` takes. */
+/** The props of `Hydration`. */
 export interface HydrationProps<S extends object> {
-  /** The store that the components below it use. */
+  /** The store that the child components use. */
   readonly store: S
-  /** A store of the same schema that holds what the server has exported, and nothing else. */
+  /** A store with the same schema that contains only the data exported by the server. */
   readonly server: S
   readonly children?: ReactNode
 }
 
 /**
- * Lets the components below it begin with what the server has shown, and go on with the store of the browser right after that.
+ * Hydrates its children with the server's data, then switches them to the browser's store.
  *
- * Needed where a browser's store can differ from the server's while the page is taken over: where it has a storage or peers. Several may be
- * nested, one for each store.
+ * Use it when that store has a storage or peers, so its data can differ from the HTML. Nest one `Hydration` per store.
+ *
+ * @example
+ * ```ts
+ * import { Hydration } from 'meldkit/react'
+ * import { createElement, type ReactNode } from 'react'
+ *
+ * function page<Shop extends object>(shop: Shop, server: Shop, app: ReactNode) {
+ *   return createElement(Hydration<Shop>, { store: shop, server }, app) // pass it to hydrateRoot
+ * }
+ * ```
+ *
+ * @see docs/frameworks/next.md#render-data-on-the-server
  */
 export function Hydration<S extends object>({ store, server, children }: HydrationProps<S>): ReactElement {
   const above = useContext(ServerSide)
@@ -36,7 +47,7 @@ export function Hydration<S extends object>({ store, server, children }: Hydrati
 /** What the server had in place of a store or handle; the same one if nothing else is known. */
 export function useServerSide<Source extends object>(source: Source): Source {
   invariant(typeof source === 'object' && source !== null, 'argument', () => {
-    return `React: expected a store or one of its handles, got ${show(source)}. Render the component once the store is open, as docs/react.md shows under "Next.js".`
+    return `React: expected a store or one of its fields, got ${show(source)}. Render the component after the store has opened. See docs/frameworks/next.md.`
   })
   return (useContext(ServerSide).get(source) ?? source) as Source
 }

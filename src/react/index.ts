@@ -1,6 +1,7 @@
 /**
- * Hooks for React 18 and 19: components show data of a store, and render again when what they show has changed.
+ * Hooks for React 18 and 19. A component re-renders only when the data that it reads changes.
  *
+ * @see docs/react.md
  * @packageDocumentation
  */
 export { Hydration, type HydrationProps } from './hydration'
@@ -9,4 +10,4 @@ export { type Asked, type Pending, useOutcome } from './use-outcome'
 export { useReadOnly, useStatus, type WithStatus } from './use-status'
 export { useTextarea } from './use-textarea'
 export { type UndoControls, useUndo } from './use-undo'
-export { useDatum, useView } from './use-view'
+export { useDatum, useField, useView } from './use-view'

@@ -4,12 +4,11 @@
 import { isPlainObject } from '../core/codec/value'
 import type { Subscribe } from '../store/watchers'
 
-/**
- * A store, or any of its fields but a session field, which is read with a token: use `useOutcome` for that.
- */
+/** A value that a component can subscribe to: a store, or any field except a session field, which is read with a token. */
 export interface Live<V> {
-  /** The same reference until it changes. */
+  /** The current value. It keeps the same reference until it changes. */
   readonly value: V
+  /** Calls a listener after each change. Returns an unsubscribe function. */
   readonly subscribe: Subscribe<V>
 }
 

@@ -5,27 +5,23 @@ import { useEffect, useMemo, useState } from 'react'
 import type { Outcome } from '../core/base/outcome'
 import type { ReachedOptions } from '../store/receipt'
 
-/** An outcome, or none yet. */
+/** The result of `useOutcome`: `pending` or an outcome. */
 export type Asked<V> = Pending<V> | Outcome<V>
 
-/** A question that is not answered yet. */
+/** A read that has not finished yet. */
 export interface Pending<V> {
   readonly kind: 'pending'
-  /** The outcome of the question before it, to be shown meanwhile; undefined for the first. */
+  /** The outcome of the previous read, to display while waiting. Undefined during the first read. */
   readonly last: Outcome<V> | undefined
 }
 
 /**
- * Asks when the component appears and whenever `deps` change, and gives the outcome: `pending` until then, `ok`, `failed` or `unknown`.
+ * Runs a read on mount and whenever `deps` change. Returns `pending`, then the outcome: `ok`, `failed` or `unknown`.
  *
- * It reads once; `useDatum` follows strong and quorum data. To ask again, change a dependency. A
- * question whose component is gone, or whose `deps` have changed, is ended by its signal. What `ask` throws goes to the error boundary. On
- * a server it is `pending`.
+ * Use it only for reads, because StrictMode runs it twice. If `ask` throws or rejects, the error boundary receives the error.
  *
- * For reads: React may ask twice, in StrictMode it does, and changes belong into event handlers.
- *
- * @param ask gets the signal that ends the question: `options => shop.stock.read(options)`.
- * @param deps what `ask` depends on, as for `useEffect`.
+ * @param ask Starts the read. Its `signal` aborts when the component unmounts or `deps` change.
+ * @param deps The values that `ask` depends on, as in `useEffect`.
  *
  * @example
  * ```ts
@@ -43,6 +39,8 @@ export interface Pending<V> {
  * renderToString(createElement(Stock)) // => '<b>pending</b>'
  * await shop.close()
  * ```
+ *
+ * @see docs/react.md#read-strong-data
  */
 export function useOutcome<V>(
   ask: (options: Required<Pick<ReachedOptions, 'signal'>>) => Promise<Outcome<V>>,

@@ -5,14 +5,18 @@ import { useSyncExternalStore } from 'react'
 import type { StoreStatus } from '../store/status'
 import { useServerSide } from './hydration'
 
-/** What has a status: a store. */
+/** An object that reports a status, such as a store. */
 export interface WithStatus {
+  /** Returns the current status. */
   readonly status: () => StoreStatus
+  /** Calls `listener` when the status changes. Returns an unsubscribe function. */
   readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
 }
 
 /**
- * What is saved, synced, connected. The component renders again when something of it changes; of when a peer was heard, ten seconds count.
+ * Returns the status of a store (storage, connections, unsent changes) and re-renders when it changes.
+ *
+ * The time of a peer's last message causes a render only in steps of 10 seconds.
  *
  * @example
  * ```ts
@@ -34,7 +38,7 @@ export function useStatus(store: WithStatus): StoreStatus {
 }
 
 /**
- * Returns true while the server lets this store only read a field. The component renders again only when that changes.
+ * Returns true while the server denies this store write access to a field. Re-renders only when that changes.
  *
  * @example
  * ```ts

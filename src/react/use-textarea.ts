@@ -7,9 +7,23 @@ import type { Binding, BindingOptions, TextHandle } from '../edit/adapter'
 import { bindTextarea } from '../edit/bindings/textarea'
 
 /**
- * Returns a ref that binds a `textarea` or an `input` to a text: `<textarea ref={useTextarea(store.note)} />`.
+ * Returns a ref that binds a `textarea` or an `input` to a text field.
  *
- * Typing does not render the component. Do not pass `value` to the element.
+ * Typing does not re-render the component. Do not pass `value` to the element.
+ *
+ * @example
+ * ```ts
+ * import { causal, text } from 'meldkit'
+ * import { useTextarea } from 'meldkit/react'
+ * import { open } from 'meldkit/store'
+ * import { createElement } from 'react'
+ *
+ * const page = await open({ note: causal(text()) })
+ * const Note = () => createElement('textarea', { ref: useTextarea(page.note) })
+ * await page.close()
+ * ```
+ *
+ * @see docs/react.md#text-fields
  */
 export function useTextarea(
   handle: TextHandle,

@@ -6,15 +6,18 @@ import { useMemo, useSyncExternalStore } from 'react'
 import { invariant, show } from '../core/base/error'
 import type { UndoHandle } from '../edit/undo-of'
 
-/** What an undo and a redo button need. */
+/** The state and the click handlers for undo and redo buttons. */
 export interface UndoControls extends Pick<UndoHandle, 'undo' | 'redo'> {
+  /** True if there is a step to undo. */
   readonly canUndo: boolean
+  /** True if there is a step to redo. */
   readonly canRedo: boolean
 }
 
 /**
- * Returns the controls of a history from `undoOf`. The component renders again when `canUndo` or `canRedo` changes. Both are false on a
- * server and during hydration.
+ * Returns the controls of a history from `undoOf`, and re-renders when `canUndo` or `canRedo` changes.
+ *
+ * Both are false on a server and during hydration.
  *
  * @throws InvariantError `argument` when `history` is not from `undoOf`.
  *

@@ -7,27 +7,28 @@ import { useServerSide } from './hydration'
 import { kept, type Live } from './live'
 
 /**
- * What a datum shows now. The component renders again when that is another value, once for each batch of changes.
+ * Returns the current value of a field, and re-renders once per batch of changes to it.
  *
- * Of a strong or quorum field it returns a `LiveValue`: `pending`, `current` or `stale`. Of a bounded field it returns the whole read,
- * `fresh` or `tooStale`. Session fields need a token, so use `useOutcome` for them.
+ * A strong or quorum field returns a `LiveValue`. A bounded field returns a `fresh` or `tooStale` read. For session fields, use `useOutcome`.
  *
  * @example
  * ```ts
  * import { eventual, pnCounter } from 'meldkit'
- * import { useDatum } from 'meldkit/react'
+ * import { useField } from 'meldkit/react'
  * import { open } from 'meldkit/store'
  * import { createElement } from 'react'
  * import { renderToString } from 'react-dom/server'
  *
  * const page = await open({ likes: eventual(pnCounter()) }, { replica: 'page-1' })
  * page.likes.change(likes => likes.increment(3))
- * const Likes = () => createElement('b', null, useDatum(page.likes))
+ * const Likes = () => createElement('b', null, useField(page.likes))
  * renderToString(createElement(Likes)) // => '<b>3</b>'
  * await page.close()
  * ```
+ *
+ * @see docs/react.md
  */
-export function useDatum<V>(handle: Live<V>): V {
+export function useField<V>(handle: Live<V>): V {
   const server = useServerSide(handle)
   return useLive(
     handle,
@@ -37,30 +38,33 @@ export function useDatum<V>(handle: Live<V>): V {
 }
 
 /**
- * A part of what a datum or a whole store shows, or something made from it. The component renders again when the selector's result is
- * another.
+ * The former name of `useField`.
  *
- * The selector may be written in place. A result stays the same reference while it is the same, also an array or a plain object made anew
- * each time, as long as its parts are `===`. It runs after each change of the source and at each render, so it should be cheap: for sums over many entries
- * there are live views.
+ * @deprecated Use `useField`.
+ */
+export const useDatum: <V>(handle: Live<V>) => V = useField
+
+/**
+ * Returns a value selected from a field or a whole store, and re-renders only when the result changes.
+ *
+ * Arrays and plain objects are compared shallowly, so the selector can be written inline. It runs after each change and on each render, so
+ * keep it cheap: for totals over many entries, use live views.
  *
  * @example
  * ```ts
- * import { addWinsSet, eventual, pnCounter } from 'meldkit'
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { useView } from 'meldkit/react'
  * import { open } from 'meldkit/store'
  * import { createElement } from 'react'
  * import { renderToString } from 'react-dom/server'
  *
- * const schema = { cart: eventual(addWinsSet<string>()), likes: eventual(pnCounter()) }
- * const page = await open(schema, { replica: 'page-1' })
- * page.cart.change(cart => cart.add('milk'))
- * const Cart = () => createElement('b', null, useView(page.cart, cart => cart.size))
- * const Both = () => createElement('b', null, useView(page, ({ cart, likes }) => [cart.size, likes]).join())
- * renderToString(createElement(Cart)) // => '<b>1</b>'
- * renderToString(createElement(Both)) // => '<b>1,0</b>'
+ * const page = await open({ cart: eventual(addWinsSet<string>()) })
+ * const Count = () => createElement('b', null, useView(page.cart, cart => cart.size))
+ * renderToString(createElement(Count)) // => '<b>0</b>'
  * await page.close()
  * ```
+ *
+ * @see docs/views.md
  */
 export function useView<V, R>(source: Live<V>, selector: (value: V) => R): R {
   const server = useServerSide(source)

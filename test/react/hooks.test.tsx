@@ -6,7 +6,7 @@ import { flushSync } from 'react-dom'
 import { describe, expect, test, vi } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import type { Live } from '../../src/react/index'
-import { useDatum, useStatus, useView } from '../../src/react/index'
+import { useDatum, useField, useStatus, useView } from '../../src/react/index'
 import { systemClock } from '../../src/store/platform'
 import { doing, openShop, type ShopStore, show, type } from './support'
 
@@ -47,10 +47,10 @@ const change = (shop: ShopStore, ...items: string[]) => {
   for (const item of items) shop.cart.change(cart => cart.add(item))
 }
 
-describe('useDatum', () => {
+describe('useField', () => {
   test('shows a change, also one that another has made', async () => {
     const [shop, other] = [await openShop(), await openShop('page-2')]
-    const { text } = await show(watching(() => useDatum(shop.likes)).node)
+    const { text } = await show(watching(() => useField(shop.likes)).node)
     expect(text()).toBe('0')
     await doing(() => shop.likes.change(likes => likes.increment()))
     expect(text()).toBe('1')
@@ -64,15 +64,15 @@ describe('useDatum', () => {
     change(shop, 'milk')
     await shop.close()
     const price = () => {
-      const read = useDatum(shop.price)
+      const read = useField(shop.price)
       return read.kind === 'fresh' ? read.value : read.kind
     }
-    const { text } = await show(watching(() => [useDatum(shop.cart).size, price(), useStatus(shop).replica]).node)
+    const { text } = await show(watching(() => [useField(shop.cart).size, price(), useStatus(shop).replica]).node)
     expect(text()).toBe('[1,3,"page-1"]')
   })
 
   test.each([
-    ['useDatum', (shop: ShopStore) => useDatum(shop.title)],
+    ['useField', (shop: ShopStore) => useField(shop.title)],
     ['useView', (shop: ShopStore) => useView(shop, ({ title }) => title)],
   ])('%s shows what is typed into a text field before the event is over, so that the caret stays', async (_, hook) => {
     const shop = await openShop()
@@ -91,8 +91,8 @@ describe('useDatum', () => {
 
   test('renders nothing when other data change', async () => {
     const shop = await openShop()
-    const likes = watching(() => useDatum(shop.likes))
-    const title = watching(() => useDatum(shop.title))
+    const likes = watching(() => useField(shop.likes))
+    const title = watching(() => useField(shop.title))
     await show([<i key="likes">{likes.node}</i>, <i key="title">{title.node}</i>])
     await doing(() => change(shop, 'milk', 'tea'))
     await doing(() => shop.title.change(title => title.set('coffee')))
@@ -103,7 +103,7 @@ describe('useDatum', () => {
 
   test('renders nothing when a change gives the same value', async () => {
     const shop = await openShop()
-    const { seen, node } = watching(() => useDatum(shop.title))
+    const { seen, node } = watching(() => useField(shop.title))
     await show(node)
     await doing(() => shop.title.change(title => title.set('tea')))
     expect(seen).toEqual(['tea'])
@@ -111,7 +111,7 @@ describe('useDatum', () => {
 
   test('renders once for many changes of one batch, and for a transaction', async () => {
     const shop = await openShop()
-    const { seen, node } = watching(() => [useDatum(shop.cart).size, useDatum(shop.likes)])
+    const { seen, node } = watching(() => [useField(shop.cart).size, useField(shop.likes)])
     await show(node)
     await doing(() => change(shop, 'milk', 'tea', 'rice'))
     await doing(() => {
@@ -130,7 +130,7 @@ describe('useDatum', () => {
   test('does not miss a change that is made before it listens', async () => {
     const shop = await openShop()
     const { node } = watching(() => {
-      const likes = useDatum(shop.likes)
+      const likes = useField(shop.likes)
       // The first render is not on the screen yet, and nobody listens.
       if (likes === 0) shop.likes.change(edit => edit.increment())
       return likes
@@ -145,7 +145,7 @@ describe('useDatum', () => {
     const { node } = watching(() => {
       const [times, set] = useState(0)
       again = () => set(times + 1)
-      return useDatum(shop.title)
+      return useField(shop.title)
     })
     const { text } = await show(node)
     await doing(() => {
@@ -163,7 +163,7 @@ describe('useDatum', () => {
     const { node } = watching(() => {
       const [times, set] = useState(0)
       again = () => set(times + 1)
-      return useDatum(source)
+      return useField(source)
     })
     const { text } = await show(node)
     await doing(() => {
@@ -177,7 +177,7 @@ describe('useDatum', () => {
   test('follows another handle when it is given one', async () => {
     const [shop, other] = [await openShop(), await openShop('page-2')]
     other.likes.change(likes => likes.increment(7))
-    const Likes = ({ of }: { of: ShopStore }) => <b>{useDatum(of.likes)}</b>
+    const Likes = ({ of }: { of: ShopStore }) => <b>{useField(of.likes)}</b>
     const { text, render } = await show(<Likes of={shop} />)
     await render(<Likes of={other} />)
     expect(text()).toBe('7')
@@ -187,9 +187,9 @@ describe('useDatum', () => {
 
   test('presence wakes who shows it, and no document', async () => {
     const shop = await openShop()
-    const pointers = watching(() => useDatum(shop.where).get('page-1'))
+    const pointers = watching(() => useField(shop.where).get('page-1'))
     const documents = watching(() => useView(shop, ({ cart, title }) => `${title} ${cart.size}`))
-    const likes = watching(() => useDatum(shop.likes))
+    const likes = watching(() => useField(shop.likes))
     await show([pointers, documents, likes].map(({ node }, i) => <i key={String(i)}>{node}</i>))
     for (let x = 1; x <= 5; x++) await doing(() => shop.where.change(where => where.set(x)))
     expect(pointers.seen).toEqual([undefined, 1, 2, 3, 4, 5])
@@ -203,7 +203,7 @@ describe('useDatum', () => {
     let sleptMs = 0
     const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + sleptMs }
     const shop = await openShop('a', { members, peers: [hub.transport('a')], clock })
-    const { seen, node } = watching(() => useDatum(shop.price).kind)
+    const { seen, node } = watching(() => useField(shop.price).kind)
     const { render } = await show(node)
     await openShop('b', { members, peers: [hub.transport('b')] })
     await doing(() => shop.price.fresh())
@@ -315,7 +315,7 @@ describe('useStatus', () => {
 describe('components that come and go', () => {
   test('leave no listener, in StrictMode too', async () => {
     const here = handle(0)
-    const Here = () => <b>{useDatum(here.handle) + useView(here.handle, n => n * 10)}</b>
+    const Here = () => <b>{useField(here.handle) + useView(here.handle, n => n * 10)}</b>
     const { text, unmount } = await show(
       <StrictMode>
         <Here />
@@ -333,7 +333,7 @@ describe('components that come and go', () => {
     const shop = await openShop()
     const All = () => {
       const { cart } = useView(shop, value => ({ cart: value.cart }))
-      return <b>{cart.size + useDatum(shop.likes) + useStatus(shop).members.length}</b>
+      return <b>{cart.size + useField(shop.likes) + useStatus(shop).members.length}</b>
     }
     const { text, unmount } = await show(
       <StrictMode>
@@ -346,4 +346,11 @@ describe('components that come and go', () => {
     await doing(() => change(shop, 'tea'))
     expect(complaints).not.toHaveBeenCalled()
   })
+})
+
+test('the deprecated useDatum still follows a field', async () => {
+  const shop = await openShop()
+  const screen = await show(watching(() => useDatum(shop.likes)).node)
+  await doing(() => shop.likes.change(likes => likes.increment(2)))
+  expect(screen.text()).toBe('2')
 })

@@ -4,7 +4,7 @@
 import { StrictMode } from 'react'
 import { test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { useDatum, useReadOnly } from '../../src/react/index'
+import { useField, useReadOnly } from '../../src/react/index'
 import { doing, openShop, show, shows } from './support'
 
 test('a page follows the stock, stops calling it current when it is cut off, and turns read-only', async () => {
@@ -13,7 +13,7 @@ test('a page follows the stock, stops calling it current when it is cut off, and
   const server = await openShop('server', { peers: [hub.transport('server')], authorize: () => ({ write }) })
   const page = await openShop('page', { members: [], peers: [hub.transport('page')] })
   function Stock() {
-    const stock = useDatum(page.stock)
+    const stock = useField(page.stock)
     return <b>{`${stock.kind} ${stock.value} ${useReadOnly(page, 'cart')}`}</b>
   }
   const screen = await show(

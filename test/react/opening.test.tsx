@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest'
 import { Cart } from '../../examples/next/cart'
 import { ShopProvider } from '../../examples/next/shop'
 import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
-import { useDatum, useStatus, useView } from '../../src/react/index'
+import { useField, useStatus, useView } from '../../src/react/index'
 import { html } from './support'
 
 test('the server opens nothing, and renders a placeholder', () => {
@@ -20,12 +20,12 @@ test('the server opens nothing, and renders a placeholder', () => {
   expect(html(page)).toBe('<p>One moment</p>')
 })
 
-test('who opens the storage of a browser on a server, or renders before there is a store, is told what to do', async () => {
-  await expect(indexedDbStorage('shop').open()).rejects.toThrow(/only browsers have.*docs\/react\.md/)
+test('opening IndexedDB on a server, or rendering before the store is open, throws an error with advice', async () => {
+  await expect(indexedDbStorage('shop').open()).rejects.toThrow(/only browsers have.*docs\/frameworks\/next\.md/)
   vi.spyOn(console, 'error').mockImplementation(() => undefined)
   const shop = undefined as never
-  for (const use of [() => useDatum(shop), () => useView(shop, value => value), () => useStatus(shop)]) {
+  for (const use of [() => useField(shop), () => useView(shop, value => value), () => useStatus(shop)]) {
     const Early = () => <b>{String(use())}</b>
-    expect(() => html(<Early />)).toThrow(/got undefined.*docs\/react\.md/)
+    expect(() => html(<Early />)).toThrow(/got undefined.*docs\/frameworks\/next\.md/)
   }
 })

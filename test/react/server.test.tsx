@@ -2,7 +2,7 @@
 // A page that a server renders and a browser takes over: both show the same, whatever the browser's store knows already.
 
 import { expect, test, vi } from 'vitest'
-import { Hydration, useDatum, useOutcome, useStatus, useView } from '../../src/react/index'
+import { Hydration, useField, useOutcome, useStatus, useView } from '../../src/react/index'
 import { html, openShop, type ShopStore, shows, takeOver } from './support'
 
 function Page({ shop }: { shop: ShopStore }) {
@@ -10,7 +10,7 @@ function Page({ shop }: { shop: ShopStore }) {
   const items = useView(shop, ({ cart }) => [...cart].sort().join())
   return (
     <b>
-      {useDatum(shop.title)} {items} {useStatus(shop).replica} {stock.kind}
+      {useField(shop.title)} {items} {useStatus(shop).replica} {stock.kind}
     </b>
   )
 }

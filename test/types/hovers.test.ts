@@ -6,7 +6,7 @@ import { root } from '../support/source'
 
 const example = `
 import { addWinsSet, assume, bounded, causal, enableWinsFlag, eventual, lwwRegister, orMap, pnCounter, presence, quorum, register, session, strong, struct, type Value, weak } from 'meldkit'
-import { useDatum } from 'meldkit/react'
+import { useField } from 'meldkit/react'
 import { open, type Store } from 'meldkit/store'
 const Todo = struct({ title: lwwRegister(''), done: enableWinsFlag() })
 const Todos = orMap(Todo)
@@ -19,12 +19,12 @@ declare const shop: Store<typeof schema>
 const { where, cart, likes, me, price, motd, stock } = shop
 const shown = price.value
 const count = likes.value
-const items = useDatum(cart)
+const items = useField(cart)
 const sure = assume(() => cart.value)
 const read = me.read()
 const sold = stock.update(n => n - 1)
 const receipt = cart.change(cart => cart.add('milk'))
-useDatum(me)
+useField(me)
 `
 
 /** What the compiler looks at. */

@@ -14,7 +14,7 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import { type Pending, useDatum, useOutcome, useStatus, useView } from '../../src/react/index'
+import { type Pending, useField, useOutcome, useStatus, useView } from '../../src/react/index'
 import type { BoundedRead, Store, StoreStatus } from '../../src/store/index'
 
 const schema = {
@@ -29,9 +29,9 @@ declare const shop: Store<typeof schema>
 
 describe('hooks', () => {
   test('give what the handle has', () => {
-    expectTypeOf(useDatum(shop.likes)).toEqualTypeOf<number>()
-    expectTypeOf(useDatum(shop.where).get('ann')).toEqualTypeOf<number | undefined>()
-    expectTypeOf(useDatum(shop.price)).toEqualTypeOf<BoundedRead<number, 'fail'>>()
+    expectTypeOf(useField(shop.likes)).toEqualTypeOf<number>()
+    expectTypeOf(useField(shop.where).get('ann')).toEqualTypeOf<number | undefined>()
+    expectTypeOf(useField(shop.price)).toEqualTypeOf<BoundedRead<number, 'fail'>>()
     expectTypeOf(useView(shop, ({ likes }) => likes > 3)).toEqualTypeOf<boolean>()
     expectTypeOf(useView(shop.likes, likes => [likes + 1])).toEqualTypeOf<number[]>()
     expectTypeOf(useStatus(shop)).toEqualTypeOf<StoreStatus>()
@@ -41,11 +41,11 @@ describe('hooks', () => {
 
   test('refuse data that have no value at once', () => {
     // @ts-expect-error: it may be pending or stale
-    useDatum(shop.stock) > 0
+    useField(shop.stock) > 0
     // @ts-expect-error: so may this
-    useDatum(shop.motd).length
+    useField(shop.motd).length
     // @ts-expect-error: a token must be brought
-    useDatum(shop.profile)
+    useField(shop.profile)
     // @ts-expect-error: nor is there anything to select from
     useView(shop.profile, n => n)
     // @ts-expect-error: a handle has no status

@@ -24,7 +24,7 @@ import {
   type Weaker,
   weak,
 } from '../../src/index'
-import { useDatum, useView } from '../../src/react/index'
+import { useField, useView } from '../../src/react/index'
 import type { LocalHandle, Store } from '../../src/store/index'
 
 type Size = 's' | 'm'
@@ -113,8 +113,8 @@ describe('ordinary code takes the value of a handle', () => {
   test('React: state that begins with a value, and props', () => {
     const [name, setName] = useState(shop.name.value)
     setName('coffee')
-    setName(useDatum(shop.title))
-    const [size, setSize] = useState(useDatum(shop.size))
+    setName(useField(shop.title))
+    const [size, setSize] = useState(useField(shop.size))
     setSize(size === 's' ? 'm' : 's')
     expectTypeOf(useView(shop, ({ likes, visits }) => [likes, visits])).toEqualTypeOf<number[]>()
     return name

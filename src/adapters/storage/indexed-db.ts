@@ -75,7 +75,7 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
       if (options.openLevel === undefined && !('indexedDB' in globalThis))
         throw new StorageError(
           'failed',
-          `The storage ${label} needs IndexedDB, which only browsers have. While a server renders a page, open no store with it: open it in an effect, as docs/react.md shows under "Next.js".`,
+          `The storage ${label} needs IndexedDB, which only browsers have. While a server renders a page, open no store with it: open it in an effect, as docs/frameworks/next.md shows.`,
         )
       const locks = locksOf(options, label)
       const lock = `meldkit ${name}`
