@@ -263,7 +263,8 @@ function connectionOf(
     send(frame) {
       if (!isOver()) socket.send(frame)
     },
-    bufferedBytes: () => socket.bufferedAmount,
+    // React Native leaves it undefined.
+    bufferedBytes: () => socket.bufferedAmount ?? 0,
     // Later: who closes may be in the middle of `connected`, and has no handlers yet.
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
   }
