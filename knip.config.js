@@ -20,6 +20,8 @@ export default {
     'examples/starter/{page.tsx,server.ts}',
     'examples/flights/demo/main.ts',
     'examples/vite/shop.ts',
+    'examples/frameworks/*',
+    'test/expo/native.ts',
     'examples/flights/page/page.ts',
     'bench/*.bench.ts',
     'bench/engines/main.ts',
@@ -37,11 +39,13 @@ export default {
   project: [
     'src/**/*.ts',
     'test/**/*.{ts,tsx}',
-    'examples/**/*.{ts,tsx}',
+    'examples/**/*.{ts,tsx,vue,svelte}',
     'bench/*.bench.ts',
     'bench/harness.ts',
     'bench/engines/*.ts',
     'scripts/**/*.{mjs,ts}',
   ],
+  // Loaded by name in test/frameworks/ and test/expo/.
+  ignoreDependencies: ['solid-js-1', 'sql.js'],
   ignoreExportsUsedInFile: true,
 }

@@ -79,7 +79,7 @@ const page = (
 // #endregion
 
 html // => '<h1>Tea: 1</h1>'
-renderToString(page) // => html
+renderToString(page) === html // => true
 renderToString(<Likes />) // => '<button type="button">0</button>'
 renderToString(<Title />) // => '<input value="Tea"/>'
 renderToString(<UndoButton />) // => '<button type="button" disabled="">Undo</button>'

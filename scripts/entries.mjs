@@ -28,11 +28,13 @@ export const entries = {
   'meldkit/rooms': 'src/rooms/index.ts',
   'meldkit/schema': 'src/entries/schema.ts',
   'meldkit/simulate': 'src/lab/simulate/index.ts',
+  'meldkit/solid': 'src/frameworks/solid.ts',
   'meldkit/storage/abstract-level': 'src/adapters/storage/abstract-level.ts',
   'meldkit/storage/classic-level': 'src/adapters/storage/classic-level.ts',
   'meldkit/storage/indexed-db': 'src/adapters/storage/indexed-db.ts',
   'meldkit/storage/memory': 'src/adapters/storage/memory.ts',
   'meldkit/store': 'src/store/index.ts',
+  'meldkit/svelte': 'src/frameworks/svelte.ts',
   'meldkit/telemetry': 'src/telemetry/index.ts',
   'meldkit/transport/broadcast-channel': 'src/adapters/transport/broadcast-channel.ts',
   'meldkit/transport/in-process': 'src/adapters/transport/in-process.ts',
@@ -40,6 +42,7 @@ export const entries = {
   'meldkit/transport/websocket': 'src/adapters/transport/websocket.ts',
   'meldkit/transport/websocket-server': 'src/adapters/transport/websocket-server.ts',
   'meldkit/types': 'src/entries/types.ts',
+  'meldkit/vue': 'src/frameworks/vue.ts',
 }
 
 /** The entry points whose names `meldkit` also exports, as deprecated. */
@@ -55,5 +58,5 @@ export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meld
 export const mapEntries = pairOf =>
   Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))
 
-/** Their editors are published as ES modules only, so older loaders and compilers cannot `require` them. */
-export const onlyEs = ['meldkit/editor/lexical', 'meldkit/editor/quill']
+/** The packages that these import are published as ES modules only, so older loaders and compilers cannot `require` them. */
+export const onlyEs = ['meldkit/editor/lexical', 'meldkit/editor/quill', 'meldkit/solid']

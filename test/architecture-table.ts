@@ -160,9 +160,14 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: ['registry', 'room', 'saved-storage', 'visit'],
   },
+  frameworks: {
+    holds: 'bindings for Vue, Svelte and Solid',
+    mayImport: ['core/base', 'store/status', 'store/watchers'],
+    packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
+  },
   react: {
     holds: 'hooks',
-    mayImport: ['core/base', 'core/codec/value', 'store', 'edit', 'edit/bindings'],
+    mayImport: ['core/base', 'core/codec/value', 'store', 'edit', 'edit/bindings', 'frameworks/follow'],
     packages: { react: 'react' },
     impure: true,
   },

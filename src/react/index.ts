@@ -4,10 +4,11 @@
  * @see docs/react.md
  * @packageDocumentation
  */
+
+export type { Live, WithStatus } from '../frameworks/follow'
 export { Hydration, type HydrationProps } from './hydration'
-export type { Live } from './live'
 export { type Asked, type Pending, useOutcome } from './use-outcome'
-export { useReadOnly, useStatus, type WithStatus } from './use-status'
+export { useReadOnly, useStatus } from './use-status'
 export { useTextarea } from './use-textarea'
 export { type UndoControls, useUndo } from './use-undo'
 export { useDatum, useField, useView } from './use-view'

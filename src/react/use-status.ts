@@ -2,16 +2,9 @@
  * The status of a store in a component: saved, synced, who is there.
  */
 import { useSyncExternalStore } from 'react'
+import type { WithStatus } from '../frameworks/follow'
 import type { StoreStatus } from '../store/status'
 import { useServerSide } from './hydration'
-
-/** An object that reports a status, such as a store. */
-export interface WithStatus {
-  /** Returns the current status. */
-  readonly status: () => StoreStatus
-  /** Calls `listener` when the status changes. Returns an unsubscribe function. */
-  readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
-}
 
 /**
  * Returns the status of a store (storage, connections, unsent changes) and re-renders when it changes.

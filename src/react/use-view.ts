@@ -2,9 +2,10 @@
  * Hooks for live data: a component renders again when what it shows has changed, and not else.
  */
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react'
+import type { Live } from '../frameworks/follow'
 import type { Subscribe } from '../store/watchers'
 import { useServerSide } from './hydration'
-import { kept, type Live } from './live'
+import { kept } from './kept'
 
 /**
  * Returns the current value of a field, and re-renders once per batch of changes to it.
@@ -42,7 +43,9 @@ export function useField<V>(handle: Live<V>): V {
  *
  * @deprecated Use `useField`.
  */
-export const useDatum: <V>(handle: Live<V>) => V = useField
+export function useDatum<V>(handle: Live<V>): V {
+  return useField(handle)
+}
 
 /**
  * Returns a value selected from a field or a whole store, and re-renders only when the result changes.

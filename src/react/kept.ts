@@ -1,16 +1,7 @@
 /**
- * What a component can show at once: whatever has a value here, and says when it is another.
+ * Shallow comparison of selector results.
  */
 import { isPlainObject } from '../core/codec/value'
-import type { Subscribe } from '../store/watchers'
-
-/** A value that a component can subscribe to: a store, or any field except a session field, which is read with a token. */
-export interface Live<V> {
-  /** The current value. It keeps the same reference until it changes. */
-  readonly value: V
-  /** Calls a listener after each change. Returns an unsubscribe function. */
-  readonly subscribe: Subscribe<V>
-}
 
 /** `next`, or what was there before if they are the same inside: arrays and plain objects with the same parts. */
 export function kept<R>(before: R, next: R): R {

@@ -1,0 +1,74 @@
+/**
+ * Primitives for Solid 1.9 and 2.
+ *
+ * @see docs/frameworks/solid.md
+ * @packageDocumentation
+ */
+import { createMemo, createSignal, onCleanup } from 'solid-js'
+import type { StoreStatus } from '../store/status'
+import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+
+export type { Live, WithStatus } from './follow'
+
+/**
+ * Returns an accessor for the current value of a field or a whole store. It unsubscribes when its owner is disposed.
+ *
+ * Pass an accessor if the field can be replaced, as with a prop: `createField(() => props.shop.cart)`.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { createField } from 'meldkit/solid'
+ * import { open } from 'meldkit/store'
+ * import { createRoot } from 'solid-js'
+ *
+ * const page = await open({ likes: eventual(pnCounter()) })
+ * const likes = createRoot(() => createField(page.likes))
+ * likes() // => 0
+ * await page.close()
+ * ```
+ *
+ * @see docs/frameworks/solid.md
+ */
+export function createField<V>(field: Live<V> | (() => Live<V>)): () => V {
+  return createLive(field, current => checkedField('createField', current))
+}
+
+/**
+ * Returns an accessor for the status of a store. It unsubscribes when its owner is disposed.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { createStatus } from 'meldkit/solid'
+ * import { open } from 'meldkit/store'
+ * import { createRoot } from 'solid-js'
+ *
+ * const page = await open({ likes: eventual(pnCounter()) })
+ * const status = createRoot(() => createStatus(page))
+ * status().storage.kind // => 'memory'
+ * await page.close()
+ * ```
+ *
+ * @see docs/frameworks/solid.md
+ */
+export function createStatus(store: WithStatus | (() => WithStatus)): () => StoreStatus {
+  return createLive(store, current => statusOf('createStatus', current))
+}
+
+// Uses only functions that Solid 1 and 2 have in common. Their effects differ.
+function createLive<Source extends object, V>(
+  source: Source | (() => Source),
+  liveOf: (source: Source) => Live<V>,
+): () => V {
+  // Its own memo, so that an accessor that returns the same source again keeps the subscription.
+  const current = createMemo(() => (typeof source === 'function' ? source() : source))
+  const signal = createMemo(() => {
+    const live = liveOf(current())
+    // `ownedWrite` lets Solid 2 accept a change that is made while a component is being created.
+    const [value, setValue] = createSignal(live.value as Exclude<V, CallableFunction>, { ownedWrite: true })
+    onCleanup(follow(live, changed => setValue(() => changed as Exclude<V, CallableFunction>)))
+    return value
+  })
+  return () => signal()()
+}

@@ -1,0 +1,73 @@
+/**
+ * Composables for Vue 3.5 and later.
+ *
+ * @see docs/frameworks/vue.md
+ * @packageDocumentation
+ */
+import { type ComputedRef, computed, type MaybeRefOrGetter, shallowRef, toRaw, toValue, watch } from 'vue'
+import type { StoreStatus } from '../store/status'
+import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+
+export type { Live, WithStatus } from './follow'
+
+/**
+ * Returns a read-only ref with the current value of a field or a whole store. It unsubscribes when the component or effect scope ends.
+ *
+ * Pass a getter or a ref if the field can be replaced, as with a prop: `useField(() => props.shop.cart)`.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ * import { useField } from 'meldkit/vue'
+ *
+ * const page = await open({ likes: eventual(pnCounter()) })
+ * const likes = useField(page.likes)
+ * page.likes.change(edit => edit.increment())
+ * likes.value // => 1
+ * await page.close()
+ * ```
+ *
+ * @see docs/frameworks/vue.md
+ */
+export function useField<V>(field: MaybeRefOrGetter<Live<V>>): ComputedRef<V> {
+  return useLive(field, raw => checkedField('useField', raw))
+}
+
+/**
+ * Returns a read-only ref with the status of a store. It unsubscribes when the component or effect scope ends.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ * import { useStatus } from 'meldkit/vue'
+ *
+ * const page = await open({ likes: eventual(pnCounter()) })
+ * useStatus(page).value.storage.kind // => 'memory'
+ * await page.close()
+ * ```
+ *
+ * @see docs/frameworks/vue.md
+ */
+export function useStatus(store: MaybeRefOrGetter<WithStatus>): ComputedRef<StoreStatus> {
+  return useLive(store, raw => statusOf('useStatus', raw))
+}
+
+function useLive<Source, V>(source: MaybeRefOrGetter<Source>, liveOf: (source: Source) => Live<V>): ComputedRef<V> {
+  // Without `toRaw`, a store inside `ref()` or `reactive()` would return its values as deep proxies.
+  const raw = (): Source => toRaw(toValue(source))
+  // Read outside the watcher, where Vue would only log a wrong argument.
+  const value = shallowRef(liveOf(raw()).value)
+  // On a server, Vue runs an immediate watcher once and cleans it up right away.
+  watch(
+    raw,
+    (next, _, onCleanup) => {
+      const live = liveOf(next)
+      onCleanup(follow(live, changed => (value.value = changed)))
+      value.value = live.value
+    },
+    { immediate: true },
+  )
+  return computed(() => value.value)
+}
