@@ -39,6 +39,11 @@ export const alias = Object.fromEntries(
 const modules = process.env.MELDKIT_REACT
 const react = modules === undefined ? {} : { react: `${modules}/react`, 'react-dom': `${modules}/react-dom` }
 
+/** Packages of examples/expo/ that need a device. */
+const native = Object.fromEntries(
+  ['expo-crypto', 'expo-sqlite', 'react-native'].map(name => [name, here('./test/expo/native.ts')]),
+)
+
 /** Files that take seconds to start a database or a compiler, or to wait: only a deep run has them, or one that names them. */
 const slow = [
   'test/engine/postgres.test.ts',
@@ -95,7 +100,7 @@ const costs = {
 
 export default defineConfig({
   plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] })],
-  resolve: { alias: { ...alias, ...react } },
+  resolve: { alias: { ...alias, ...react, ...native } },
   test: {
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
     maxWorkers: own === 'editors' ? 1 : '100%',

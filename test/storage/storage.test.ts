@@ -12,6 +12,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { type Storage, StorageError, type StorageSession } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { afterAll, describe, expect, test, vi } from 'vitest'
+import { sqliteStorage } from '../../examples/expo/sqlite-storage'
 import { fakeLocks } from '../support/locks'
 import { heldTimers } from '../support/timers'
 
@@ -32,6 +33,10 @@ const kinds: Record<string, () => { storage: Storage; again?: () => Storage }> =
   'classic-level': () => {
     const path = join(folder, String(made++))
     return { storage: classicLevelStorage(path), again: () => classicLevelStorage(path) }
+  },
+  'the SQLite example for Expo': () => {
+    const name = `${made++}.db`
+    return { storage: sqliteStorage(name), again: () => sqliteStorage(name) }
   },
   'indexed-db, on a database in memory': () => {
     const level = memoryLevel()
