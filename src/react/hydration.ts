@@ -1,5 +1,5 @@
 /**
- * What the server has shown, for the first render in a browser: it must show the same, though the browser's store may know more.
+ * Hydration: the first render in a browser must match the server's HTML, even if the browser's store has newer data.
  */
 
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'

@@ -6,7 +6,7 @@ import { open, type StoreOptions } from 'meldkit/store'
 import { readableField, readableStatus } from 'meldkit/svelte'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { useField, useStatus } from 'meldkit/vue'
-import { afterEach, beforeEach, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { effectScope, isProxy, nextTick, reactive, shallowRef } from 'vue'
 import { shop as example } from '../../examples/frameworks/shop'
 import { bundle, counting } from './support'
@@ -25,6 +25,8 @@ async function openShop(options: StoreOptions = {}) {
   onTestFinished(() => shop.close())
   return shop
 }
+
+afterAll(() => example.close())
 
 const eventually = <T>(read: () => T) => expect.poll(read, { interval: 2 })
 
