@@ -10,7 +10,7 @@ import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { checkValue } from '../core/codec/check-value'
 
-/** A validator of a library that follows Standard Schema: Zod, Valibot, ArkType and others. */
+/** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
 export interface StandardSchema<Output = unknown> {
   readonly '~standard': {
     readonly version: 1
@@ -20,19 +20,24 @@ export interface StandardSchema<Output = unknown> {
   }
 }
 
-/** What a validator answers: the value, or why it is none. */
+/** The result of a validator: the output value, or a list of issues. */
 export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] }
 
-/** One thing that is wrong with a value, and where in it. */
+/** One validation problem, with its path in the value. */
 export interface SchemaIssue {
   readonly message: string
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
-/** Options of a register that validates. */
+/**
+ * Options for validating the values of a register or map.
+ *
+ * @see docs/validation.md
+ */
 export interface SchemaOptions<Output> {
+  /** Validates local writes, and hides invalid values from other replicas. It must be synchronous and accept its own output. */
   readonly schema: StandardSchema<Output>
 }
 
@@ -51,7 +56,7 @@ export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
     store(value) {
       const stored = checkValue(accepted(schema, value))
       // What is stored is validated again wherever it is read, so a schema must accept what it gives.
-      accepted(schema, stored)
+      accepted(schema, stored, 'its own output ')
       return stored as T
     },
     shows: memoByIdentity((entry: { readonly value: unknown }) => ask(schema, entry.value).issues === undefined),
@@ -72,11 +77,11 @@ function ask(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
   if (!('then' in result)) return result
   throw new InvariantError(
     'argument',
-    `A schema must answer at once, got a promise from ${schema['~standard'].vendor}. Check what needs waiting before the change.`,
+    `A schema must be synchronous, got a promise from ${schema['~standard'].vendor}. Run async checks before the change.`,
   )
 }
 
-function accepted(schema: StandardSchema, value: unknown): unknown {
+function accepted(schema: StandardSchema, value: unknown, label = ''): unknown {
   const result = ask(schema, value)
   if (result.issues === undefined) return result.value
   const issues = result.issues.map(({ message, path = [] }) =>
@@ -84,7 +89,7 @@ function accepted(schema: StandardSchema, value: unknown): unknown {
   )
   throw new InvariantError(
     'value',
-    `Expected a value that the schema accepts, and its output as well, got ${show(value)}: ${issues.join('; ')}. Nothing was written.`,
+    `The schema rejects ${label}${show(value)}: ${issues.join('; ')}. Nothing was written.`,
     result.issues,
   )
 }

@@ -60,7 +60,10 @@ describe.each([
   test('refuses a local write with what is wrong, and changes nothing', () => {
     const [seven] = change(Age, replica(Age, 'alice'), age => age.set(7))
     const error = errorOf(() => change(Age, seven, age => age.set(-1)))
-    expect([error.code, error.message]).toEqual(['value', expect.stringMatching(/got -1: .+\. Nothing was written\.$/)])
+    expect([error.code, error.message]).toEqual([
+      'value',
+      expect.stringMatching(/^The schema rejects -1: .+\. Nothing was written\.$/),
+    ])
     expect(error.detail).toHaveLength(1)
     expect(view(Age, seven)).toBe(7)
   })
@@ -147,7 +150,7 @@ describe('what is stored', () => {
   test('must be accepted by the schema again, since it is validated wherever it is read', () => {
     const Length = lwwRegister(0 as number, { schema: z.string().transform(text => text.length) })
     const error = errorOf(() => change(Length, replica(Length, 'a'), length => length.set('abc' as never)))
-    expect(error.message).toContain('and its output as well, got 3: ')
+    expect(error.message).toContain('The schema rejects its own output 3: ')
   })
 
   test('issues are listed with their paths', () => {

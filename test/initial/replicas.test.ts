@@ -85,7 +85,7 @@ test('invalid content is an error that names the field', async () => {
   const note = withInitial(text(), 7)
   // @ts-expect-error
   const rows = withInitial(orMap(Row), { milk: { titel: '' } })
-  await expect(open({ note: causal(note) })).rejects.toThrow(/^note: Initial content: Expected a text, got 7/)
+  await expect(open({ note: causal(note) })).rejects.toThrow(/^note: Initial content: Expected a string, got 7/)
   await expect(open({ rows: strong(rows) })).rejects.toThrow(/^rows: Initial content: At milk: .*"titel"/)
   expect(() => replica(struct({ page: struct({ note }) }), 'a')).toThrow(/^page.note: Initial content/)
   // @ts-expect-error
@@ -99,7 +99,7 @@ test('what cannot have initial content says so', () => {
   expect(() => withInitial(lwwRegister(''), 'a')).toThrow(/Write lwwRegister\(value\)/)
   expect(() => withInitial(upcast(text(), String), 'a')).toThrow(/upcast/)
   expect(() => withInitial(evolve(Row, { note: added(text()) }), {})).toThrow(/evolve/)
-  expect(() => evolve(Row, { title: retyped('title', templates.note) })).toThrow(/first type/)
+  expect(() => evolve(Row, { title: retyped('title', templates.note) })).toThrow(/original type/)
   for (const type of [presence(), boundedCounter()] as AnyCrdt[])
-    expect(() => replica(withInitial(type, {}), 'a')).toThrow(/cannot have any/)
+    expect(() => replica(withInitial(type, {}), 'a')).toThrow(/does not support it/)
 })

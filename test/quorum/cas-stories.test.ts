@@ -192,7 +192,11 @@ describe('an operation is done once', () => {
     const { place } = answerOf(done(add, 'alice', 1, replicas, runs('a')(few)).outcome())
     for (const name of ['bob', 'carol', 'dave']) done(add, name, 1, replicas, runs(name)(few))
     const again = done(add, 'alice', 1, replicas, runs('b')({ ...few, isResumed: true }))
-    expect(again.outcome()).toMatchObject({ kind: 'unknown' })
+    // Advice to resume with a later `since` would apply the operation twice.
+    expect(again.outcome()).toMatchObject({
+      kind: 'unknown',
+      reason: expect.stringMatching(/Read the value to find out\.$/),
+    })
     expect(again.notes).toContain('operation forgotten')
     // Who knows that it cannot have been among those that were dropped is done.
     const { place: now } = answerOf(done('read', 'alice', 2, replicas, runs('c')(few)).outcome())

@@ -120,7 +120,11 @@ describe('a next value of the wrong shape', () => {
       { board: { todos: { a: { title: 1n } } } },
       /^At board.todos.a.title: Cannot save a bigint/,
     ],
-    ['an array for a map', { board: { todos: [{ title: 'x' }] } }, /^At board.todos: Expected records that each have/],
+    [
+      'an array for a map',
+      { board: { todos: [{ title: 'x' }] } },
+      /^At board.todos: Expected records with a string key/,
+    ],
     ['a function for a register', { note: () => 1 }, /^At note: Cannot save a function/],
     ['a date in a register', { note: { at: new Date(0) } }, /^At note: Cannot save a Date in `at`/],
     ['undefined for a register', { note: undefined }, /^At note: Cannot save undefined/],
@@ -129,8 +133,8 @@ describe('a next value of the wrong shape', () => {
     ['a text for a max register', { most: '9' }, /^At most: Expected a finite number/],
     ['NaN for a max register', { most: Number.NaN }, /^At most: Expected a finite number/],
     ['a smaller number for a max register', { most: 4 }, /^At most: A maxRegister cannot go back from 5 to 4/],
-    ['several siblings', { siblings: [1, 2] }, /^At siblings: Expected an array of the one value to write/],
-    ['no sibling', { siblings: 1 }, /^At siblings: Expected an array of the one value to write/],
+    ['several siblings', { siblings: [1, 2] }, /^At siblings: Expected an array with one value/],
+    ['no sibling', { siblings: 1 }, /^At siblings: Expected an array with one value/],
     ['a smaller lattice state', { peak: 2 }, /^At peak: Expected a state that is not below 3, as lattices only grow/],
     ['no lattice state', { peak: 'x' }, /^At peak: Expected a state of the lattice max/],
   ])('%s is refused with its path, and nothing is written', (_, next, message) => {

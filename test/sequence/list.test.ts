@@ -107,7 +107,7 @@ describe('a list of values', () => {
 
   test('refuses what is no JSON, and says that an empty list has no elements', () => {
     expect(codeOf(() => stepsOf(1, Number.NaN))).toBe('value')
-    expect(() => change(Steps, replica(Steps, 'a'), edit => edit.set(0, 1))).toThrow('as the list is empty')
+    expect(() => change(Steps, replica(Steps, 'a'), edit => edit.set(0, 1))).toThrow('but the list is empty')
   })
 })
 
@@ -405,7 +405,7 @@ test('why names the writes of children, and leads to one of them', () => {
   const todos = todosOf('tea', 'jam')
   expect(why(Todos, todos, [1, 'title']).winners).toMatchObject([{ value: 'jam' }])
   expect(why(Todos, todos).winners.map(({ value }) => value)).toEqual(['tea', 'jam'])
-  expect(() => why(Todos, todos, [2])).toThrow('It holds nothing there')
+  expect(() => why(Todos, todos, [2])).toThrow('It has no such entry')
   expect(why(Steps, stepsOf('a')).winners).toEqual([{ dot: '1@alice', value: 'a' }])
 })
 

@@ -43,7 +43,7 @@ const save: Statement = {
     done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) SELECT name, $2::bigint, 0, $3::bytea FROM whole
       ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, up_to = excluded.up_to, snapshot = excluded.snapshot
       WHERE meldkit_snapshot.up_to < excluded.up_to RETURNING dropped),
-    gone AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
+    trimmed AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
     SELECT 1 AS whole FROM whole`,
 }
 const load: Statement = {
@@ -71,9 +71,7 @@ export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngin
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const saved = await write(({ ask }) => ask(save, [bytesOfName(stream), upTo, bytes]), deadline)
       if (saved.kind !== 'ok') return saved
-      return saved.value.length > 0
-        ? ok(undefined)
-        : failed('PostgreSQL has lost the stream that this is a snapshot of.')
+      return saved.value.length > 0 ? ok(undefined) : failed('PostgreSQL has lost the stream of this snapshot.')
     },
     loadSnapshot: (stream, deadline) =>
       read(async ({ ask }) => {

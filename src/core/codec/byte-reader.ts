@@ -34,7 +34,7 @@ export interface ByteReader extends Reader, Ahead {
   takeBytes(from: number): boolean
   /** Text of so many bytes. */
   utf8(size: number): string
-  /** The ids named so far, by first use. */
+  /** Returns the replica ids read so far, in order of first use. */
   ids(): readonly ReplicaId[]
   /** Lets the next dot be read as the difference from this one. */
   at(id: ReplicaId, counter: number): void
@@ -210,7 +210,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
     const size = uint()
     if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
     const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
-    if (part.length < packMin) fail('non-canonical', 'a short part as it is', part.length)
+    if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
     at += size
     return part
   }
@@ -271,8 +271,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
     if (told === 0) return checkedStamp(sameDrift)
     const sameStamp = lastStamp
     const of = told === 1 ? checkedStamp(sameStamp) : stamp()
-    if (of === sameDrift || (told === 2 && of === sameStamp))
-      fail('non-canonical', 'a stamp told in the shortest way', of)
+    if (of === sameDrift || (told === 2 && of === sameStamp)) fail('non-canonical', 'a stamp in its shortest form', of)
     return of
   }
 

@@ -5,23 +5,23 @@
 import type { AnyCrdt } from '../../types/contract'
 import type { GuaranteeFacts } from '../facts'
 
-/** Reads are synchronous; writes are accepted always; what others wrote is joined as it arrives. */
+/** The declaration of an eventual field. */
 export interface Eventual<T extends AnyCrdt> {
   readonly guarantee: 'eventual'
   readonly type: T
 }
 
 /**
- * Declares a datum that is always there to be read and written, also without a network.
- *
- * Under concurrency: by the rule of the type. Replicas that have seen the same changes show the same.
+ * Declares a field that you can always read and write, even offline. All replicas end up with the same value.
  *
  * @example
  * ```ts
  * import { eventual, pnCounter } from 'meldkit'
  *
- * eventual(pnCounter()).guarantee // => 'eventual'
+ * const schema = { likes: eventual(pnCounter()) }
  * ```
+ *
+ * @see docs/guarantees/eventual.md
  */
 export function eventual<T extends AnyCrdt>(type: T): Eventual<T> {
   return { guarantee: 'eventual', type }
@@ -32,8 +32,8 @@ export const eventualFacts = {
   read: 'value',
   write: 'receipt',
   accepts: 'every type',
-  promise: 'Accepts every change at once, also offline. All replicas end up with the same value.',
-  mechanism: 'Joined as it arrives; anti-entropy brings what was missed.',
-  partition: 'Works. Both sides merge after they reconnect.',
-  price: 'Reads may be out of date, and an answer may arrive before its question.',
+  promise: 'Accepts every change immediately, even offline. All replicas end up with the same value.',
+  mechanism: 'Merges changes on arrival. Anti-entropy repairs gaps.',
+  partition: 'Works. Changes merge after reconnecting.',
+  price: 'Reads may be out of date, and a reply may arrive before the message it answers.',
 } as const satisfies GuaranteeFacts

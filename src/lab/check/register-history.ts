@@ -9,9 +9,9 @@ import { checkValue } from '../../core/codec/check-value'
 import { type History, type Operation, operationText } from './history'
 import { inOrder } from './well-formed'
 
-/** What register checkers may be told. */
+/** Options of the register checkers. */
 export interface RegisterOptions {
-  /** What every key holds before its first write; null if left out. A write without an input writes null, too. */
+  /** The value of every key before its first write. Default: null. A write without an input also writes null. */
   readonly initial?: unknown
 }
 
@@ -66,7 +66,7 @@ export function valueKey(value: unknown): unknown {
 function refuseName(operation: Operation): never {
   throw new InvariantError(
     'argument',
-    `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for others.`,
+    `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for other operations.`,
     operation,
   )
 }

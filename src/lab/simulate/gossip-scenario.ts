@@ -25,15 +25,18 @@ import {
 } from './gossip-state'
 import type { Cluster, Scenario } from './scenario'
 
-/** A data type with edits to try it by. */
+/** A data type to simulate, with its edits. */
 export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions<T, Op>, 'apply' | 'plain'> {
   readonly name: string
   readonly type: T
-  /** The edits as plain JSON, of which each is drawn; few, so that they meet. Or a function that draws the edit of a number. */
+  /** A short list of JSON edits to pick from at random, or a function that generates the edit for an operation number. */
   readonly edits: readonly Op[] | ((random: Random, number: number) => Draw<Op>)
 }
 
-/** What is tried. All faults if left out; the rest as in {@link Scenario} and {@link GossipOptions}. */
+/**
+ * Options of {@link gossipScenario}, as in {@link Scenario}, {@link Workload} and {@link GossipOptions}. Here `faults` defaults to
+ * `allFaults`.
+ */
 export interface GossipScenarioOptions
   extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
     Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps'>> {
@@ -41,7 +44,7 @@ export interface GossipScenarioOptions
   readonly operations?: number
 }
 
-/** What {@link gossipScenario} makes. */
+/** The scenario that {@link gossipScenario} returns. */
 export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
   GossipState<T>,
   GossipMessage,
@@ -56,27 +59,22 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
 const forging: readonly FaultKind[] = dataLossFaults
 
 /**
- * A scenario in which a data type must converge under every fault.
+ * Creates a scenario that checks that a data type converges under faults, with random edits and reads on the {@link gossip}
+ * protocol.
  *
- * After every step: nodes that have seen the same dots hold the same canonical bytes and the same view, now and at any time
- * before. Of the answers: reads that rest on the same dots show the same, and no two edits took one dot. When the faults
- * have stopped: all nodes hold the same, and, where the scenario has no fault that takes a disk or a node for good, every
- * acknowledged edit. With kept incarnations and faults by which a node forgets what it wrote, nothing is checked on the way,
- * and nodes that found the fork need not agree any more.
+ * With `incarnation: 'kept'` and one of `dataLossFaults`, there is no check after each step, and nodes need not converge once a fork
+ * is detected.
  *
  * @example
  * ```ts
- * import { addWinsSet } from 'meldkit'
- * import { gossipScenario } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, simulate } from 'meldkit/simulate'
  *
- * const tags = {
- *   name: 'tags',
- *   type: addWinsSet<string>(),
- *   edits: [{ add: 'a' }, { add: 'b' }, { remove: 'a' }],
- *   apply: (edit, { add, remove }) => (add === undefined ? edit.remove(remove) : edit.add(add)),
- * }
- * gossipScenario(tags, { faults: ['loss', 'crash'] }).name // => 'tags'
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * simulate(likes, { seeds: 10 }).failure // => undefined
  * ```
+ *
+ * @see docs/simulate.md
  */
 export function gossipScenario<T extends AnyCrdt, Op>(
   subject: GossipSubject<T, Op>,
@@ -198,21 +196,21 @@ function convergence<T extends AnyCrdt>(
 }
 
 function difference(ours: Held, theirs: Held): string | undefined {
-  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'has, or had'}`
+  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'now or earlier'}`
   if (ours.view !== theirs.view) return `${who}, and shows ${ours.view} instead of ${theirs.view}.`
   const isSame = ours.bytes.length === theirs.bytes.length && ours.bytes.every((byte, at) => byte === theirs.bytes[at])
-  return isSame ? undefined : `${who}, and shows the same, but encodes to other bytes.`
+  return isSame ? undefined : `${who}, and has the same view, but different bytes.`
 }
 
 function unsettled(cluster: Cluster<GossipState<AnyCrdt>>): string | undefined {
   const [first, ...others] = [...cluster]
   if (first === undefined) return undefined
   for (const [node, state] of cluster)
-    if (state.durable !== state.replica) return `${node} has not yet persisted what it knows.`
+    if (state.durable !== state.replica) return `${node} has not yet persisted its state.`
   const [name, { replica }] = first
   const behind = others.find(([, state]) => dotsOf(state.replica) !== dotsOf(replica))
   if (behind === undefined) return undefined
-  return `${name} and ${behind[0]} have not seen the same: ${dotsOf(replica)} and ${dotsOf(behind[1].replica)}.`
+  return `${name} and ${behind[0]} have seen different dots: ${dotsOf(replica)} and ${dotsOf(behind[1].replica)}.`
 }
 
 const dotsOf = /* @__PURE__ */ memoByIdentity(({ seen: { ids, values } }: Replica<AnyCrdt>) =>
@@ -244,7 +242,7 @@ function checkAnswers(history: History): Verdict {
     if (other === undefined || (dot === undefined && textOf(output) === textOf(other.output))) continue
     const [anomaly, what] =
       dot === undefined
-        ? (['divergent read', 'Two reads rest on the same dots and show different views'] as const)
+        ? (['divergent read', 'Two reads have seen the same dots but returned different views'] as const)
         : (['dot used twice', `Two edits were acknowledged with one dot, ${dot[1]}@${dot[0]}`] as const)
     const explanation = `${what}: ${operationText(other)}; ${operationText(operation)}.`
     return { kind: 'violation', guarantee, steps: history.length, anomaly, operations: [other, operation], explanation }

@@ -20,7 +20,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
   const target = world.byName.get(to)
   if (world.trace) traceSend(world, from, to, number, message)
   if (target === undefined) {
-    drop(world, from.id, number, `nobody is called ${to}`)
+    drop(world, from.id, number, `no node is named ${to}`)
     return
   }
   const path = from.index * world.size + target.index
@@ -120,7 +120,7 @@ function arrive(world: World, path: number, number: number, message: unknown, de
 export function passes(world: World, entry: Entry): boolean {
   const path = entry.other * world.size + entry.node
   if (isCut(world, path)) {
-    drop(world, fromOf(world, path).id, entry.number, 'the path was cut on the way', world.nodes[entry.node]?.id)
+    drop(world, fromOf(world, path).id, entry.number, 'the path was cut in transit', world.nodes[entry.node]?.id)
     return false
   }
   const until = world.clogUntil[path] as number
@@ -148,8 +148,8 @@ export function refusesDamage(world: World, entry: Entry): void {
     drop(world, from, entry.number, 'damaged, and refused', world.nodes[entry.node]?.id)
     return
   }
-  const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, and decode took the ${bytes.length} bytes for a message.`
-  fail(world, { kind: 'corruption', text: `${text} Give messages a checksum.` })
+  const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, but decode accepted the ${bytes.length} bytes.`
+  fail(world, { kind: 'corruption', text: `${text} Add a checksum to messages.` })
 }
 
 function isCut(world: World, path: number): boolean {

@@ -1,6 +1,4 @@
-/**
- * A run as one HTML page: what went wrong in words, how to repeat it, and the picture of every step.
- */
+/** Renders a run as an HTML page with its problem, its schedule and a timeline. */
 
 import { operationText } from '../check/history'
 import { historyStyle, historySvg, scrollScript, verdictHtml, verdictTitle } from '../check/history-html'
@@ -15,36 +13,20 @@ import { type MessagePath, messagesOf } from './timeline-messages'
 import { type ClientOperation, operationsOf } from './timeline-operations'
 import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
 
+// O(n log n) in the number of entries; about 150 bytes per entry. The output is deterministic and follows the reader's color scheme.
 /**
- * A page that shows a run: self-contained, light or dark as its reader has it, the same text for the same run.
+ * Renders a run as a self-contained HTML timeline, with clients and nodes as columns and messages as arrows.
  *
- * Time runs downwards, one row for each moment at which something happened; clients and nodes are columns, messages arrows.
- * What went wrong stands on top, and the operations of a violation are marked where they happened. A click on a step veils
- * all that it could not know of. The run needs its trace (`{ trace: true }`); without one the page has only what the clients
- * saw. Of a trace of more than 12,000 entries the part around the problem is drawn.
- * Cost: O(n log n) of the number of entries; the page has some 150 bytes for each.
+ * Needs a run with `{ trace: true }`; otherwise the page shows only the clients' history. Above 12,000 trace entries, it shows the
+ * part around the problem.
  *
  * @example
  * ```ts
- * import { type Run, timelineHtml } from 'meldkit/simulate'
+ * import { pnCounter } from 'meldkit'
+ * import { gossipScenario, runSchedule, scheduleOf, timelineHtml } from 'meldkit/simulate'
  *
- * const rates = { loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0, retry: 0 }
- * const run: Run = {
- *   scenario: 'ping',
- *   schedule: { seed: 7, nodes: 2, durationUs: 450, actions: [], rates: { ...rates, networkUs: [100, 900], diskUs: [100, 900] } },
- *   history: [],
- *   steps: 2,
- *   messages: 1,
- *   endUs: 450,
- *   faults: {},
- *   notes: {},
- *   trace: [
- *     { step: 1, atUs: 1, node: 'n1', kind: 'send', to: 'n2', message: 1, text: 'ping' },
- *     { step: 2, atUs: 450, node: 'n2', kind: 'deliver', from: 'n1', message: 1, text: 'ping' },
- *   ],
- *   hash: 0,
- * }
- * timelineHtml(run).includes('#1 n1 → n2: ping') // => true
+ * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * timelineHtml(runSchedule(likes, scheduleOf(likes, 7), { trace: true })).startsWith('<!doctype html>') // => true
  * ```
  */
 export function timelineHtml(run: Run): string {
@@ -72,11 +54,11 @@ export function timelineHtml(run: Run): string {
 }
 
 const titles: Readonly<Record<Problem['kind'], string>> = {
-  check: 'What the clients saw is not allowed',
+  check: 'The history violates the guarantee',
   always: 'An invariant broke',
   settle: 'The nodes did not settle',
   throw: 'A step threw an error',
-  corruption: 'Damaged bytes were taken for a message',
+  corruption: 'A corrupted message was accepted',
   unknown: 'The check gave up',
 }
 
@@ -129,7 +111,7 @@ function faultsHtml({ faults, notes }: Run): string {
 }
 
 function repeatHtml({ scenario, schedule }: Run): string {
-  const how = `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule gives this run again, to the byte.`
+  const how = `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`
   return `<details><summary>How to repeat it</summary><p class="note">${escapeHtml(how)}</p><button type="button">Copy the schedule</button><pre>${escapeHtml(JSON.stringify(schedule))}</pre></details>`
 }
 
@@ -189,28 +171,28 @@ const strip = (look: string) =>
 const sign = (svg: string) => `<svg width="64" height="18" aria-hidden="true">${svg}</svg>`
 
 const rows: readonly (readonly [picture: string, text: string])[] = [
-  [arrow('plain'), 'a message, from where it was sent to where it arrived; its words stand where it arrived'],
-  [arrow('copy'), 'another copy of a message that had arrived before'],
-  [arrow('late'), 'a message that took far longer than the network takes'],
+  [arrow('plain'), 'a message, from where it was sent to where it arrived, labeled at the receiver'],
+  [arrow('copy'), 'a duplicate of a message that had already arrived'],
+  [arrow('late'), 'a message with an unusually long delay'],
   [arrow('lost', 'M2 6L46 12M42 8l8 8m0 -8l-8 8'), 'a message that did not arrive'],
-  [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was damaged and refused'],
-  [arrow('open', 'M2 6L44 12'), 'a message still on its way at the end'],
+  [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was corrupted and rejected'],
+  [arrow('open', 'M2 6L44 12'), 'a message still in transit at the end'],
   ['<code>#12</code>', 'the two ends of an arrow that would be too long to follow'],
   [sign('<g class="o"><rect x="2" y="3" width="56" height="12" rx="3"/></g>'), 'an operation of a client, from the call to the answer; one that was never answered fades out'],
   [sign('<g class="o bad"><rect x="2" y="3" width="56" height="12" rx="3"/><circle cx="12" cy="9" r="8"/><text class="mark" x="12" y="13">1</text></g>'), 'an operation of the violation, with its number'],
   [strip('down'), 'a node is down'],
   [strip('pause'), 'a node is paused'],
   [strip('slow'), 'a node is slow'],
-  [strip('clock'), 'the clock of a node stands still'],
+  [strip('clock'), 'the clock of a node is frozen'],
   [strip('cut'), 'lanes that cannot reach each other'],
   [strip('one-way'), 'lanes of which one cannot reach the other'],
-  [strip('clog'), 'a path that holds its messages back'],
+  [strip('clog'), 'a path that delays its messages'],
   [sign('<path class="diamond" d="M2 9l7 -7l7 7l-7 7z"/>'), 'a fault begins'],
-  [sign('<path class="silence" d="M0 9H60"/>'), 'nothing happened for long; time is not drawn to scale'],
+  [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
 ] // biome-ignore format: one line each
 
 /** The legend, folded away. */
-const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to see what it could know: all that cannot have had an influence on it is veiled. Click again, or press Escape, to lift the veil.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
+const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
 
 // The style of a run's picture, and its little script: what a step could know, copying the schedule, moving by keys.
 

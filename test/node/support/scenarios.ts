@@ -119,8 +119,8 @@ const weakScenarios: readonly Row<WeakClusterOptions>[] = [
   { name: 'weak data', share: 5, judged: ['weak', 'checkWeak'], faults: allFaults },
   // Not those after which the one in the middle is gone for good.
   { name: 'weak data that are passed on', share: 1, judged: ['weak', 'checkWeak'], isStar: true, faults: [...usualFaults, 'join', 'amnesia-same-id'] }, // biome-ignore format: one line
-  { name: 'weak data that expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, ...strict },
-  { name: 'weak data that are passed on and expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, isStar: true, ...strict }, // biome-ignore format: one line
+  { name: 'weak values that expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, ...strict },
+  { name: 'weak values that are forwarded and expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, isStar: true, ...strict }, // biome-ignore format: one line
 ]
 
 /** Data that are at hand, as clients see them who go from node to node. */
@@ -209,12 +209,12 @@ export const allScenarios: readonly TriedScenario[] = [
 
 /** Rare states that a long run must have reached. */
 export const rareNodeStates: readonly string[] = [
-  'answer to an earlier life dropped',
+  'answer to an earlier instance dropped',
   'ask of a later epoch',
   'ask of an earlier epoch',
   'ballot conflict',
   'causal record damaged',
-  'change of another life',
+  'change of another instance',
   'eventual record damaged',
   'full-state fallback',
   'gap in delta interval',
@@ -223,9 +223,9 @@ export const rareNodeStates: readonly string[] = [
   'member caught up',
   'member lost data',
   'members not believed',
-  'new life of a peer',
+  'peer restarted',
   'no answer',
-  'no quorum, asked again',
+  'no quorum, retried',
   'old session dropped',
   'one round trip',
   'operation goes on in a new epoch',

@@ -1,9 +1,9 @@
 /**
- * The marks of a rich text as facts: each operation says what it marks, from where to where, and stays until a compaction.
+ * The mark operations of a rich text. Each one records a mark and its range.
  *
- * Where an operation ends is said by elements, which never move, not by indices. Nothing but a compaction, or the removal of
- * the whole, takes an operation away: text that is typed at the end of one may hang on the tombstone at which it ends, so
- * that tombstone must not go before all have seen that the operation is void. What takes a mark back is an operation as well.
+ * A range is anchored to elements, not to indices. Only compaction, or removing the whole text, drops an operation. The reason is
+ * that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must stay until all replicas
+ * know that the operation is void. So removing a mark is an operation too.
  */
 import { type Dot, dotText, isCounter } from '../../../core/clock/dot'
 import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
@@ -15,11 +15,22 @@ import type { Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../../dot-fun'
 import { type DotMap, dotMapParts, isText } from '../../dot-map'
 
-/** How one kind of mark behaves. */
+// The format of an operation, as JSON: [dot, stamp, [name, shape, …start, …end, value]].
+//
+// name        In a `richText`, the index among the sorted names. In a `richDocument`, twice the name's code, plus 1 if it overlaps.
+//             Codes 1 to 8 are block, embed, link, bold, italic, underline, strike and code. Code 0 is followed by the name.
+// shape       0 marks, 2 unmarks, and 4 ends an overlapping mark. 1 and 3 restore a mark or an unmark. Shapes 1, 3 and 4 are
+//             followed by the dot that they refer to.
+// start, end  0 for the edge of the text, or 1 (before) or 2 (after) with the writer and counter of an element.
+// value       JSON, for marks only.
+//
+// An operation covers nothing until both of its elements have arrived. `block` and `embed` take one operation for each character.
+
+/** The options of one kind of mark. */
 export interface MarkRule {
-  /** `end`: text typed right behind it is marked as well, as bold is; `none`: it is not, as for links. `end` if left out. */
+  /** With `'end'`, text typed at the end of the mark is marked too, as with bold. Use `'none'` for links. Default: `'end'`. */
   readonly grows?: 'end' | 'none'
-  /** Several of it can stand on one text, as comments do, each with an id of its own; they do not grow. */
+  /** True if several such marks can cover the same text, as comments do. Each has its own id and does not grow. Default: false. */
   readonly overlaps?: boolean
 }
 
@@ -39,12 +50,12 @@ export function isMarkName(name: unknown): name is string {
   return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)
 }
 
-/** Before or behind an element. */
+/** A position before or after an element. */
 export interface Anchor extends Dot {
   readonly isAfter: boolean
 }
 
-/** One operation. A mark, or, with value null, its opposite: an unmark, and for kinds that overlap the end of one mark. */
+/** One operation on marks. A null value removes the mark from a range, or ends one overlapping mark. */
 export interface MarkOp {
   readonly name: string
   readonly value: Json
@@ -52,16 +63,16 @@ export interface MarkOp {
   readonly start: Anchor | null
   /** Null for the end of the text. */
   readonly end: Anchor | null
-  /** The operation that it brings back, or goes on; for the end of one mark the operation that ends. */
+  /** The operation that this one restores, continues or ends. */
   readonly of: Dot | null
-  /** Whether its author's rule lets it overlap. Readers follow this, not their own rules. */
+  /** True if the author's rule lets the mark overlap. Readers follow this, not their own rules. */
   readonly overlaps: boolean
 }
 
 /** An operation with its dot and stamp. */
 export type MarkEntry = DotEntry<MarkOp>
 
-/** The operations, each under the text of its dot. */
+/** The mark operations, keyed by their dots as strings. */
 export type MarkState = DotMap<string, DotFun<MarkOp>>
 
 /** Makes an operation; all are made here. */
@@ -128,7 +139,7 @@ export function listedNames(rules: MarkRules): NameCodec {
     write: (writer, { name }) => writer.uint(names.indexOf(name)),
     read(reader) {
       const index = reader.uint()
-      const name = names[index] ?? reader.refuse(`a mark that this rich text names, one of ${names.join(', ')}`, index)
+      const name = names[index] ?? reader.refuse(`one of the marks ${names.join(', ')}`, index)
       return [name, rules[name]?.overlaps === true]
     },
   }
@@ -188,7 +199,7 @@ function readMark(reader: Reader, names: NameCodec): MarkOp {
     const [name, overlaps] = names.read(reader)
     const shape = reader.uint()
     if (shape > shapes.end || (overlaps ? shape === shapes.unmark || shape === shapes.unmarkOf : shape === shapes.end))
-      reader.refuse(`an operation that ${name} has`, shape)
+      reader.refuse(`an operation that is valid for ${name}`, shape)
     const of = shape === shapes.mark || shape === shapes.unmark ? null : readDot(reader)
     if (shape === shapes.end) return markOp(name, null, null, null, of, true)
     const start = readAnchor(reader)

@@ -17,30 +17,31 @@ import { labelOf, type MarkOp, markOp, type Rule } from './mark-op'
 import { type Located, rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 
-/** Marks for text that is inserted: by name a value, or null for none. */
+/** The marks of inserted text, by name. Null means no mark. */
 export interface MarkValues {
   readonly [name: string]: Json | undefined
 }
 
-/** The mutators of a rich text. Indices and counts are UTF-16 units, as in JavaScript's strings. */
+/** The methods that edit a rich text inside a change. Indices and counts are UTF-16 units, as in JavaScript strings. */
 export interface RichTextEdit<Name extends string = string> extends TextEdit {
   /**
-   * Inserts text so that it begins at an index. Without `marks` it is marked as the text around it says; with them it has just
-   * these, and those of the text around that overlap.
+   * Inserts text at `index`. By default it inherits the surrounding marks.
+   *
+   * With `marks`, it gets exactly those marks, plus the overlapping marks that surround it.
    */
   insert(index: number, text: string, marks?: { readonly [name in Name]?: Json }): void
-  /** Deletes, and inserts at that place, marked as by `insert`. */
+  /** Replaces `count` units at `index` with `text`. Marks work as in `insert`. */
   replace(index: number, count: number, text: string, marks?: { readonly [name in Name]?: Json }): void
   /**
-   * Marks the text from an index to another one, with `true` if no value is given. Gives the id of the mark, null where the
-   * range is empty and nothing was written.
+   * Marks the text from `from` up to, but not including, `to`. Default value: true. Returns the id of the mark, or null for an empty
+   * range.
    */
   mark(from: number, to: number, name: Name, value?: Json): string | null
-  /** Takes a mark that does not overlap off a range. */
+  /** Removes a mark from a range. For overlapping marks, use `removeMark`. */
   unmark(from: number, to: number, name: Name): void
-  /** The marks of the unit at an index, as the view shows them; of the empty range at the end none. */
+  /** Returns the marks of the character at `index`, or no marks at the end of the text. */
   marksAt(index: number): Readonly<Record<string, Json>>
-  /** Removes one mark that overlaps, wherever it is. Does nothing when there is none of that id. */
+  /** Removes an overlapping mark, such as a comment, by its id. Does nothing for an unknown id. */
   removeMark(id: string): void
 }
 
@@ -81,14 +82,14 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     this.plain.delete(index, count)
   },
   replace(index, count, text, marks) {
-    if (typeof text !== 'string') throw wrong('replace', 'a text', text)
+    if (typeof text !== 'string') throw wrong('replace', 'a string', text)
     if (marks !== undefined) checkMarks(this.kind, marks)
     const at = isInside(index, this.length) ? pairStart(this.scope.peek()[0], index) : index
     this.plain.delete(index, count)
     this.insert(at, text, marks)
   },
   set(text) {
-    if (typeof text !== 'string') throw wrong('set', 'a text', text)
+    if (typeof text !== 'string') throw wrong('set', 'a string', text)
     setText(this, viewText(this.scope.read()[0]), text)
   },
   clear() {
@@ -99,13 +100,14 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     const rule = ruleOf(kind, 'mark', name)
     const range = checkRange(scope, 'mark', from, to)
     const checked = checkValue(value)
-    if (checked === null) throw wrong('mark', 'a value that is not null (unmark takes a mark off)', value)
+    if (checked === null) throw wrong('mark', 'a value other than null (use unmark to remove a mark)', value)
     return range && labelOf(writeRange(scope, range, rule, name, checked, null))
   },
   unmark(from, to, name) {
     const { scope, kind } = this
     const rule = ruleOf(kind, 'unmark', name)
-    if (rule.overlaps === true) throw wrong('unmark', 'a mark that does not overlap (removeMark removes others)', name)
+    if (rule.overlaps === true)
+      throw wrong('unmark', 'a mark that does not overlap (use removeMark for overlapping marks)', name)
     const range = checkRange(scope, 'unmark', from, to)
     if (range === null) return
     if (!rule.isSingle) writeRange(scope, range, rule, name, null, null)
@@ -183,7 +185,7 @@ function checkMarks(kind: RichKind, marks: MarkValues): MarkValues {
 function ruleOf(kind: RichKind, what: string, name: string): Rule {
   const rule = ruleFor(kind, name)
   if (rule !== undefined) return rule
-  const known = `a mark out of ${Object.keys(kind.rules).join(', ')}`
+  const known = `one of the marks ${Object.keys(kind.rules).join(', ')}`
   throw wrong(what, kind.isOpen ? 'a well-formed mark name other than __proto__' : known, name)
 }
 
