@@ -2,17 +2,14 @@
  * The status of a store in a component: saved, synced, who is there.
  */
 import { useSyncExternalStore } from 'react'
+import type { WithStatus } from '../frameworks/follow'
 import type { StoreStatus } from '../store/status'
 import { useServerSide } from './hydration'
 
-/** What has a status: a store. */
-export interface WithStatus {
-  readonly status: () => StoreStatus
-  readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
-}
-
 /**
- * What is saved, synced, connected. The component renders again when something of it changes; of when a peer was heard, ten seconds count.
+ * Returns the status of a store (storage, connections, unsent changes) and re-renders when it changes.
+ *
+ * The time of a peer's last message causes a render only in steps of 10 seconds.
  *
  * @example
  * ```ts
@@ -34,7 +31,7 @@ export function useStatus(store: WithStatus): StoreStatus {
 }
 
 /**
- * Returns true while the server lets this store only read a field. The component renders again only when that changes.
+ * Returns true while the server denies this store write access to a field. Re-renders only when that changes.
  *
  * @example
  * ```ts

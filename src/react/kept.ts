@@ -1,17 +1,7 @@
 /**
- * What a component can show at once: whatever has a value here, and says when it is another.
+ * Shallow comparison of selector results.
  */
 import { isPlainObject } from '../core/codec/value'
-import type { Subscribe } from '../store/watchers'
-
-/**
- * A store, or any of its fields but a session field, which is read with a token: use `useOutcome` for that.
- */
-export interface Live<V> {
-  /** The same reference until it changes. */
-  readonly value: V
-  readonly subscribe: Subscribe<V>
-}
 
 /** `next`, or what was there before if they are the same inside: arrays and plain objects with the same parts. */
 export function kept<R>(before: R, next: R): R {
