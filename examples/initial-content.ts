@@ -1,4 +1,4 @@
-// Fields that start with content.
+// The code of docs/initial-content.md.
 
 // #region start
 import { causal, eventual, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'

@@ -1,7 +1,7 @@
 // The code of docs/migrations.md.
 
-import { eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 // #region start
+import { eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { added, evolve, inside, mapped, removed, renamed, retyped } from 'meldkit/schema'
 
 const v1 = {

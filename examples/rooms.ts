@@ -4,7 +4,6 @@ import { strict as assert } from 'node:assert'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { memoryEngine } from 'meldkit/engine/memory'
-import { levelStorage } from 'meldkit/storage/abstract-level'
 import { issueToken } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { WebSocket } from 'ws'
@@ -12,7 +11,7 @@ import { WebSocket } from 'ws'
 Object.assign(globalThis, { WebSocket })
 const secret = 'a secret of 32 random characters'
 const db = new MemoryLevel()
-const banned = new Set<unknown>()
+const bannedIds = new Set<unknown>()
 const fetchToken = () => issueToken(secret, { name: 'ann:phone', expiresIn: '1h', claims: { id: 'ann' } })
 const until = async (holds: () => boolean) => {
   for (let i = 0; i < 2000 && !holds(); i++) await new Promise(resolve => setTimeout(resolve, 5))
@@ -39,9 +38,9 @@ await page.synced()
 demo.openRooms() // => ['board-7']
 await Promise.all([page.close(), demo.close()])
 
+// #region rules
 import { rulesOf } from 'meldkit/store'
 
-// #region rules
 const rules = rulesOf<typeof schema, { id: string }>(schema, {
   cart: ({ after }) => after.size <= 50 || 'The cart is full',
   stock: ({ user, before, after }) => after === before - 1 || user.id === 'owner' || 'Buy one at a time',
@@ -50,18 +49,21 @@ const rules = rulesOf<typeof schema, { id: string }>(schema, {
 // #endregion
 
 import { createServer } from 'node:http'
-import { checkToken } from 'meldkit/store'
 
 const http = createServer().listen(0, '127.0.0.1')
+
 // #region server
+import { levelStorage } from 'meldkit/storage/abstract-level'
+import { checkToken } from 'meldkit/store'
+
 const server = await rooms(schema, {
-  server: http,
+  server: http, // your HTTP server
   path: '/rooms',
   storage: room => levelStorage(db.sublevel(room)), // db is a ClassicLevel
   exists: room => room.startsWith('board-'),
   authorize: request =>
     checkToken(secret, request, ({ id, exp }) => {
-      if (banned.has(id)) return { refuse: 'You were removed', retry: false }
+      if (bannedIds.has(id)) return { refuse: 'You were removed', retry: false }
       return { user: { id: String(id) }, until: exp * 1000, write: ['note', 'cart'], strong: ['stock'] }
     }),
   rules,
@@ -100,7 +102,7 @@ await versions.compare(draft.id) // => [{ kind: 'text', path: ['note'], index: 0
 await versions.restore(draft.id, ['note'])
 await until(() => board.note.value === 'green tea')
 
-banned.add('ann')
+bannedIds.add('ann')
 await server.reauthorize({ user: { id: 'ann' } })
 await until(() => board.status().isRefusedForGood)
 await Promise.all([board.close(), server.close()])

@@ -1,11 +1,9 @@
 // The code of docs/schema-evolution.md.
 
-import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
-import { memoryStorage } from 'meldkit/storage/memory'
-import { open } from 'meldkit/store'
-import { inProcessHub } from 'meldkit/transport/in-process'
-
 // #region add
+import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
+import { open } from 'meldkit/store'
+
 const v1 = { items: eventual(orMap(struct({ title: lwwRegister('') }))) }
 const v2 = {
   items: eventual(orMap(struct({ title: lwwRegister(''), amount: lwwRegister(1) }))),
@@ -18,6 +16,9 @@ after.import(before.export()) // instead of a network
 after.items.value.get('1') // => { amount: 1, title: 'milk' }
 // #endregion
 await Promise.all([before.close(), after.close()])
+
+import { memoryStorage } from 'meldkit/storage/memory'
+import { inProcessHub } from 'meldkit/transport/in-process'
 
 // A rolling release of three replicas.
 const hub = inProcessHub()

@@ -1,19 +1,20 @@
 // The code of docs/security.md: a backend that issues tokens, a server that checks them, and a client.
 
 import { strict as assert } from 'node:assert'
-import { addWinsSet, eventual } from 'meldkit'
 
-const schema = { notes: eventual(addWinsSet<string>()) }
-const secret = 'a secret of 32 random characters'
 const until = async (holds: () => boolean) => {
   for (let i = 0; i < 2000 && !holds(); i++) await new Promise(resolve => setTimeout(resolve, 5))
   assert(holds())
 }
 
 // #region server
+import { randomBytes } from 'node:crypto'
+import { addWinsSet, eventual } from 'meldkit'
 import { checkToken, open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 
+const schema = { notes: eventual(addWinsSet<string>()) }
+const secret = randomBytes(32) // in production, from the environment
 const listener = webSocketServer({ port: 0, host: '127.0.0.1', allowedOrigins: ['https://app.example'] })
 const server = await open(schema, {
   replica: 'server',
@@ -23,9 +24,9 @@ const server = await open(schema, {
 // #endregion
 const url = `ws://127.0.0.1:${listener.address()?.port}`
 
+// #region token
 import { issueToken } from 'meldkit/store'
 
-// #region token
 const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h', claims: { role: 'editor' } })
 
 // #endregion

@@ -12,16 +12,11 @@ store.cart.value.has('milk') // => true
 // #endregion
 
 import { strict as assert } from 'node:assert'
+// #region options
 import { memoryStorage } from 'meldkit/storage/memory'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
 const hub = inProcessHub() // instead of a network
-const members = ['till-1', 'till-2', 'till-3']
-const openTill = (replica: string) =>
-  open(schema, { replica, members, peers: [hub.transport(replica)], storage: memoryStorage() })
-const [other, third] = [await openTill('till-2'), await openTill('till-3')]
-
-// #region options
 const shop = await open(schema, {
   replica: 'till-1',
   storage: memoryStorage(), // in a browser: indexedDbStorage('shop')
@@ -29,6 +24,11 @@ const shop = await open(schema, {
   members: ['till-1', 'till-2', 'till-3'],
 })
 // #endregion
+
+const members = ['till-1', 'till-2', 'till-3']
+const openTill = (replica: string) =>
+  open(schema, { replica, members, peers: [hub.transport(replica)], storage: memoryStorage() })
+const [other, third] = [await openTill('till-2'), await openTill('till-3')]
 
 // #region receipt
 const receipt = shop.cart.change(cart => cart.add('milk'))
@@ -64,10 +64,10 @@ const sold = await shop.stock.update(sellOne, { deadline: '5s' })
 sold.kind === 'ok' && sold.value // => 9
 // #endregion
 
-const label = await new Promise<string>(show => {
+const label = await new Promise<string>(render => {
   // #region live
-  other.stock.subscribe(stock => {
-    if (stock.kind === 'current') show(`${stock.value} left`)
+  shop.stock.subscribe(stock => {
+    if (stock.kind === 'current') render(`${stock.value} left`)
   })
   // #endregion
 })

@@ -10,20 +10,20 @@ const reader = new PeriodicExportingMetricReader({ exporter: measures })
 trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }))
 metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }))
 
-import { eventual, pnCounter, register, strong } from 'meldkit'
-import { memoryEngine } from 'meldkit/engine/memory'
-import { open } from 'meldkit/store'
-
-const schema = { visits: eventual(pnCounter()), stock: strong(register(10)) }
-const engine = { strong: memoryEngine().strong() }
-
 // #region store
+import { eventual, pnCounter } from 'meldkit'
+import { open } from 'meldkit/store'
 import { telemetry } from 'meldkit/telemetry'
 
-const shop = await open(schema, { engine, observer: telemetry() })
+const store = await open({ visits: eventual(pnCounter()) }, { observer: telemetry() })
 // #endregion
+store.visits.change(visits => visits.increment())
 
-shop.visits.change(visits => visits.increment())
+import { register, strong } from 'meldkit'
+import { memoryEngine } from 'meldkit/engine/memory'
+
+const schema = { stock: strong(register(10)) }
+const shop = await open(schema, { engine: { strong: memoryEngine().strong() }, observer: telemetry() })
 const sellOne = (left: number) => {
   if (left === 0) throw new Error('sold out')
   return left - 1
@@ -37,9 +37,9 @@ const changes = all.find(({ descriptor }) => descriptor.name === 'meldkit.data.c
 changes?.dataPoints[0]?.value // => 1
 changes?.dataPoints[0]?.attributes // => { 'meldkit.data.name': 'visits', 'meldkit.guarantee': 'eventual' }
 
-await shop.close()
+await Promise.all([store.close(), shop.close()])
 
-const slow: string[] = []
+const slowOperations: string[] = []
 const watched = await open(schema, {
   replica: 'till-2',
   engine: { strong: memoryEngine({ delayMs: 30 }).strong() },
@@ -48,14 +48,14 @@ const watched = await open(schema, {
     async operation({ name, on }, run) {
       const start = performance.now()
       const outcome = await run()
-      if (performance.now() - start > 20) slow.push(`${name} ${on?.data}`)
+      if (performance.now() - start > 20) slowOperations.push(`${name} ${on?.data}`)
       return outcome
     },
   },
   // #endregion
 })
 await watched.stock.read()
-slow // => ['read stock']
+slowOperations // => ['read stock']
 await watched.close()
 await reader.shutdown()
 trace.disable()

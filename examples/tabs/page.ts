@@ -1,4 +1,4 @@
-// The page: the same in each tab. One tab holds the storage, all tabs talk to each other, and each talks to the server.
+// The page: the same in each tab. One tab holds the storage, and all tabs sync with each other and the server.
 
 // #region page
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'

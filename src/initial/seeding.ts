@@ -62,6 +62,6 @@ export const seeding: Seeding = {
   },
   forgery(type, delta, merged) {
     const forged = seedsOf(type).find(seed => getOf(delta.seen, seed.id) && !isGenuine(seed, merged))
-    return forged && `It has forged initial content for ${pathText(forged.place.names) || 'this data'}.`
+    return forged && `The change has forged initial content for ${pathText(forged.place.names) || 'this data'}.`
   },
 }

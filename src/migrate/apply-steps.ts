@@ -110,7 +110,7 @@ function addedSlot(slots: readonly Slot[], label: string, { field, derived }: Ad
     impossible(
       isSchema
         ? 'a field of a schema needs a guarantee and a type, such as added(eventual(text())).'
-        : 'a field of a record needs a type without a guarantee, such as added(text()).',
+        : 'a field of a struct needs a type without a guarantee, such as added(text()).',
     )
   const slot: Slot = isDeclaration(field)
     ? { name: label, label, type: field.type, declarations: [field] }
@@ -126,7 +126,7 @@ function addedSlot(slots: readonly Slot[], label: string, { field, derived }: Ad
   const apart = sources.find(source => homeOf(source) !== homeOf(slot))
   if (apart !== undefined)
     impossible(
-      `a default must be stored with its sources. Declare the field ${homeOf(apart)}, as ${show(apart.label)} was at first.`,
+      `a default must be stored with its sources. Declare the field ${homeOf(apart)}, as ${show(apart.label)} originally was.`,
     )
   return { ...slot, ...derivedSlot(slot.type, sources, derived.initial) }
 }
@@ -150,7 +150,7 @@ function changeOf(slot: Slot, step: Exclude<Step, Added | Removed>): Partial<Slo
       return wrapped(slot, old => retypedType(old, step.type, step.conversion))
     case 'withGuarantee': {
       if (declarations === undefined)
-        impossible('a field of a record has no guarantee. Change the guarantee of the top-level field.')
+        impossible('a field of a struct has no guarantee. Change the guarantee of the top-level field.')
       const next = typeof step.declare === 'function' ? step.declare(type as never) : undefined
       if (!isDeclaration(next) || next.type !== type)
         impossible('expected a function that keeps the type, such as withGuarantee(name, type => causal(type)).')

@@ -126,10 +126,12 @@ export function checkRetyped(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConver
   if (bound !== undefined) impossible(`a ${bound} cannot be rebuilt from a plain value. ${copyInstead}`)
   const growing = before.find(tag => /^(gCounter|growOnlySet|m(ax|in)Register)$/.test(tag) && !after.includes(tag))
   if (growing !== undefined)
-    impossible(`a ${growing} moves in one direction, so it cannot store the edits of ${shape.tag}. ${copyInstead}`)
+    impossible(
+      `a ${growing} only changes in one direction, so it cannot store the edits of ${shape.tag}. ${copyInstead}`,
+    )
   if (conversion !== undefined) checkConversion(conversion)
   else if (layoutOf(shape)[1] !== undefined && outlineOf(shape) === outlineOf(old))
-    impossible('both types hold records. Change their fields with inside(name, { … }).')
+    impossible('both types contain structs. Change their fields with inside(name, { … }).')
   checkInitial(old, value =>
     assign(old, scratchScope(old), storedAs(shownAs(shape, value, conversion), value, conversion)),
   )

@@ -1,5 +1,5 @@
 /**
- * Computes the TypeScript type of an evolved schema or record.
+ * Computes the TypeScript type of an evolved schema or struct.
  */
 
 import type { ClassOf } from '../guarantees/schema'

@@ -22,32 +22,32 @@ export interface DerivedDefault<From, Values, V> {
   readonly initial: (values: Values) => V
 }
 
-/** The step of {@link added}. */
+/** The migration step returned by {@link added}. */
 export interface Added<Field = unknown, F = never> extends StepOn<F> {
   readonly kind: 'added'
   readonly field: Field
   readonly derived?: DerivedDefault<string, never, unknown> | undefined
 }
 
-/** The step of {@link removed}. */
+/** The migration step returned by {@link removed}. */
 export interface Removed {
   readonly kind: 'removed'
 }
 
-/** The step of {@link renamed}. */
+/** The migration step returned by {@link renamed}. */
 export interface Renamed<From = string> {
   readonly kind: 'renamed'
   readonly from: From
 }
 
-/** The step of {@link mapped}. */
+/** The migration step returned by {@link mapped}. */
 export interface Mapped<From = string, Old = unknown, New = unknown, F = never> extends StepOn<F> {
   readonly kind: 'mapped'
   readonly from: From
   readonly conversion: Conversion<Old, New>
 }
 
-/** The step of {@link retyped}. */
+/** The migration step returned by {@link retyped}. */
 export interface Retyped<From = string, T = AnyCrdt, F = never> extends StepOn<F> {
   readonly kind: 'retyped'
   readonly from: From
@@ -55,14 +55,14 @@ export interface Retyped<From = string, T = AnyCrdt, F = never> extends StepOn<F
   readonly conversion?: Conversion<unknown, unknown> | undefined
 }
 
-/** The step of {@link withGuarantee}. */
+/** The migration step returned by {@link withGuarantee}. */
 export interface WithGuarantee<From = string, Field = unknown, F = never> extends StepOn<F> {
   readonly kind: 'withGuarantee'
   readonly from: From
   readonly declare: (type: never) => Field
 }
 
-/** The step of {@link inside}. */
+/** The migration step returned by {@link inside}. */
 export interface Inside<From = string, S = unknown, F = never> extends StepOn<F> {
   readonly kind: 'inside'
   readonly from: From

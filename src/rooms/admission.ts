@@ -38,7 +38,7 @@ export async function admit(
     checkedGrant(answer, 'authorize returned', plan)
   const { until, ...permissions }: RoomPermissions = answer
   const { user, members } = checkedGrant(permissions, 'authorize returned', plan)
-  invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Leave members out.')
+  invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Omit members.')
   const untilMs = until instanceof Date ? until.getTime() : until
   invariant(untilMs === undefined || (typeof untilMs === 'number' && untilMs >= year2001), 'argument', () => {
     return `Permissions: until must be a date or milliseconds since 1970, got ${show(until)}. Multiply seconds by 1000.`

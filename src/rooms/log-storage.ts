@@ -133,7 +133,7 @@ function logReader(
     }
     const gap = new StorageError(
       'failed',
-      `${engine.label} no longer has the end of ${show(stream)} that was read here.`,
+      `${engine.label} has lost the messages of ${show(stream)} that this process read last.`,
     )
     const mine: Promise<() => void> = Promise.resolve().then(() =>
       engine.follow(stream, position, {

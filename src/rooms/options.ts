@@ -12,7 +12,7 @@ import { checkOptions, type StoreOptions } from '../store/options'
 import type { Rules } from '../store/rule-check'
 import type { Store } from '../store/store'
 
-/** A client's request to join a room. The client controls these values, so verify them in `authorize`. */
+/** A client's request to join a room. None of it is verified yet: that is the job of `authorize`. */
 export interface RoomRequest {
   readonly room: string
   /** The client's `credentials` option, or an empty string. */

@@ -51,7 +51,7 @@ export function registry<Room extends Closable>(options: RegistryOptions<Room>):
   return {
     async hold(name) {
       for (;;) {
-        if (isClosed) throw new InvariantError('closed', 'This server of rooms is closed.')
+        if (isClosed) throw new InvariantError('closed', 'This room server is closed.')
         const entry = entries.get(name) ?? new Entry(name, entries, options)
         if (entry.closing !== undefined) await entry.closing
         else if (await entry.hold()) return entry

@@ -140,7 +140,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       invariant(
         typeof name === 'string',
         'argument',
-        () => `Versions: the name of a version must be text, got ${show(name)}.`,
+        () => `Versions: the name of a version must be a string, got ${show(name)}.`,
       )
       const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
       const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
@@ -182,7 +182,7 @@ function fieldsNamed(plan: Plan, names: readonly unknown[] | undefined): readonl
   const isValid =
     names === undefined || (Array.isArray(names) && names.every(name => fields.some(({ label }) => label === name)))
   invariant(isValid, 'argument', () => {
-    return `Versions: restore takes a list of eventual and causal fields (${fields.map(({ label }) => label).join(', ')}), got ${show(names)}.`
+    return `Versions: restore expects an array of eventual and causal fields (${fields.map(({ label }) => label).join(', ')}), got ${show(names)}.`
   })
   return fields.filter(({ label }) => names?.includes(label) ?? true)
 }
@@ -201,7 +201,7 @@ function restoreFields(
     const scope = classScope(edit)
     for (const place of fields.filter(field => field.of === of))
       named(
-        () => `Versions: ${place.label} cannot be restored; name the other fields`,
+        () => `Versions: ${place.label} cannot be restored; pass only the other fields to restore`,
         () =>
           reconcileIn(
             partAt({ context, place }, scope.read(), [])[0],

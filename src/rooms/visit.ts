@@ -80,7 +80,7 @@ class RoomVisit implements Visit {
     }
     visits.add(this)
     this.stranger = strangers.enter(reason => this.end(reason), true)
-    if (this.stranger === undefined) this.end('too many connections wait to be let in')
+    if (this.stranger === undefined) this.end('too many connections are waiting for authorization')
     else this.lookup = this.findRoom()
   }
 
@@ -111,7 +111,8 @@ class RoomVisit implements Visit {
 
   private first(frame: Uint8Array): void {
     const { lookup } = this
-    const problem = lookup === undefined ? 'more was sent than a hello' : this.stranger?.sent(frame.length)
+    const problem =
+      lookup === undefined ? 'data was sent before the handshake finished' : this.stranger?.sent(frame.length)
     this.lookup = undefined
     if (problem !== undefined) this.end(problem)
     else this.enter(frame, lookup as Promise<boolean>).catch(error => this.fail(error, 'the room cannot be opened'))
@@ -146,7 +147,7 @@ class RoomVisit implements Visit {
       this.handlers?.frame(frame)
       if (this.handlers !== undefined) return
     }
-    this.end('the server of the room does not answer')
+    this.end('the process that owns the room does not respond')
   }
 
   /** Keeps the room only if it takes the connection. */
@@ -170,7 +171,7 @@ class RoomVisit implements Visit {
       const hello = decodeHello(received.body, protocol)
       // A client that names its document must not be merged into another.
       if (hello.store === 'meldkit' || hello.store === this.room) return hello
-      this.refuse({ refuse: 'the option store must be the name of the room, or left out', retry: false })
+      this.refuse({ refuse: 'the store option must be the room name, or omitted', retry: false })
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       this.refuse({ refuse: `input was refused: ${error.message}` })

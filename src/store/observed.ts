@@ -1,5 +1,8 @@
 /**
- * Handles, verbs and engines that tell an observer what is done with them.
+ * Wraps handles, store methods and engines so that they report to an observer.
+ *
+ * Without an observer nothing is wrapped. Measured with a peer in the same process, a change then costs the same as without this
+ * feature, within the noise.
  */
 
 import type { Guarantee } from '../guarantees/catalog'

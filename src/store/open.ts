@@ -63,9 +63,9 @@ import { watchers } from './watchers'
  */
 export async function open<const S>(
   schema: CheckedSchema<S>,
-  given: StoreOptions<ChangedValues<NoInfer<S>>> = {},
+  options: StoreOptions<ChangedValues<NoInfer<S>>> = {},
 ): Promise<Store<S>> {
-  return (await openWithParts(schema as Schema, given as StoreOptions)).store as Store<S>
+  return (await openWithParts(schema as Schema, options as StoreOptions)).store as Store<S>
 }
 
 /** An open store, and what the server of a room needs of its inside. */

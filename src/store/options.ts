@@ -56,7 +56,7 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   /** Timing and size settings for the stream of `engine.relay`. */
   readonly stream?: RelayOptions
   /**
-   * The names of the replicas that vote on strong and quorum data and count for receipts.
+   * The names of the replicas that vote on strong and quorum data. Receipt levels such as `'majority'` count their disks.
    *
    * It applies only to new data. Change the members later with `store.members`.
    *

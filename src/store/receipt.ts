@@ -22,7 +22,7 @@ export interface Receipt {
   /** The id of the change, for `store.receipt(operation)`. Undefined if nothing changed. */
   readonly operation: OperationId | undefined
   /**
-   * Returns the replicas that are known to have saved the change.
+   * Returns where the change is known to be saved, without waiting.
    *
    * @example
    * ```ts

@@ -34,7 +34,7 @@ export interface Rules<User = never> {
 
 /** Applies rules to the changes that a client makes. */
 export interface Preview {
-  /** Throws `InvariantError` `rule` if the change of a field breaks its rule. */
+  /** Throws an `InvariantError` with the code `rule` if a change to a field breaks its rule. */
   readonly check: (field: string, before: () => unknown, after: () => unknown) => void
   /** Returns a recipe that also checks each field that it changes. */
   readonly checked: (of: DataClass, recipe: (edit: never) => unknown) => (edit: never) => unknown

@@ -139,7 +139,7 @@ class RuledAccess extends OpenAccess {
     this.apart.add(of)
     this.parts.onError(
       new Error(
-        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} that the server ${show(from)} has, so no further ${of} data is received from there. Return true for the changes of servers, and set canApply there.`,
+        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so this store stops receiving its ${of} data. Return true for changes from servers, and set canApply on the server.`,
       ),
     )
   }
@@ -280,7 +280,7 @@ function checkFields(key: string, fields: unknown, names: readonly string[]): vo
   })
   for (const name of fields)
     invariant(names.includes(name), 'argument', () => {
-      return `Permissions: ${key} names ${show(name)}, which it does not cover. It covers ${names.join(', ') || 'no field of this schema'}.`
+      return `Permissions: ${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`
     })
 }
 

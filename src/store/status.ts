@@ -80,7 +80,7 @@ export interface PeerStatus {
   readonly isConnected: boolean
   /** The reason why the last connection closed. Undefined while the peer is connected, or if it never was. */
   readonly ended: string | undefined
-  /** The number of local writes that the peer has not confirmed. Clients confirm about once a second. */
+  /** The number of writes in this store that the peer is not known to have. Clients confirm about once a second. */
   readonly behind: number
   /** True if the connection is under backpressure. The peer then receives several changes merged into one. */
   readonly isSlow: boolean
@@ -100,7 +100,7 @@ export interface PeerStatus {
 export interface FieldStatus {
   /** True if the current value would survive a crash. */
   readonly isSaved: boolean
-  /** True if a peer has all local changes to the field, and no changes are known to be missing locally. */
+  /** True if a peer or the relay engine has the current value, and no changes are known to be missing locally. */
   readonly isSynced: boolean
   /** True if changes with this field's guarantee need a newer program, because of a peer's custom type or a format on disk. */
   readonly needsUpgrade: boolean

@@ -181,9 +181,12 @@ export interface StoreVerbs<S> {
    */
   readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
   /**
-   * Waits until the store has all data that its first peer had on connecting, and that peer has all earlier local changes.
+   * Waits until the store has all data that its first peer had on connecting.
    *
-   * Resolves immediately without peers. Resolves to `failed` with the reason at the deadline, or if all connections are refused.
+   * It also waits up to 2 s for that peer to acknowledge earlier local changes. To be sure that a change arrived, use its receipt.
+   *
+   * Resolves immediately without peers. Resolves to `failed` with the reason at the deadline. Without a deadline or
+   * signal, it fails as soon as all connections are refused.
    *
    * @example
    * ```ts

@@ -59,7 +59,7 @@ export async function issueToken(
 ): Promise<string> {
   checkNames([name])
   invariant(!name.includes('~'), 'replica-id', () => {
-    return 'Token: a name cannot contain "~", which the store adds to the names of further tabs.'
+    return 'Token: a name cannot contain "~", which the store adds to the names of additional tabs.'
   })
   const times = { iat: Math.floor(nowMs / 1000), exp: Math.ceil((nowMs + duration(expiresIn)) / 1000) }
   const content = [
@@ -109,9 +109,8 @@ export async function checkToken<Answer extends Admission = Admission>(
   if (!isTime(exp)) return 'the token has no expiry time (exp)'
   if (exp <= nowS) return 'the token has expired'
   if (!isTime(nbf) || !isTime(iat) || Math.max(nbf, iat) > nowS + aheadS) return 'the token is not valid yet'
-  if (typeof sub !== 'string' || sub === '' || sub.includes('~'))
-    return 'the token does not have the name of a store (sub)'
-  if (!isNameOf(name, sub)) return 'the token is for a store of another name'
+  if (typeof sub !== 'string' || sub === '' || sub.includes('~')) return 'the token has no replica name (sub)'
+  if (!isNameOf(name, sub)) return 'the token is for another replica name'
   return admit({ ...claims, sub, exp })
 }
 

@@ -87,7 +87,7 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     ({ context }) =>
     (of, recipe) => {
       invariant(of === 'eventual' || of === 'causal', 'argument', () => {
-        return `Transaction: expected the class "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
+        return `Transaction: expected "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
       })
       return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
     },

@@ -274,7 +274,7 @@ describe('an unknown room', () => {
     const { join, url } = await serve()
     await join('a', { store: 'a' })
     const lost = await connect(`${url}/a`, { store: 'b' })
-    expect(await lost.synced()).toMatchObject({ reason: expect.stringContaining('must be the name of the room') })
+    expect(await lost.synced()).toMatchObject({ reason: expect.stringContaining('must be the room name') })
   })
 })
 

@@ -46,7 +46,7 @@ const cases: [string, unknown, unknown?][] = [
   ['expected steps by field name', after(null)],
   ['expected a step', after({ a: eventual(text()) })],
   ['needs a guarantee', after({ a: added(text()) })],
-  ['"rows"."b": a field of a record needs a type', after({ rows: inside(rows, { b: added(eventual(text())) }) })],
+  ['"rows"."b": a field of a struct needs a type', after({ rows: inside(rows, { b: added(eventual(text())) }) })],
   ['cannot be removed', after({ rows: inside(rows, { b: added(register(0)) }) })],
   [
     'Remove it in an earlier evolve',

@@ -209,7 +209,7 @@ test(
     server.tags.change(tags => tags.add('secret'))
     await pass(500)
     expect([server.cents.value, old.name.value, old.tags.value.length]).toEqual([300, 'Tea', 0])
-    expect(() => server.permit('old', { write: ['euros'] })).toThrow(/which it does not cover/)
+    expect(() => server.permit('old', { write: ['euros'] })).toThrow(/write cannot list "euros"/)
   }),
 )
 

@@ -74,7 +74,7 @@ describe('the change filter', () => {
     rules.follow(peer(undefined, { role: 'server' }), true)
     for (const incoming of [...every, ...every]) rules.changeFilter?.(incoming)
     expect(onError.mock.calls.map(([error]) => String(error))).toEqual([
-      expect.stringContaining('canApply forbids a change of cart that the server "bob" has'),
+      expect.stringContaining('canApply forbids a change of cart from the server "bob"'),
       expect.stringContaining('notes'),
     ])
   })

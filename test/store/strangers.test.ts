@@ -92,7 +92,7 @@ describe('who is not let in yet', () => {
     const node = server({ authorize: never, limits: { handshakesMax: 2 } })
     const waiting = [client(node), client(node)]
     for (const it of waiting) it.greet()
-    expect(client(node).end.closed).toBe('too many connections wait to be let in')
+    expect(client(node).end.closed).toBe('too many connections are waiting for authorization')
     expect(waiting.map(({ end }) => end.closed)).toEqual([undefined, undefined])
   })
 

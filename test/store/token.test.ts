@@ -33,7 +33,7 @@ const rfcToken =
 test('the example of RFC 7515 is signed, and names no store', async () => {
   const at = (seconds: number, key: Uint8Array = rfcKey) =>
     checkToken(key, { name: 'joe', credentials: rfcToken }, undefined, seconds * 1000)
-  expect(await at(1300819379)).toBe('the token does not have the name of a store (sub)')
+  expect(await at(1300819379)).toBe('the token has no replica name (sub)')
   expect(await at(1300819380)).toBe('the token has expired')
   expect(await at(0, rfcKey.subarray(1))).toBe('the token is not signed with the secret of this server')
   const [header, claims] = rfcToken.split('.').map(part => Buffer.from(part, 'base64url').toString())
@@ -45,7 +45,7 @@ test('a token of a backend lets in the store with its name, and its further tabs
   expect(await check(token)).toBe(true)
   expect(await check(token, 'ann~1z141z3')).toBe(true)
   for (const name of ['bob', 'Ann', 'ann ', 'ann~', 'ann~1z141z3a', 'ann~x~y', 'ann~X', 'ann:phone', 'an', 'ann\n'])
-    expect(await check(token, name), name).toBe('the token is for a store of another name')
+    expect(await check(token, name), name).toBe('the token is for another replica name')
 })
 
 test('what is issued is accepted until it expires, with its claims', async () => {
@@ -91,13 +91,9 @@ test.each<[string, string, string]>([
   ['a later beginning', tokenOf({ ...good, nbf: now + 30 }), 'the token is not valid yet'],
   ['a future issue', tokenOf({ ...good, iat: now + 30 }), 'the token is not valid yet'],
   ['a beginning as text', tokenOf({ ...good, nbf: 'now' }), 'the token is not valid yet'],
-  ['no name', tokenOf({ exp: good.exp }), 'the token does not have the name of a store (sub)'],
-  ['names', tokenOf({ ...good, sub: ['ann'] }), 'the token does not have the name of a store (sub)'],
-  [
-    'the name of a further tab',
-    tokenOf({ ...good, sub: 'ann~x' }),
-    'the token does not have the name of a store (sub)',
-  ],
+  ['no name', tokenOf({ exp: good.exp }), 'the token has no replica name (sub)'],
+  ['names', tokenOf({ ...good, sub: ['ann'] }), 'the token has no replica name (sub)'],
+  ['the name of a further tab', tokenOf({ ...good, sub: 'ann~x' }), 'the token has no replica name (sub)'],
 ])('refuses %s', async (_, token, reason) => {
   expect(await check(token)).toBe(reason)
 })
@@ -147,7 +143,7 @@ test('a store connects with a token that it renews, from a second tab, too, and 
   await until('the second tab is let in', () => isConnected('ann:phone~'))
   const refused: string[] = []
   const thief = await client('thief', 'bob', { onRefused: (_: string, reason: string) => refused.push(reason) })
-  await until('it is refused', () => refused.some(reason => /another name|not authorized/.test(reason)))
+  await until('it is refused', () => refused.some(reason => /another replica name|not authorized/.test(reason)))
   expect(isConnected('bob')).toBe(false)
   for (const store of [first, second, thief, server]) await store.close()
 })

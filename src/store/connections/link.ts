@@ -266,7 +266,7 @@ class PeerLink implements Link, Beating, Reader {
       next()
     }
     const hello = this.context.helloFor(this.connection)
-    if (hello instanceof Promise) hello.then(send).catch(() => this.stop('there are no credentials'))
+    if (hello instanceof Promise) hello.then(send).catch(() => this.stop('the credentials function failed'))
     else send(hello)
   }
 
@@ -364,7 +364,7 @@ class PeerLink implements Link, Beating, Reader {
     else if (kind === 'permissions' && this.stage === 'open') {
       this.allowed = decodeGrant(body)
       this.context.permitted(this)
-    } else if (kind !== 'pong') throw new DecodeError('malformed', 1, 'a frame that may come now', kind)
+    } else if (kind !== 'pong') throw new DecodeError('malformed', 1, 'a frame that is valid at this stage', kind)
   }
 
   private admit(hello: Hello): void {
@@ -416,7 +416,10 @@ class PeerLink implements Link, Beating, Reader {
   /** Refuses a peer of an earlier release that may not read everything: it would take what is hidden for missing. */
   private isTooOld(): boolean {
     if (this.isTold || this.grant === undefined || this.grant.read === true) return false
-    this.stop('this client can read only some fields, which its release of Meldkit cannot do: update it', 'refused')
+    this.stop(
+      'this client can read only some fields, which its release of Meldkit does not support: update it',
+      'refused',
+    )
     return true
   }
 

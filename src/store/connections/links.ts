@@ -183,7 +183,7 @@ class NodeLinks implements Links, LinkContext {
     const close = (reason: string): void => made.close(reason)
     const stranger = isChosen ? undefined : this.strangers.enter(close, connection.isIncoming === true)
     if (!isChosen && stranger === undefined)
-      return this.refuse(connection, 'too many connections wait to be let in', 'ended')
+      return this.refuse(connection, 'too many connections are waiting for authorization', 'ended')
     const made = link(connection, this, stranger)
     this.all.add(made)
     return made.handlers
@@ -216,7 +216,7 @@ class NodeLinks implements Links, LinkContext {
     if (!this.open.has(peer)) return false
     for (const each of [...this.all]) {
       if (each.hello()?.name !== peer) continue
-      if (given === undefined) each.close('not authorized any more', 'refused')
+      if (given === undefined) each.close('no longer authorized', 'refused')
       else if (each.handlers.isAccepted?.() === true) each.permit(given)
       // What `authorize` answers now may be older than this.
       else each.close('permissions have changed')

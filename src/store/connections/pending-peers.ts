@@ -75,11 +75,12 @@ class Counted implements Stranger {
     // Text takes up to twice its bytes in memory.
     const cost = frameOverheadBytes + (this.others.silent.delete(this) ? 2 * bytes : bytes)
     if (this.ownBytes > 0) this.laterBytes += cost
-    if (this.isClient && this.laterBytes > laterBytesMax) return 'more was sent than a hello before the answer to it'
+    if (this.isClient && this.laterBytes > laterBytesMax) return 'data was sent before the handshake finished'
     const borrowed = Math.max(0, this.ownBytes + cost - ownBytesMax) - this.borrowedBytes
     this.ownBytes += cost
     if (borrowed <= 0) return undefined
-    if (this.others.sharedBytes + borrowed > sharedBytesMax) return 'too many long hellos wait for an answer'
+    if (this.others.sharedBytes + borrowed > sharedBytesMax)
+      return 'too many large handshakes are waiting for authorization'
     this.borrowedBytes += borrowed
     this.others.sharedBytes += borrowed
     return undefined
