@@ -87,6 +87,7 @@ const clearBallot = (state: BallotState): BallotState =>
 
 // #endregion
 
+// #region ballot-mutators
 import { InvariantError } from 'meldkit'
 import { getOf } from 'meldkit/clocks'
 import { checkValue, type Scope } from 'meldkit/types'
@@ -98,7 +99,6 @@ interface BallotEdit {
   withdraw(): void
 }
 
-// #region ballot-mutators
 const ownVote = (scope: Scope<BallotState>): Vote => getOf(scope.peek(), scope.writer) ?? noVote
 
 const emitVote = (scope: Scope<BallotState>, vote: Vote): void => scope.emit({ ids: [scope.writer], values: [vote] })

@@ -18,7 +18,7 @@ export interface BindingOptions {
   readonly path?: Path | undefined
   /** A field declared as `weak(carets())`. With it, users see each other's carets. One field serves all editors of a store. */
   readonly carets?: CaretsHandle | undefined
-  /** The name and color of this user's caret. */
+  /** The name and color that other users see on this user's caret. */
   readonly user?: CaretUser | undefined
   /**
    * True to display changes and carets, but send nothing. Default: false.
@@ -115,8 +115,8 @@ export interface Editable extends Binding {
   /** Reports the start or end of an IME composition. During one, edits form one undo step and updates wait. */
   readonly compose: (isComposing: boolean) => void
   /**
-   * Reports that the editor's content was replaced by `length` other units. Edits are ignored until the next update restores the
-   * text.
+   * Reports that the editor now holds unrelated content of `length` UTF-16 units. Edits are ignored until the next update
+   * restores the text.
    */
   readonly reset: (length: number) => void
   /** Applies pending updates immediately, instead of in a microtask. */

@@ -128,7 +128,7 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
    */
   readonly cursorAt: (index: number, options?: PositionOptions & CursorOptions) => Cursor
   /**
-   * Returns the current index of a cursor, or undefined if its element has not arrived.
+   * Returns the current index of a cursor, or undefined if its element has not arrived or was dropped by `compact`.
    *
    * @example
    * ```ts
@@ -271,7 +271,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
         invariant(
           isMarked,
           'argument',
-          () => `${place.label}: this text cannot hold the marks ${show(names)}. Use a richDocument.`,
+          () => `${place.label}: this text cannot hold the marks ${show(names)}. Check them, or use a richDocument.`,
         )
       })
     },

@@ -64,7 +64,7 @@ export function fieldVersion(
 export function stateOfVersion({ context, place }: StoreField, version: FieldVersion): StructState {
   const source = sources.get(version)
   invariant(source?.name === place.name && source.type === context.plan[place.of], 'argument', () => {
-    return `${place.label}: expected a version of this field, from version or loadVersion.`
+    return `${place.label}: expected a version of this field, from its version or loadVersion().`
   })
   return source.state
 }

@@ -18,7 +18,7 @@ type Marks = Readonly<Record<string, Json>>
 /**
  * Returns the content model for an editor with marks and blocks, to pass to {@link editable}.
  *
- * @param knows Returns true for each mark that the editor supports. The remaining marks are hidden from the editor, but kept.
+ * @param isSupported Returns true for each mark that the editor supports. The remaining marks are hidden from the editor, but kept.
  *
  * @example
  * ```ts
@@ -32,7 +32,7 @@ type Marks = Readonly<Record<string, Json>>
  * store.page.value.spans[0] // => { text: 'Hi', marks: { bold: true } }
  * ```
  */
-export function richModel(knows: (mark: string) => boolean): (type: AnyCrdt) => TextModel {
+export function richModel(isSupported: (mark: string) => boolean): (type: AnyCrdt) => TextModel {
   return type => {
     const richChanges = hasMarks(type) ? type.changes : undefined
     const { length } = plainModel
@@ -42,7 +42,7 @@ export function richModel(knows: (mark: string) => boolean): (type: AnyCrdt) => 
       length: state => length(state) + Number(isOpenEnded(state)),
       changes(older, newer) {
         const changes =
-          richChanges?.(older ?? type.bottom, newer).map(step => withKnown(step, knows)) ??
+          richChanges?.(older ?? type.bottom, newer).map(step => withKnown(step, isSupported)) ??
           plainModel.changes(older, newer)
         const wasOpenEnded = older !== undefined && isOpenEnded(older)
         if (wasOpenEnded === isOpenEnded(newer)) return changes
@@ -63,7 +63,7 @@ export function richModel(knows: (mark: string) => boolean): (type: AnyCrdt) => 
           return isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
         }
         if (wasOpenEnded && !reachesEnd && !isOpenEnded(read())) endLine()
-        return writeMarks(edit as RichTextEdit, changes, knows) && isExact
+        return writeMarks(edit as RichTextEdit, changes, isSupported) && isExact
       },
     }
   }

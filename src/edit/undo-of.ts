@@ -34,7 +34,10 @@ export interface UndoValue<Name extends string = string> {
   readonly redo: { readonly fields: readonly Name[] } | undefined
 }
 
-/** The result of an undo or redo. It has two receipts if it changed both eventual and causal fields. */
+/**
+ * The result of an undo or redo. `kind` is `nothing` if no step had an effect. There are two receipts if it changed both eventual
+ * and causal fields.
+ */
 export interface UndoResult {
   readonly kind: 'undone' | 'redone' | 'nothing'
   readonly receipts: readonly Receipt[]

@@ -86,7 +86,7 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
  * @see docs/types/bounded-counter.md
  */
 export function boundedCounter(min = 0): BoundedCounter {
-  invariant(Number.isSafeInteger(min), 'value', () => `A bound must be a safe integer, got ${show(min)}.`)
+  invariant(Number.isSafeInteger(min), 'value', () => `The minimum must be a safe integer, got ${show(min)}.`)
   return {
     tag: 'boundedCounter',
     version: 1,

@@ -6,7 +6,9 @@ import type { Scope } from './contract'
 /** Options of `orMap`, `list`, `movableList` and `tree`. */
 export interface RowOptions {
   /**
-   * Keeps or deletes the whole row when one user deletes it while another edits it. The default depends on the container.
+   * Keeps or deletes the whole row when one user deletes it while another edits it.
+   *
+   * Default: lists and trees delete the row, and an `orMap` keeps only the concurrent edit.
    *
    * @see docs/whole-records.md
    */

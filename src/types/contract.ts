@@ -15,7 +15,7 @@ import { copyReplicaMap, countReplicas } from '../core/clock/replica-map'
 import type { Reader, Writer } from '../core/codec/format'
 import type { Scalar } from '../core/collections/key'
 
-/** The kind of a type. A `causal` type can be removed, so it can be the child of an `orMap`. A `lattice` only grows. */
+/** The kind of a type. A `causal` type can be removed, so it can be the child of an `orMap`. A `lattice` cannot. */
 export type Kind = 'causal' | 'lattice'
 
 /**
@@ -66,7 +66,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
   /** Returns the value that an application reads. It must return the same reference for the same state. */
   view(state: State): Value
 
-  /** Returns the mutators, which use the scope's `read`, `take` and `emit`. */
+  /** Returns the mutators: the methods that a `change` callback receives. They use the scope's `read`, `take` and `emit`. */
   edit(scope: Scope<State>): Edit
 
   /** Returns the delta that removes all content of a causal state, or `bottom` if there is none. */
@@ -237,7 +237,7 @@ export type FacetsOf = (type: AnyCrdt) => Facets<any>
 export type State<T extends AnyCrdt> = T['bottom']
 /** The value that an application reads from a type. */
 export type Value<T extends AnyCrdt> = ReturnType<T['view']>
-/** The mutators of a type, as passed to a `change` callback. */
+/** The mutators of a type: the edit methods that a `change` callback receives. */
 export type Edit<T extends AnyCrdt> = ReturnType<T['edit']>
 
 /** The interface through which a mutator reads and edits the state during one change. */

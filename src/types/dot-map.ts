@@ -204,7 +204,7 @@ export function isText(key: Scalar): key is string {
 /** A key of a map, checked. */
 export function checkKey(key: string): string {
   if (typeof key !== 'string' || !isWellFormed(key))
-    throw new InvariantError('value', `A key must be well-formed text, got ${show(key)}. Nothing was written.`)
+    throw new InvariantError('value', `A key must be a well-formed string, got ${show(key)}. Nothing was written.`)
   return key
 }
 

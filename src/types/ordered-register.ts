@@ -26,7 +26,7 @@ export function orderedRegister<Edit>(
         invariant(
           Number.isFinite(value),
           'value',
-          () => `A ${tag} takes finite numbers, got ${show(value)}. Nothing was written.`,
+          () => `A ${tag} needs a finite number, got ${show(value)}. Nothing was written.`,
         )
         const now = furthest(scope.peek(), way)
         if (now === undefined || way * value > way * now) overwrite(scope, checkValue(value), 0)

@@ -40,8 +40,8 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
  * @throws InvariantError `value` when a value is not JSON or bytes.
- * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted` from the year
- * 2074.
+ * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted` when it
+ * is in 2074 or later.
  *
  * @example
  * ```ts
@@ -81,10 +81,12 @@ export function presence<T extends Json>(): Presence<T> {
 /**
  * Returns the presence values that were set at or after `sinceMs`, without changing the replica.
  *
- * For the same version and the same slots it returns the same map. It costs O(slots).
+ * It returns the same map as long as the replica and the matching entries are the same. If no entry is older, that is the
+ * replica's view itself. It costs O(entries).
  *
  * @param sinceMs Milliseconds since 1970, such as `Date.now() - 10_000`.
- * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` from the year 2074.
+ * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` when it is in 2074
+ * or later.
  *
  * @example
  * ```ts

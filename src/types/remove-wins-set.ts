@@ -18,7 +18,7 @@ export interface RemoveWinsSetEdit<Element> {
   delete(element: Element): void
   /** An alias of `delete`. */
   remove(element: Element): void
-  /** Deletes all elements that this replica has seen. */
+  /** Deletes all elements that are present. Other elements that are added concurrently are kept. */
   clear(): void
   /** True if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean

@@ -139,7 +139,7 @@ export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructVa
 /**
  * Creates a `struct` whose bytes include field names, so that `decode` still works after you add fields.
  *
- * A store does not need it: there, a plain `struct` can gain fields too.
+ * Each non-empty field costs 4 bytes plus its name. A store does not need it: there, a plain `struct` can gain fields too.
  *
  * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
  * @throws DecodeError `upgrade` when the bytes contain an unknown field, and `type` when a known field has another type.

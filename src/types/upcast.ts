@@ -18,8 +18,8 @@ export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Ed
 /**
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *
- * `type` must accept both forms. Write new values in the new form, also with `reconcile`, which skips values that already read as
- * equal.
+ * `type` must accept both forms. Write new values in the new form. `reconcile` also expects the new form, and does not
+ * rewrite an old value that converts to an equal one.
  *
  * @param upcaster A pure function that returns values in the new form unchanged. All replicas need the same one.
  *

@@ -106,13 +106,17 @@ describe('a next value of the wrong shape', () => {
     [
       'a number as a key',
       { board: { todos: new Map([[1, {}]]) } },
-      /^At board.todos\[1\]: A key must be well-formed text/,
+      /^At board.todos\[1\]: A key must be a well-formed string/,
     ],
-    ['an ill-formed key', { board: { todos: { '\ud800': {} } } }, /^At board.todos.*: A key must be well-formed text/],
+    [
+      'an ill-formed key',
+      { board: { todos: { '\ud800': {} } } },
+      /^At board.todos.*: A key must be a well-formed string/,
+    ],
     [
       'an object as a key',
       { board: { todos: new Map([[Object.create(null), {}]]) } },
-      /A key must be well-formed text/,
+      /A key must be a well-formed string/,
     ],
     ['null for a child', { board: { todos: { a: null } } }, /^At board.todos.a: Expected a plain object, got null/],
     [

@@ -1,6 +1,5 @@
 // The store of every page. Add ?name=Alice&color=teal to the address to label your caret.
 
-// #region store
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
@@ -12,7 +11,6 @@ export const store = await open(schema, {
   peers: [webSocket(`ws://${location.host}/sync`)],
 })
 export const user = { name: 'Guest', ...Object.fromEntries(new URLSearchParams(location.search)) }
-// #endregion
 
 const status = document.querySelector('#status') as HTMLElement
 function showStatus(): void {

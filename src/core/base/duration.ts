@@ -30,7 +30,7 @@ export function duration(length: Duration): number {
   const ms = typeof length === 'number' ? length : typeof length === 'string' ? parse(length) : NaN
   invariant(Number.isSafeInteger(ms) && ms >= 0, 'duration', () => {
     const came = Number.isNaN(ms) ? '' : `, which is ${ms} ms`
-    return `Duration: expected a whole number of milliseconds of at least 0, or text such as "250ms", "10s", "5m", "2h" or "1d", got ${show(length)}${came}.`
+    return `Duration: expected a whole number of milliseconds of at least 0, or a string such as "250ms", "10s", "5m", "2h" or "1d", got ${show(length)}${came}.`
   })
   return ms
 }

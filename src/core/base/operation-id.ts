@@ -33,7 +33,7 @@ const loneSurrogate = /\p{Surrogate}/u
 export function operationId(replica: string, number: number): OperationId {
   const named = typeof replica === 'string' && replica !== '' && replica.length <= 128 && !loneSurrogate.test(replica)
   invariant(named, 'operation-id', () => {
-    return `Operation id: the replica must be well-formed text of 1 to 128 UTF-16 code units, got ${show(replica)}.`
+    return `Operation id: the replica must be a well-formed string of 1 to 128 UTF-16 code units, got ${show(replica)}.`
   })
   invariant(Number.isSafeInteger(number) && number >= 1, 'operation-id', () => {
     return `Operation id: the number must be a safe integer of at least 1, got ${show(number)}. Numbers start at 1.`
@@ -56,7 +56,7 @@ export function operationId(replica: string, number: number): OperationId {
 export function parseOperationId(text: string): OperationId {
   const parts = typeof text === 'string' && text.length <= operationIdLengthMax ? textForm.exec(text) : null
   invariant(parts !== null, 'operation-id', () => {
-    return `Operation id: expected "replica/number" with a number of at least 1, as "alice/3", got ${show(text)}.`
+    return `Operation id: expected "replica/number" with a number of at least 1, such as "alice/3", got ${show(text)}.`
   })
   return operationId(parts[1]!, Number(parts[2]))
 }

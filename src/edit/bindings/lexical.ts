@@ -61,7 +61,7 @@ const ownTag = 'meldkit'
  */
 export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: BindingOptions = {}): Binding {
   invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {
-    return 'bindLexical: expected a Lexical editor that is not bound yet, and a call outside of its updates.'
+    return 'bindLexical: expected a Lexical editor that is not bound yet. Do not call it during an update.'
   })
   let tag = ''
   const model: EditorAdapter['model'] = type => {

@@ -15,10 +15,12 @@ import { type MovableListOf, movableList } from './movable-list'
 /**
  * Creates an ordered list that several users can edit at the same time.
  *
- * `list()` holds JSON values. `list(child)` holds elements of a replicated type, such as a `struct`. To reorder elements, use {@link
- * movableList}.
+ * `list()` holds JSON values. `list(child)` holds elements of a replicated type, such as a `struct`.
+ * To reorder elements, use {@link movableList}.
  *
- * @throws InvariantError `argument` if an edit has an index or count out of range, and `value` if a value is not JSON.
+ * With `{ onConflict: 'keep' }`, the result is a `movableList`, also in storage.
+ *
+ * @throws InvariantError `argument` if an edit has an index or count out of range, and `value` if a value is not JSON or bytes.
  *
  * @example
  * ```ts

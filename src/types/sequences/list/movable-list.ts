@@ -51,7 +51,7 @@ export interface MovableListEdit<V> extends MovableEdit {
   insert(index: number, ...values: V[]): void
   /** Appends values. */
   push(...values: V[]): void
-  /** Replaces the value of the element at `index`. Of two concurrent calls, the last writer wins. */
+  /** Replaces the value of the element at `index`. Of two concurrent calls, the later one wins. */
   set(index: number, value: V): void
 }
 
@@ -82,7 +82,7 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * `movableList()` holds JSON values. `movableList(child)` holds elements of a replicated type whose `kind` is `causal`.
  *
  * @throws InvariantError `argument` if the child has another kind, or an edit has an index or count out of range.
- * @throws InvariantError `value` if a value is not JSON.
+ * @throws InvariantError `value` if a value is not JSON or bytes.
  *
  * @example
  * ```ts

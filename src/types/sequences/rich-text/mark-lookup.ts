@@ -12,7 +12,7 @@ import { layoutOf, probeAt } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp } from './mark-op'
 import type { RichTextState } from './rich-state'
 
-/** The marks of one unit by name. */
+/** The marks of one character, by name. */
 export type Marks = Readonly<Record<string, Json>>
 
 /** The value of a mark, or null. Safe for names such as `constructor`. */

@@ -27,14 +27,15 @@ export interface RichTextEdit<Name extends string = string> extends TextEdit {
   /**
    * Inserts text at `index`. By default it inherits the surrounding marks.
    *
-   * With `marks`, it gets exactly those marks, plus the overlapping marks that surround it.
+   * With `marks`, it has exactly those marks, plus the overlapping marks that surround it.
    */
   insert(index: number, text: string, marks?: { readonly [name in Name]?: Json }): void
   /** Replaces `count` units at `index` with `text`. Marks work as in `insert`. */
   replace(index: number, count: number, text: string, marks?: { readonly [name in Name]?: Json }): void
   /**
-   * Marks the text from `from` up to, but not including, `to`. Default value: true. Returns the id of the mark, or null for an empty
-   * range.
+   * Marks the text from `from` up to, but not including, `to`. `value` defaults to true.
+   *
+   * Returns the id of the mark, or null for an empty range.
    */
   mark(from: number, to: number, name: Name, value?: Json): string | null
   /** Removes a mark from a range. For overlapping marks, use `removeMark`. */
