@@ -20,9 +20,6 @@ import {
   checkLinearizable,
   checkTransactions,
   historyText,
-  illegal,
-  isolationReport,
-  type Model,
   parseHistory,
   timeStaleness,
 } from 'meldkit/check'
@@ -39,6 +36,8 @@ lines.split('\n')[0] // => '{"process":"alice","key":"price","name":"write","inp
 checkRegister(parseHistory(lines), { initial: 0 }).kind // => 'violation'
 
 // #region model
+import { illegal, type Model } from 'meldkit/check'
+
 // The state is true once the seat is sold. Only the first purchase returns true.
 const seat: Model<boolean> = {
   name: 'seat',
@@ -60,6 +59,8 @@ for (const [output, kind] of [
 }
 
 // #region transactions
+import { isolationReport } from 'meldkit/check'
+
 // Write skew: two doctors are on call. Each sees that the other has not left, and leaves.
 const ward = historyRecorder()
 const [ann, ben] = ['ann', 'ben'].map(name => ward.invoke(name, { name: 'txn' }))

@@ -1,21 +1,15 @@
 // The code of docs/compaction.md.
 
-import { change, compact, lwwRegister, merge, type Replica, replica, toJson, versionOf, view } from 'meldkit'
+// #region compact
+import { change, compact, lwwRegister, merge, replica, toJson, versionOf } from 'meldkit'
 import { matrixClock, matrixUpdate, stableVector } from 'meldkit/clocks'
 
 const Title = lwwRegister('')
-const set = (from: Replica<typeof Title>, title: string) => change(Title, from, edit => edit.set(title))[0]
-const west = set(replica(Title, 'west'), 'draft')
-const east = set(replica(Title, 'east'), 'final')
-const both = merge(Title, west, east)
+const write = (id: string, title: string) => change(Title, replica(Title, id), edit => edit.set(title))[0]
+const [west, east] = [write('west', 'draft'), write('east', 'final')]
 
-view(Title, both) // => 'draft'
-toJson(Title, both).state // => [['1@east', 1, 'final'], ['1@west', 1, 'draft']]
-
-const eastLater = merge(Title, east, west)
-
-// #region compact
-// Both members have merged both writes, and reported their `seen`.
+// Each member merges the other's write, and reports its `seen`.
+const [both, eastLater] = [merge(Title, west, east), merge(Title, east, west)]
 const membership = { epoch: 1, members: [west.id, east.id] }
 let matrix = matrixClock(1)
 matrix = matrixUpdate(matrix, 1, west.id, versionOf(both.seen))
@@ -23,7 +17,13 @@ matrix = matrixUpdate(matrix, 1, east.id, versionOf(eastLater.seen))
 
 const [compacted, delta] = compact(Title, both, stableVector(matrix, membership))
 toJson(Title, compacted).state // => [['1@west', 1, 'draft']]
+
 // #endregion
+
+import { view } from 'meldkit'
+
+view(Title, both) // => 'draft'
+toJson(Title, both).state // => [['1@east', 1, 'final'], ['1@west', 1, 'draft']]
 
 // Nothing is removed until east has seen west's write.
 const early = matrixUpdate(
@@ -38,7 +38,7 @@ delta.seen // => { ids: ['west'], values: [[2, 2]] }
 toJson(Title, delta).state // => [['-1@east']]
 toJson(Title, merge(Title, eastLater, delta)).state // => [['1@west', 1, 'draft']]
 
-import type { ReplicaId } from 'meldkit'
+import type { Replica, ReplicaId } from 'meldkit'
 import { counterOf, getOf, type MatrixClock, prefixOf } from 'meldkit/clocks'
 
 /** Returns true if a replica has every change that a member had written when it reported its row. */
@@ -48,7 +48,7 @@ const isBacked = (matrix: MatrixClock, member: ReplicaId, { seen }: Replica<type
 }
 membership.members.every(member => isBacked(matrix, member, both)) // => true
 
-const ghost = set(replica(Title, 'phone'), 'from the train')
+const ghost = write('phone', 'from the train')
 const rejoined = merge(Title, compacted, ghost)
 toJson(Title, rejoined).state // => [['1@phone', 1, 'from the train'], ['1@west', 1, 'draft']]
 toJson(Title, merge(Title, ghost, compacted)).state // => [['1@phone', 1, 'from the train'], ['1@west', 1, 'draft']]

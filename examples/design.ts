@@ -1,4 +1,4 @@
-// The code of docs/internals: what the design pages claim.
+// Checks the claims of docs/internals/README.md and docs/internals/replica.md.
 
 import { addWinsSet, change, merge, replica, toJson, view } from 'meldkit'
 
@@ -19,8 +19,6 @@ toJson(Tags, early).state // => [["tea", [["-1@alice"]]]]
 const carol = merge(Tags, early, adds)
 toJson(Tags, carol).state // => [["jam", [["2@alice"]]]]
 carol.ahead.ids // => []
-
-// #endregion
 
 import { encode, equal } from 'meldkit'
 

@@ -1,11 +1,10 @@
 // The code of docs/laws.md: testing a custom data type against the laws. Needs fast-check.
 
-import assert from 'node:assert/strict'
+// #region subject
 import fc from 'fast-check'
-import { assertLaws, assertReplicas, checkLaws, exhaustive, issueText, twoVersions, type Write } from 'meldkit/laws'
-import { dotEntry, dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
+import { assertLaws, type Write } from 'meldkit/laws'
+import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 
-// A register whose value is the longest word written. A write replaces the words that its author had seen.
 interface LongestEdit {
   write(word: string): void
 }
@@ -23,18 +22,23 @@ const words = dotFunType<string, string, LongestEdit>({
 })
 const Longest = { ...words, facets: dotFunFacets(words, { assign: (edit, next) => edit.write(next as string) }) }
 
-// #region subject
 const subject = {
   name: 'longest word',
   type: Longest,
   edits: fc.constantFrom('a', 'bb', 'ccc'),
   apply: (edit: LongestEdit, word: string) => edit.write(word),
   show: (word: string) => `write ${word}`,
+  // The longest word that no later write has replaced.
   oracle: (writes: readonly Write<string>[]) =>
     longest(writes.filter(write => !writes.some(other => other.saw.has(write.number))).map(({ op }) => op)),
 }
 assertLaws(subject, { histories: 100 })
+
 // #endregion
+
+import assert from 'node:assert/strict'
+import { assertReplicas, checkLaws, exhaustive, issueText, twoVersions } from 'meldkit/laws'
+import { dotEntry } from 'meldkit/types'
 
 const { executions } = exhaustive(subject, ['a', 'bb'])
 assert.ok(executions > 100)

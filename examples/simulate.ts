@@ -1,11 +1,26 @@
-// The code of docs/simulate.md: finding a bug in a merge function, then simulating a Meldkit type.
+// The code of docs/simulate.md: simulating a Meldkit type, then finding a bug in a custom protocol.
+
+// #region type
+import { type AddWinsSetEdit, addWinsSet } from 'meldkit'
+import { assertScenario, gossipScenario } from 'meldkit/simulate'
+
+const tags = {
+  name: 'tags',
+  type: addWinsSet<string>(),
+  edits: ['tea', 'jam', '-tea'],
+  apply: (set: AddWinsSetEdit<string>, op: string) => (op.startsWith('-') ? set.delete(op.slice(1)) : set.add(op)),
+}
+assertScenario(gossipScenario(tags), { seeds: 100 })
+
+// #endregion
 
 import assert from 'node:assert/strict'
-import { type AddWinsSetEdit, addWinsSet, ok } from 'meldkit'
-import type { Protocol } from 'meldkit/quorum'
-import { assertScenario, gossipScenario, type Scenario, simulate } from 'meldkit/simulate'
 
 // #region protocol
+import { ok } from 'meldkit'
+import type { Protocol } from 'meldkit/quorum'
+import { type Scenario, simulate } from 'meldkit/simulate'
+
 type Cart = readonly string[]
 
 // Each of two nodes sends its cart to the other after every change.
@@ -26,7 +41,7 @@ const scenario: Scenario<Cart, Cart, string, null> = {
   name: 'cart',
   protocol: shop((_ours, theirs) => theirs), // bug: the last message wins
   nodes: 2,
-  coreNodes: 2,
+  coreNodes: 2, // replies are required only while both are connected
   faults: ['duplication', 'reordering'],
   workload: {
     request: (random, number) => [`item ${number}`, random],
@@ -52,16 +67,6 @@ for (const fault of ['loss', 'crash'] as const) {
   const { failure } = simulate({ ...fixed, faults: [fault, 'retry', 'abandon'] }, { shrink: false })
   assert.match(failure?.problem.text ?? '', /is lost/)
 }
-
-// #region type
-const tags = {
-  name: 'tags',
-  type: addWinsSet<string>(),
-  edits: ['tea', 'jam', '-tea'],
-  apply: (set: AddWinsSetEdit<string>, op: string) => (op.startsWith('-') ? set.delete(op.slice(1)) : set.add(op)),
-}
-assertScenario(gossipScenario(tags), { seeds: 100 })
-// #endregion
 
 // Reusing a replica id after a rollback uses a dot twice.
 const reused = gossipScenario(tags, { incarnation: 'kept', faults: ['rollback', 'isolation', 'retry', 'abandon'] })

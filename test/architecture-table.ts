@@ -1,5 +1,5 @@
-// The folders of src/, bottom first, as data: test/architecture.test.ts checks every import line against it, and the
-// documentation prints it. A file belongs to the row of its nearest folder, and imports that row and what it names, nothing else.
+// The folders of src/, bottom first, as data: test/architecture.test.ts checks every import line against it.
+// A file belongs to the row of its nearest folder, and imports that row and what it names, nothing else.
 
 export interface Folder {
   readonly holds: string
@@ -15,7 +15,6 @@ export interface Folder {
   readonly classes?: readonly string[]
 }
 
-// #region table
 const toClock = ['core/base', 'core/collections', 'core/clock']
 const toCodec = [...toClock, 'core/codec']
 const toContract = [...toCodec, 'types/contract']
@@ -199,4 +198,3 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
     ]),
   ),
 }
-// #endregion

@@ -13,7 +13,7 @@ import { type Chains, emptyChains } from './chain'
 
 /** A set of changes that can be merged into a replica: one change, several, or a full snapshot. */
 export interface Delta<T extends AnyCrdt> {
-  /** The dots of the changes that it contains. A change is always included whole. */
+  /** The dots (write ids) of the changes that it contains. A change is always included whole. */
   readonly seen: CausalContext
   /** The dots that it removes without containing the changes that wrote them. */
   readonly ahead: CausalContext

@@ -179,7 +179,7 @@ function emptyReader(failAs?: Fail): ReusableReader {
       at += size
       return decoded
     } catch {
-      return fail('malformed', 'well-formed UTF-8', `${size} bytes that are not`)
+      return fail('malformed', 'well-formed UTF-8', `${size} invalid bytes`)
     }
   }
 

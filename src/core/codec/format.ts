@@ -157,7 +157,7 @@ export interface Limits {
   readonly sizeMax?: number
   /** The maximum nesting depth of values. Default: 64. */
   readonly depthMax?: number
-  /** The largest accepted clock stamp, in milliseconds * 1024. Use it to reject changes from the future. Default: `stampMax`. */
+  /** The largest accepted clock stamp, in milliseconds * 1024. Use it to reject changes from the future. Default: no limit. */
   readonly stampMax?: number
   /** The `Schemas` of `types/contract.ts`: reads the bytes of other versions of the program. @internal */
   readonly schemas?: (() => object) | undefined

@@ -116,7 +116,7 @@ function leftOutText(history: History, ofKeys: History, drawn: History, illegal:
   return [
     ...(drawn.length < history.length ? [`${drawn.length} ${of}: ${where}.`] : []),
     ...(others > 0 ? [`Not drawn: ${countText(others, 'operation')} on other keys.`] : []),
-    ...(far > 0 && illegal.length > 0 ? [`Not drawn: ${countText(far, 'operation')} called further away.`] : []),
+    ...(far > 0 && illegal.length > 0 ? [`Not drawn: ${countText(far, 'operation')} further from the violation.`] : []),
   ].join(' ')
 }
 

@@ -25,7 +25,7 @@ export interface LinearizableOptions {
 /**
  * Checks that each operation appears to take effect at one instant between its call and its return.
  *
- * An `ok` verdict includes a valid `order`. The search is about linear for correct histories and, at worst, exponential in the
+ * An `ok` verdict includes a valid `order`. The search is usually linear for correct histories and, at worst, exponential in the
  * number of concurrent operations. It uses at most 256 MiB per object. Shrinking a violation takes up to `stepsMax` more steps.
  *
  * @throws InvariantError `argument` if the history is malformed or has an operation that the model does not support.

@@ -18,9 +18,9 @@ export interface PendingCall {
 /** Records calls and their outcomes as a history. */
 export interface HistoryRecorder {
   /** Records the start of a call. Call it just before the operation; `process` names the client or session. */
-  invoke(process: string, asked: Asked): PendingCall
+  invoke(process: string, request: Asked): PendingCall
   /** Records a successful return. Use `output: null` for an empty result, because checkers treat a missing output as not known. */
-  ok(call: PendingCall, answered?: Answered): void
+  ok(call: PendingCall, result?: Answered): void
   /** Records that the call had no effect and never will. */
   failed(call: PendingCall): void
   /** Records a timeout or a lost connection. The process continues under a new name, such as `alice/2`. */

@@ -18,6 +18,8 @@ type Floors = Map<string, Floor>
 // Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. The
 // relevant writes of a read are the version that it returned and all that must be visible with it. O(n · k) for k keys, repeated for
 // each round in which a read returns a write that was called later.
+// A read must see the value that it returned. `read your writes` adds the session's earlier writes, and `monotonic reads` its earlier
+// results. With each write, `monotonic writes` adds that session's earlier writes, and `writes follow reads` its earlier reads.
 // Operations other than `read` and `write`, failed ones, unanswered reads and writes without a version are ignored.
 /**
  * Checks session guarantees of registers from the `version` of each write and read. Each process is a session.

@@ -14,7 +14,7 @@ export interface KeyStaleness {
   readonly key: string
   /** The smallest lag that explains all reads of the key, or infinity if none does. */
   readonly lag: number
-  /** Each answered read, in call order, with the time that its value had been overwritten for. Infinity if no write explains it. */
+  /** Each answered read, in call order, with its `lag`: how long its value had been outdated, or infinity if no write explains it. */
   readonly reads: readonly { readonly read: Operation; readonly lag: number }[]
 }
 

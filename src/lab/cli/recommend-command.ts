@@ -89,7 +89,7 @@ function adviceText(advice: Advice): string {
   const { because, either, between } = advice
   const [first, ...others] = between
   const [online, relaxed] = either
-  return `These answers contradict each other: ${between.join(', ')}.\n${because}\n\nIf ${first} is answered otherwise:\n${recommendationText(online)}\nIf ${others.join(' and ')} ${others.length === 1 ? 'is' : 'are'} answered otherwise:\n${recommendationText(relaxed)}`
+  return `These answers contradict each other: ${between.join(', ')}.\n${because}\n\nIf you change the answer to ${first}:\n${recommendationText(online)}\nIf you change the ${others.length === 1 ? 'answer' : 'answers'} to ${others.join(' and ')}:\n${recommendationText(relaxed)}`
 }
 
 function recommendationText({ declaration, because, weaker, stronger }: Recommendation): string {

@@ -150,7 +150,7 @@ const closes: EngineLaw<CacheEngine> = {
     await engine.close()
     await engine.close()
     await engine.update(key, () => bytesOf(2), longMs, world.inTime)
-    demand((await engine.get(key, world.inTime)) === undefined, () => 'a client answered after close')
+    demand((await engine.get(key, world.inTime)) === undefined, () => 'a get returned a value after close')
   },
 }
 

@@ -33,7 +33,10 @@ const oneWins: EngineLaw<StrongEngine> = {
         }),
       )
       const winners = swaps.flatMap((swap, at) => (swap.kind === 'swapped' ? [at] : []))
-      demand(winners.length === 1, () => `${winners.length} of ${clients.length} swapped one revision`)
+      demand(
+        winners.length === 1,
+        () => `${winners.length} of ${clients.length} clients swapped the same revision, expected 1`,
+      )
       const { value } = await readOne(clients[1] as StrongEngine, key, world)
       demand(sameBytes(value, bytesOf(10 * round + (winners[0] as number))), () => 'the value of the winner is lost')
     }

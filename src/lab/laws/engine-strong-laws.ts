@@ -77,9 +77,9 @@ const oldRevisions: EngineLaw<StrongEngine> = {
     for (const { revision } of [absent, first, second]) {
       const write = { key: last.key, revision, value: bytesOf('late') }
       const swap = answerOf(await engine.compareAndSet([write], world.inTime), 'a compare-and-set of an old revision')
-      demand(swap.kind === 'changed', () => 'a revision that was replaced did swap')
+      demand(swap.kind === 'changed', () => 'a compare-and-set succeeded with a replaced revision')
     }
-    demand(sameBytes((await readOne(engine, last.key, world)).value, same), () => 'a refused write had an effect')
+    demand(sameBytes((await readOne(engine, last.key, world)).value, same), () => 'a rejected write had an effect')
   },
 }
 
@@ -127,19 +127,19 @@ const allOrNone: EngineLaw<StrongEngine> = {
     const writes = (value: string) => before.map(({ key, revision }) => ({ key, revision, value: bytesOf(value) }))
     if (!engine.isTransactional) {
       const outcome = await engine.compareAndSet(writes('a'), world.inTime)
-      demand(outcome.kind === 'failed', () => `two writes at once were ${outcome.kind}, expected failed`)
+      demand(outcome.kind === 'failed', () => `a call with two writes was ${outcome.kind}, expected failed`)
     } else {
       await writeOne(engine, before[1] as EngineEntry, bytesOf('b'), world)
       const swap = answerOf(await engine.compareAndSet(writes('a'), world.inTime), 'a compare-and-set of two keys')
-      demand(swap.kind === 'changed', () => 'two writes were made though one of the keys had changed')
+      demand(swap.kind === 'changed', () => 'two writes were applied although one key had changed')
     }
     const x = await readOne(engine, keys[0] as string, world)
-    demand(x.value === undefined, () => 'one of two writes was made without the other')
+    demand(x.value === undefined, () => 'one of two writes was applied without the other')
     if (!engine.isTransactional) return
     const now = answerOf(await engine.read(keys, world.inTime), 'a read of two keys')
     const both = now.map(({ key, revision }) => ({ key, revision, value: bytesOf('both') }))
     const swap = answerOf(await engine.compareAndSet(both, world.inTime), 'a compare-and-set of two keys')
-    demand(swap.kind === 'swapped' && swap.entries.length === 2, () => 'two writes of unchanged keys were not made')
+    demand(swap.kind === 'swapped' && swap.entries.length === 2, () => 'two writes of unchanged keys were not applied')
   },
 }
 

@@ -29,8 +29,9 @@ export interface Version {
   readonly step: number
   readonly column: number
   readonly value: AnyReplica
-  /** The encoded bytes (here) and the view (`view`) at the time of creation, both as text. */
+  /** The encoded bytes at the time of creation, as text. */
   readonly bytes: string
+  /** The view at the time of creation, as text. */
   readonly view: string
   /** The numbers of the changes that this version has seen. */
   readonly knows: ReadonlySet<number>

@@ -21,10 +21,11 @@ export interface ReplicaModel {
   readonly writes: Write<unknown>[]
   /** The numbers of the no-op edits, which need no delivery. */
   readonly idle: Set<number>
-  /** The numbers of the edits whose author had a causal gap. */
+  /** The numbers of the edits whose author had seen an edit without the edits that it depends on. */
   readonly loose: Set<number>
-  /** For each replica, the numbers of the edits that it has seen (here) and saved (`saved`). */
+  /** For each replica, the numbers of the edits that it has seen. */
   readonly knows: ReadonlySet<number>[]
+  /** For each replica, the numbers of the edits that it has saved. */
   readonly saved: ReadonlySet<number>[]
   /** For each message, the numbers of the edits that it carries. */
   readonly sent: ReadonlySet<number>[]

@@ -65,8 +65,9 @@ export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
 /**
  * Creates an anti-entropy protocol for any data type, in which each node periodically sends its whole replica to a peer.
  *
- * An acknowledged edit is on one node's disk. Retries are deduplicated per node only: another node applies the edit again. Likewise,
- * an edit that fails on one node may already have succeeded on another.
+ * An acknowledged edit is on one node's disk. It survives a crash, but survives the loss of that disk only once it has been sent.
+ * Retries are deduplicated per node only: another node applies the edit again. Likewise, an edit that fails on one node may already
+ * have succeeded on another.
  *
  * @throws InvariantError `replica-id` if a node's name is not a valid replica id.
  *

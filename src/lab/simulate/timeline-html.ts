@@ -72,7 +72,7 @@ function runTitle(problem: Problem | undefined): { readonly title: string; reado
 function problemHtml(problem: Problem | undefined, layout: Layout): string {
   if (problem === undefined) return ''
   const { verdict, text, step } = problem
-  const seen = `<p class="note"><a href="#problem">Seen after step ${numberText(step)}.</a></p>`
+  const seen = `<p class="note"><a href="#problem">Detected after step ${numberText(step)}.</a></p>`
   if (verdict?.kind !== 'violation') return `<p>${escapeHtml(text)}</p>${seen}`
   const own = text.includes(verdict.explanation) ? '' : `<p>${escapeHtml(text)}</p>`
   return own + operationsHtml(verdict, layout) + seen
@@ -185,7 +185,7 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [strip('slow'), 'a node is slow'],
   [strip('clock'), 'the clock of a node is frozen'],
   [strip('cut'), 'lanes that cannot reach each other'],
-  [strip('one-way'), 'lanes of which one cannot reach the other'],
+  [strip('one-way'), 'lanes that are connected in one direction only'],
   [strip('clog'), 'a path that delays its messages'],
   [sign('<path class="diamond" d="M2 9l7 -7l7 7l-7 7z"/>'), 'a fault begins'],
   [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
