@@ -1,12 +1,11 @@
 // The code of docs/guarantees/bounded.md: prices that must be recent.
 
+// #region use
 import { bounded, lwwMap, lwwRegister } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub()
-
-// #region use
+const hub = inProcessHub() // simulates a network
 const schema = {
   price: bounded(lwwRegister(0), { staleness: '1s' }),
   menu: bounded(lwwMap<number>(), { staleness: '1s', otherwise: 'serve', serveUpTo: '1h' }),

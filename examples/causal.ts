@@ -1,12 +1,11 @@
 // The code of docs/guarantees/causal.md.
 
+// #region use
 import { addWinsSet, causal } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub()
-
-// #region use
+const hub = inProcessHub() // simulates a network
 const schema = { chat: causal(addWinsSet<string>()) }
 const members = ['ann', 'bob', 'cy']
 const start = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })

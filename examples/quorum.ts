@@ -1,17 +1,12 @@
 // The code of docs/guarantees/quorum.md: three stations share a notice board.
 
+// #region use
 import { pnCounter, quorum, quorumLevel, register } from 'meldkit'
 import { checkRegister, checkRegular, historyRecorder } from 'meldkit/check'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub()
-/** Disconnects or reconnects the third station. */
-const cut = (isCut: boolean) => {
-  for (const other of ['north', 'south']) hub[isCut ? 'cut' : 'heal']('west', other)
-}
-
-// #region use
+const hub = inProcessHub() // simulates a network
 const schema = {
   notice: quorum(register('')),
   votes: quorum(pnCounter()),
@@ -38,6 +33,11 @@ quorumLevel(schema.notice, members).level // => 'regular'
 quorumLevel(quorum(register(''), { repair: 'awaited' }), members).level // => 'linearizable'
 quorumLevel(quorum(pnCounter(), { repair: 'awaited' }), members).level // => 'monotonic'
 // #endregion
+
+/** Disconnects or reconnects the third station. */
+const cut = (isCut: boolean) => {
+  for (const other of ['north', 'south']) hub[isCut ? 'cut' : 'heal']('west', other)
+}
 
 cut(true)
 const majority = await north.votes.change(votes => votes.increment(), { deadline: '5s' })

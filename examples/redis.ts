@@ -1,15 +1,12 @@
 // The code of docs/engines/redis.md. It runs with and without servers at these addresses.
 
+// #region open
 import { addWinsSet, eventual, presence, weak } from 'meldkit'
 import { redisCache, redisRelay } from 'meldkit/engine/redis'
 import { open } from 'meldkit/store'
 
 const url = 'redis://127.0.0.40:6379'
-const schema = {
-  where: weak(presence<string>()),
-  cart: eventual(addWinsSet<string>()),
-}
-// #region open
+const schema = { where: weak(presence<string>()), cart: eventual(addWinsSet<string>()) }
 const engine = { cache: redisCache(url), relay: redisRelay(url) }
 const shop = await open(schema, { replica: 'till-1', store: 'example', engine })
 // #endregion
@@ -21,8 +18,8 @@ await shop.close()
 import { register, strong } from 'meldkit'
 import { introduceRedis, redisStrong, replaceRedis } from 'meldkit/engine/redis'
 
-const stock = { stock: strong(register(10)) }
 // #region strong
+const stock = { stock: strong(register(10)) }
 const instances = { a: 'redis://127.0.0.41:6379', b: 'redis://127.0.0.42:6379', c: 'redis://127.0.0.43:6379' }
 // Call this once, before the first store opens.
 export const install = () => introduceRedis(instances)

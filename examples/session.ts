@@ -1,12 +1,11 @@
 // The code of docs/guarantees/session.md: a browser whose requests reach different servers.
 
+// #region use
 import { addWinsSet, joinTokens, session, sessionToken } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
-const hub = inProcessHub()
-
-// #region use
+const hub = inProcessHub() // simulates a network
 const schema = { posts: session(addWinsSet<string>()) }
 const members = ['east', 'west']
 const start = (replica: string) => open(schema, { replica, members, peers: [hub.transport(replica)] })

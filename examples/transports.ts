@@ -1,31 +1,32 @@
 // The code of docs/transports.md: stores that sync over a WebSocket, a port and an in-process hub.
 
 import { strict as assert } from 'node:assert'
-import { addWinsSet, eventual } from 'meldkit'
-import { open } from 'meldkit/store'
 
-const schema = { cart: eventual(addWinsSet<string>()) }
 const until = async (holds: () => boolean) => {
   for (let i = 0; i < 2000 && !holds(); i++) await new Promise(resolve => setTimeout(resolve, 5))
   assert(holds())
 }
 
 // #region server
+import { addWinsSet, eventual } from 'meldkit'
+import { open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 
+const schema = { cart: eventual(addWinsSet<string>()) }
 const listener = webSocketServer({ port: 0, host: '127.0.0.1' })
 const server = await open(schema, {
   replica: 'server',
   peers: [listener],
   authorize: (_, hello) => hello.credentials === 'a token' || 'The token is wrong.',
 })
+
 // #endregion
-const url = `ws://127.0.0.1:${listener.address()?.port}`
 
 // #region client
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
 
+const url = `ws://127.0.0.1:${listener.address()?.port}`
 const client = await open(schema, {
   // Browsers and Node 22 need no second argument.
   peers: [webSocket(url, { WebSocket })],

@@ -18,7 +18,7 @@ const reads = {
 const writes = {
   applied: '`change`',
   receipt: '`change`, with a receipt',
-  asked: '`await change`, `update` or `write`',
+  asked: '`await change`; a register has `write` or `update`',
 }
 
 /** The topology of the table of costs: two members near each other, and one far away. */

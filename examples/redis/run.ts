@@ -52,7 +52,6 @@ async function runOn(cluster: Cluster, { seconds, clients, registers, log }: Run
   const began = performance.now()
   const isOver = () => performance.now() - began > seconds * 1000
 
-  // #region client
   async function client(name: string, number: number): Promise<void> {
     for (let count = 1; !isOver(); count++) {
       const { key, register } = opened[(count + number) % opened.length]!
@@ -66,7 +65,6 @@ async function runOn(cluster: Cluster, { seconds, clients, registers, log }: Run
       outcomes.add(`${isWrite ? 'write' : 'read'} ${outcome.kind}`)
     }
   }
-  // #endregion
 
   const working = Array.from({ length: clients }, (_, number) => client(`client-${number}`, number))
   const all = opened.map(({ register }) => register)
@@ -87,7 +85,6 @@ async function runOn(cluster: Cluster, { seconds, clients, registers, log }: Run
   }
 }
 
-// #region lose
 async function loseAndReplace(cluster: Cluster, registers: readonly Register<Value>[], lost: string, downMs: number) {
   await cluster.crash(lost)
   await pause(downMs)
@@ -95,7 +92,6 @@ async function loseAndReplace(cluster: Cluster, registers: readonly Register<Val
   await cluster.comeBack(lost, fresh)
   return Promise.all(registers.map(register => register.replace(lost, fresh)))
 }
-// #endregion
 
 /** Delays one request in five by up to 5 ms, so that each server sees a different order. */
 function sometimesLate<Asked, Answer>(ask: (to: string, asked: Asked) => Promise<Answer>): typeof ask {

@@ -15,7 +15,7 @@ export interface Migration {
   readonly names: ReadonlyMap<string, { readonly label: string; readonly isRemoved: boolean }>
   /** Returns a stored class as the application sees it. */
   readonly show: (of: 'eventual' | 'causal', record: AnyCrdt) => AnyCrdt
-  /** The number of `evolve` calls behind the schema. */
+  /** The number of `evolve` calls that led to the schema. */
   readonly version: number
   /** The stored types of the fields of all earlier versions. */
   readonly earlier: readonly AnyCrdt[]

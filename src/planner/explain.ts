@@ -62,17 +62,17 @@ export interface ExplainOptions {
  *
  * @see docs/which-guarantee.md#compare-the-costs
  */
-export function explain(datum: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
+export function explain(field: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
   checkThat(
-    isPlanned(datum.guarantee),
+    isPlanned(field.guarantee),
     'Explain: expected a guarantee that the planner has a model of',
-    datum.guarantee,
+    field.guarantee,
   )
   const places = placesOf(topology)
   const tries = triesOf(options)
-  const facts = factsOf(datum, places, tries)
-  const { guarantee, type } = datum
-  return { guarantee, type: type.tag, ...facts, givesUp: givesUp(datum, facts) }
+  const facts = factsOf(field, places, tries)
+  const { guarantee, type } = field
+  return { guarantee, type: type.tag, ...facts, givesUp: givesUp(field, facts) }
 }
 
 function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Tries {

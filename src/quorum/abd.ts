@@ -30,7 +30,7 @@ export type AbdOperation<Value> = Operation<AbdState<Value>, AbdAsk<Value>, AbdA
 /**
  * Creates a linearizable read of a register. Without a quorum it is `failed`, and safe to repeat.
  *
- * It takes one round trip if the first answers agree on a write quorum, and two otherwise.
+ * It takes one round trip if a write quorum of the first answers agrees, and two otherwise.
  *
  * @example
  * ```ts

@@ -20,6 +20,8 @@ import { roundStep } from './rounds'
 /**
  * Creates an operation that changes a register with a pure function, linearizably and at most once.
  *
+ * The register keeps one row per writer, with that writer's last operation and its result.
+ *
  * Resume an `unknown` operation with the same id and `isResumed`. End the first run before that, or the change can be applied twice
  * once its row is dropped. After `rowsMax` other writers it stays `unknown`, unless `since` shows that it was not applied.
  *
@@ -50,7 +52,7 @@ export function casChange<Value, Result>(
 // It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is returned.
 // Source: Rystsov (2018), section 2.2: a read is the identity function.
 /**
- * Creates a linearizable read of a CASPaxos register. It uses no row, and is never `unknown`.
+ * Creates a linearizable read of a CASPaxos register. It is not recorded in the register, and is never `unknown`.
  *
  * @example
  * ```ts

@@ -15,7 +15,7 @@ import { checkWhole } from './checks'
 import { joint } from './joint'
 import { type MemberSet, type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
-/** A quorum system with its epoch. */
+/** A quorum system with its epoch, a version number that grows when the members change. */
 export interface Configuration {
   /** A safe integer from 1. The configuration with the larger epoch wins. */
   readonly epoch: number

@@ -67,7 +67,8 @@ export function majorities(members: readonly string[], options: MajorityOptions 
 /**
  * Creates a quorum system in which a read needs R members and a write needs W, as in Dynamo and Cassandra.
  *
- * Reads overlap writes only if R + W > N, which is not enforced. `levelOf` returns the resulting guarantee.
+ * Reads overlap writes only if R + W > N, which is not enforced. `levelOf` returns the resulting guarantee. Reads survive N - R
+ * failures, and writes N - W.
  *
  * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if R or W is not a whole number from 1
  * to N.

@@ -10,7 +10,7 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  * Creates a quorum system of rows. A read needs one member of every row, and a write also needs one full row.
  *
  * With n² members, a read needs n and a write 2n - 1. Rows may differ in length. Spread each row across zones, so that reads survive
- * the loss of a zone.
+ * the loss of a zone. Writes fail once every row has lost a member.
  *
  * @throws InvariantError `argument` if there are no rows, a row is empty, or there are duplicates or more than 64 members.
  *

@@ -14,7 +14,7 @@ import { pairOf, type QuorumSystem, type Quorums } from './quorums'
  * ```ts
  * import { intersects, weights } from 'meldkit/quorum'
  *
- * // 4 + 4 is not more than 9, and still any 4 votes are two members of three.
+ * // 4 + 4 does not exceed 9, but 4 votes always need two of the three members.
  * intersects(weights([['a', 3], ['b', 3], ['c', 3]], { read: 4, write: 4 })) // => true
  * ```
  */

@@ -93,7 +93,7 @@ function begin<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mom
   const up = new Set(plan.order.filter(member => !plan.down.includes(member) || spare-- > 0))
   if ((given === undefined && !reads.suffices(up)) || (!parts.isRead && !writes.suffices(up))) {
     note(work, 'quorum refused')
-    end(work, parts, 'Too few replicas are up; nothing was sent. Try again when more are.')
+    end(work, parts, 'Too few replicas are up; nothing was sent. Retry when more are up.')
     return
   }
   work.effects.push({ kind: 'timer', timer: 'deadline', afterMs: plan.deadlineMs })

@@ -46,7 +46,7 @@ describe('one value of 17 MB', () => {
     opened.push(store)
     const before = store.value
     expect(() => store.files.change(files => files.set('photo', large))).toThrow(
-      /"photo" in "files" has 174000\d\d bytes, and other stores take at most 16711680 .* Nothing was changed\./,
+      /"photo" in "files" has 174000\d\d bytes, and other stores accept at most 16711680 .* Nothing was changed\./,
     )
     await expect(store.plan.update(() => large)).rejects.toThrow(/^"plan" has 174000\d\d bytes/)
     const written = await store.price.write(large)

@@ -182,7 +182,7 @@ describe('a change of a peer without limits', () => {
     client.import(await ofManyWriters(60))
     await until(() => onRefused.mock.calls.length > 0)
     expect(onRefused.mock.calls[0]?.[1]).toMatch(
-      /names? 6\d writers, and this store takes at most 50\. .*limits\.writersMax/,
+      /names? 6\d writers, and this store allows at most 50\. .*limits\.writersMax/,
     )
     expect(server.likes.value).toBe(0)
     server.import(await ofManyWriters(49))

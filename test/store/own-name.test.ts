@@ -130,7 +130,7 @@ describe('strong data', () => {
     const { replica } = store.status()
     const outcome = await store.stock.update(n => n - 1)
     expect(outcome).toMatchObject({ kind: 'failed' })
-    expect(outcome.kind === 'failed' && outcome.reason).toContain(`members: ["${replica}"] if it decides alone`)
+    expect(outcome.kind === 'failed' && outcome.reason).toContain(`members: ["${replica}"] if it is the only member`)
     await store.close()
     const member = await start({ storage, members: [replica] })
     expect(await member.stock.update(n => n - 1)).toMatchObject({ kind: 'ok', value: 9 })

@@ -59,7 +59,7 @@ describe('allowedOrigins', () => {
     'refuses %s at once',
     origin => {
       expect(() => webSocketServer({ port: 0, allowedOrigins: [origin as string] })).toThrow(
-        /allowedOrigins is a list such as \["https:\/\/app.example"\], got /,
+        /allowedOrigins must be a list such as \["https:\/\/app.example"\], got /,
       )
     },
   )

@@ -124,7 +124,7 @@ function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
 /** Connects when it is first asked. */
 export function etcdCluster(options: EtcdOptions): EtcdCluster {
   const { hosts, auth } = options
-  invariant(hosts.length > 0, 'argument', () => 'etcd: hosts is empty. Name at least one server.')
+  invariant(hosts.length > 0, 'argument', () => 'etcd: hosts is empty. List at least one server.')
   // Its client would look for a server of that name, and say so in its errors.
   invariant(!hosts.some(host => host.includes('@')), 'argument', () => {
     return 'etcd: hosts cannot contain a user and a password. Pass them as auth: { username, password }.'

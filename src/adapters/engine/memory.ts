@@ -55,7 +55,7 @@ export interface MemoryEngine {
 
 // All values and messages are in memory once, and are copied on the way in and out.
 /**
- * Creates an in-memory engine for tests. Its data ends with the process.
+ * Creates an in-memory engine for tests. Its data is lost when the process ends.
  *
  * @example
  * ```ts

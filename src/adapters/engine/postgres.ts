@@ -56,7 +56,7 @@ export interface PostgresOptions {
   readonly lookMs?: number
   /** Set to `false` behind a pooler in transaction mode. The engine then only polls and holds no connection. Default: `true`. */
   readonly listen?: boolean
-  /** A name that follows `postgres` in the status and in messages, such as the server's name. Default: none. */
+  /** A suffix for the engine's name in the status and in messages, such as the server's name. Default: none. */
   readonly label?: string
 }
 

@@ -59,7 +59,7 @@ export function originIn(origins: readonly string[]): OriginCheck {
       if (site !== undefined) return site
       throw new InvariantError(
         'argument',
-        `webSocketServer: allowedOrigins is a list such as ["https://app.example"], got ${show(origin)}. For other rules use isOriginAllowed.`,
+        `webSocketServer: allowedOrigins must be a list such as ["https://app.example"], got ${show(origin)}. For other rules use isOriginAllowed.`,
       )
     }),
   )

@@ -50,7 +50,7 @@ export interface WebSocketServerOptions {
 /** The transport that `webSocketServer` returns. */
 export interface WebSocketServerTransport extends Transport {
   /**
-   * Returns the address that the server listens on, or `undefined` before the start and with the option `server`.
+   * Returns the address that the server listens on, or `undefined` if it has not started or uses the option `server`.
    *
    * @example
    * ```ts

@@ -36,7 +36,7 @@ export interface WebSocketLike {
 
 /** Options of `webSocket`. */
 export interface WebSocketOptions extends Backoff {
-  /** The WebSocket class. Default: the global one. On Node 20 pass that of `ws`. To set socket options, pass a subclass. */
+  /** The WebSocket class. Default: the global one. On Node 20, pass the one from `ws`. To set socket options, pass a subclass. */
   readonly WebSocket?: new (
     url: string,
     protocols: string[],

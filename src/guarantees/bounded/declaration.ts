@@ -26,7 +26,7 @@ export interface Bounded<
 
 /** Options of `bounded`. */
 export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise extends 'fail' | 'serve'> {
-  /** The maximum age of a `fresh` read, such as `'5s'`. It includes every write that any member had that long ago. */
+  /** The maximum age of a `fresh` read, such as `'5s'`. Such a read includes every write that any member had that long ago. */
   readonly staleness: Duration
   /** The maximum number of writes that may be known to be missing from a `fresh` read. Default: no limit. */
   readonly versions?: number

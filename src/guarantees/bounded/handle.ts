@@ -28,11 +28,11 @@ export type BoundedRead<V, Otherwise extends 'fail' | 'serve'> =
   | Fresh<V>
   | (Otherwise extends 'serve' ? TooStale & { readonly value: V | undefined } : TooStale)
 
-/** The proven staleness of a bounded read. */
+/** The maximum staleness of a bounded read. */
 export interface Age {
-  /** The maximum age in milliseconds, measured on each access. Undefined if no age has been proven since the store opened. */
+  /** The maximum age in milliseconds, measured on each access. Undefined until the members have answered since the store opened. */
   readonly stalenessMs: number | undefined
-  /** The number of writes that members are known to have and this replica lacks. It counts all eventual or all causal fields. */
+  /** The number of writes that members are known to have and this replica lacks. It covers all fields of the same `over` guarantee. */
   readonly missing: number
 }
 

@@ -1,7 +1,7 @@
 /**
  * The live value of a strong or quorum field: it is read again after each sign that it may be outdated.
  *
- * Left out: where such signs come from (`handle-source.ts`).
+ * `handle-source.ts` detects those signs.
  */
 
 import { failed, type Outcome } from '../../core/base/outcome'

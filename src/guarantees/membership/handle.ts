@@ -69,7 +69,7 @@ export interface StoreMembers {
   /**
    * Adds stores as members, after copying the strong and quorum data to them.
    *
-   * The outcome is `failed` if one of them is not connected by the deadline, or within 5 s.
+   * The outcome is `failed` if one of them does not connect by the deadline, or within 5 s.
    *
    * @throws InvariantError `replica-id` if a name is invalid, or `argument` if it is listed twice. Nothing changes then.
    *

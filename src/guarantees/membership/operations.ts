@@ -178,7 +178,7 @@ export const removed = 'This store is no longer a member. Open it with a new rep
 
 /** Why nothing can be agreed on, and what to open the store with. */
 const noMembers = (self: string): string =>
-  `No members are known. Open the store with members: [${JSON.stringify(self)}] if it decides alone, or with the names of all stores that decide.`
+  `No members are known. Open the store with members: [${JSON.stringify(self)}] if it is the only member, or with the names of all members.`
 
 /** Why a change was not made: which data, which member, and its reason. Not longer than a message may carry. */
 export function rejectedBy(self: string, data: readonly string[], why: string): string {

@@ -71,7 +71,7 @@ export const quorumFacts = {
   write: 'asked',
   accepts: 'every type',
   promise: 'A read returns the last acknowledged write, or a newer one.',
-  mechanism: 'Reads from R of N members and writes to W, in one epoch.',
+  mechanism: 'Reads from R of N members and writes to W of them.',
   partition: 'Works where enough members are reachable. Elsewhere the outcome is `failed` or `unknown`.',
   price: 'One or two round trips for each operation. Two writers may still overwrite each other.',
 } as const satisfies GuaranteeFacts

@@ -29,9 +29,9 @@ import type { Quorum, QuorumSize } from './declaration'
  *
  * @see docs/guarantees/quorum.md#choose-the-sizes
  */
-export function quorumLevel(datum: Quorum<AnyCrdt>, members: readonly string[]): Level {
-  const { type, repair } = datum
-  const [read, write, count] = [sizeAmong(datum.read, members), sizeAmong(datum.write, members), members.length]
+export function quorumLevel(field: Quorum<AnyCrdt>, members: readonly string[]): Level {
+  const { type, repair } = field
+  const [read, write, count] = [sizeAmong(field.read, members), sizeAmong(field.write, members), members.length]
   if (read > count || write > count) {
     const [name, size] = read > count ? ['read', read] : ['write', write]
     return {

@@ -48,7 +48,7 @@ export function strong<T extends AnyCrdt>(type: T, { group, otherwise = 'fail' }
 export const strongFacts = {
   read: 'asked',
   write: 'asked',
-  accepts: 'register; every other type as a whole',
+  accepts: 'every type, as one value',
   promise: 'Behaves like a single copy: changes take effect one after another, and a read returns the latest.',
   mechanism: 'A majority of the members, or an engine, agrees on each change.',
   partition: 'Works where a majority is reachable. Elsewhere the outcome is `failed` or `unknown`.',

@@ -50,7 +50,7 @@ function warnOnce(caller: string, field: string, guarantee: string): void {
   logWarning(
     [
       `Meldkit: ${caller} reads "${field}" (${guarantee}), which may be out of date, and may differ when the function runs again. ` +
-        `Read it before and pass it in, or wrap it: assume(() => ${read}). If it must be up to date, make "${field}" strong, too.`,
+        `Read it before the change, or wrap it: assume(() => ${read}). If it must be up to date, make "${field}" strong, too.`,
       ...lines.slice(-1),
     ].join('\n'),
   )

@@ -44,7 +44,8 @@ export function agreedPart(
   invariant(
     wrong === undefined,
     'argument',
-    () => `Node: a strong key has at most 256 well-formed units and is not "${membersKey}", got ${show(wrong)}.`,
+    () =>
+      `Node: a strong field name must be well-formed, at most 256 characters, and not "${membersKey}", got ${show(wrong)}.`,
   )
   return {
     name: 'strong',

@@ -25,7 +25,7 @@ import { latestOf, type Shown, type ShownSlot, shownOf } from './state'
 /** The value of a weak field: for `presence` a map by replica name, for a register its value. */
 export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
 
-/** The editing methods of a weak field. Each store has one value in it. */
+/** The editing methods of a weak field. Each store holds one value in the field. */
 export interface WeakEdit<V> {
   /**
    * Sets this store's value, of at most 4,096 bytes. It is sent even if it is unchanged.

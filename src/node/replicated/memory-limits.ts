@@ -114,7 +114,7 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   }
   const writers = countReplicas(after.seen)
   if (writers <= writersMax || writers <= countReplicas(before.seen)) return undefined
-  return `The history would name ${writers} writers, and this store takes at most ${writersMax}. Nothing was changed. Raise limits.writersMax in the options of this store.`
+  return `The history would name ${writers} writers, and this store allows at most ${writersMax}. Nothing was changed. Raise limits.writersMax in the options of this store.`
 }
 
 /** Something that takes more than before, and more than it may. */

@@ -15,7 +15,7 @@ import type { PeerVersion, SchemaState } from './state'
 
 /** The schema versions of a store and its peers. */
 export interface SchemaStatus {
-  /** The number of `evolve` calls behind this store's schema. */
+  /** The number of `evolve` calls that led to this store's schema. */
   readonly version: number
   /** The connected peers that still run an older schema. */
   readonly olderWriters: readonly string[]

@@ -57,7 +57,7 @@ function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
 
 /** The message of an error: what is too large, and what to do. */
 export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDefault): string {
-  return `${what} has ${bytes} bytes, and other stores take at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and its address here.`
+  return `${what} has ${bytes} bytes, and other stores accept at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and store its URL.`
 }
 
 /** The short state that was measured last: each change is measured twice. */
