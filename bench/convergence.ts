@@ -84,8 +84,8 @@ function play(type: Replicated<unknown>, game: Game, next: Random, exchange: Exc
     const reloaded = history.docs.map((doc, i) =>
       plain(type.view(type.decode?.(type.encode?.(doc) as Uint8Array, 50 + i))),
     )
-    const cure = new Set(reloaded).size === 1 ? '; loaded anew from their bytes they agree' : ''
-    return `replicas differ after a full exchange: ${[...new Set(views)].join(' and ')}${cure}`
+    const cure = new Set(reloaded).size === 1 ? ', but agree after reloading' : ''
+    return `replicas end with ${[...new Set(views)].join(' and ')}${cure}`
   }
   const impossible = game.complaint(history.docs[0])
   if (impossible !== undefined) return impossible
@@ -209,7 +209,7 @@ function setGame(set: SetShape<unknown>): Game {
     complaint(doc) {
       const kept = [...added].filter(name => !removed.has(name)).length
       const size = set.size(doc)
-      if (size < kept) return `lost an element: ${size} are left of ${kept} that nobody removed`
+      if (size < kept) return `lost an element: ${size} are left of ${kept} that were never removed`
       return size > added.size ? `made up an element: ${size} of ${added.size}` : undefined
     },
   }
@@ -250,8 +250,8 @@ function textGame(text: TextShape<unknown>): Game {
       if (places.size < end.length) return `doubled a character: ${end.join('')}`
       for (let i = 0; i < typed; i++) {
         const char = String.fromCharCode(first + i)
-        if (!places.has(char) && !deleted.has(char)) return `lost the character ${char}, which nobody deleted`
-        if (places.has(char) && deleted.has(char)) return `brought back the deleted character ${char}`
+        if (!places.has(char) && !deleted.has(char)) return `lost the character ${char}, which was never deleted`
+        if (places.has(char) && deleted.has(char)) return `restored the deleted character ${char}`
       }
       for (const once of seen) {
         const left = [...once].flatMap(char => places.get(char) ?? [])

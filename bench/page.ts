@@ -1,9 +1,9 @@
 /** docs/benchmarks.md, as `npm run bench -- --write` writes it. */
 import { cpus, totalmem } from 'node:os'
 import { jobs } from './jobs'
-import { type Peer, peers, titleOf } from './peers'
-import { converges, figure, type Laws, lawTable, type Results } from './report'
-import { machineLoad } from './store/machine-load'
+import { peers } from './peers'
+import { bestOfOurs, type Laws, lawTable, type Results, winnersOf } from './report'
+import { runLine } from './store/run-line'
 
 export interface Run {
   readonly tables: string
@@ -14,97 +14,91 @@ export interface Run {
   readonly minutes: number
 }
 
+// Written by hand, without figures. Check it against the tables after each run.
+const summary = `- **Faster than Yjs** at editing, merging and opening text, and at decoding maps. Stored documents are smaller, and snapshots are far cheaper.
+- **Slower than Yjs** at writing and encoding maps. Map updates are larger, and text uses more memory.
+- **json-joy is faster** at single map writes and most text editing. diamond-types is faster at local text edits.
+- **Compared with y-websocket**, a [store](#the-store) handles more changes per second, but has higher latency under light [load](#load). Servers need more memory per client, and open [rooms](#rooms) more slowly.
+- **Past visitors** [do not slow down](#growth) the first sync, unless they typed into a shared text. Then Meldkit is slower than y-websocket.`
+
 export function page(run: Run): string {
+  const wasm = peers.filter(peer => peer.wasm).map(({ title }) => title)
   return `# Benchmarks
 
 <!-- Written by \`npm run bench -- all --write\`; do not edit. -->
 
-Meldkit beside other CRDT libraries, and beside libraries that are no CRDTs, for scale. All were measured in the same run:
+This page compares Meldkit with other CRDT libraries and sync servers. In short:
 
-${machine(run)}
+${summary}
 
-## How to repeat it
+## Method
 
-\`\`\`sh
-npm run bench                    # these tables, about ${run.minutes} minutes; the libraries are installed at first
-npm run bench -- fill bytes      # some of the tables
-npm run bench -- --peer yjs --peer meldkit --peer meldkit-or-map
-npm run bench -- --scale 0.01    # a hundredth of the size, to see that it runs
-npm run bench -- --seed ${run.seed}    # the order of this run
-npm run bench -- all --write     # everything, and this page with its pictures
-\`\`\`
+${machine()}
 
-On a busy machine the figures are worth nothing; on a quiet one they move by 10 to 40 %. Read ratios, and take figures
-below 30 ms that differ by less than two times as equal.
+\`npm run bench -- all --write\` repeats everything and writes this page. \`npm run bench -- fill\` runs one job, and \`--seed\` repeats a random order. See \`bench/README.md\`.
 
-## What is measured
+Results vary by 10 to 40% on a quiet machine, and are useless on a busy one. Treat times below 30 ms as equal unless they differ by a factor of two.
 
-Each library does each job in a Node process of its own, in a random order that the seed gives. A figure is the median of 5 to
-15 samples after one that warms up; the garbage is collected before each. What takes a library more than 1 s, with
-what it needs first, gets three samples, and what takes more than 4 s one; the note says so. What a job needs first is made outside the timed
-part, and its result is checked outside it too. Each library is used as its users would, through one adapter in
-\`bench/peers/\`; Meldkit is bundled from its source, as in an application.
+Servers and clients run in new processes, connected by WebSocket on loopback. Traffic counts both directions. A *block* is the longest stall of an event loop. *Goals* are targets that we set for Meldkit.
 
-A cell shows the median, in brackets its ratio to Yjs (\`0.50×\` is half) and the place among those ranked. “Scaled” means that
-a library took fewer steps than the others, and that the time shown is what all would take at that rate.
+## Data types
 
-In the jobs on text and lists the ratios are those to json-joy and to Yjs, and the place is among libraries in plain
-JavaScript; where WASM libraries are ahead of Meldkit stands below the table. The sessions that are replayed are recorded ones:
-editing traces by Joseph Gentle, CC BY 4.0; automerge-paper was recorded by Martin Kleppmann.
+${runLine({ ...run, part: '' })}
 
-## Who is ranked
+Each library runs each job in its own process, through an adapter that follows normal usage. Meldkit is bundled from source. A figure is the median of 5 to 15 samples after one warm-up, with garbage collection before each. Setup and result checks are not timed.
 
-A type is ranked when it keeps the laws of convergence in random histories over three replicas: edits on three keys, updates
-delivered late, early and twice (in causal order where the protocol asks for it), replicas merged whole, and stored and loaded
-again; then everything exchanged, in every order. All replicas must show the same, nothing that nobody removed may be lost, no
-increment may be lost or counted twice, and a second delivery must change nothing. In a text, inserted and deleted at random,
-no two characters may change the order in which anyone has seen them. Texts are ranked by what the jobs do with them: all get
-the update of each edit, and new replicas all at once. “Text, states” is the law that the other types are judged by, where
-replicas that share a part get what they lack from each other. What is no CRDT is not ranked. A failure is
-printed with the views that differ; it is a finding about one way of use at these versions, through our adapter.
+- **Bold**: a CRDT library beats Meldkit's best type.
+- *Italic*: not a CRDT, shown for scale.
+- †, ‡: as few as three samples (a run took over 1 s with setup), or one (over 4 s).
+- ✗: failed the [convergence check](#convergence).
+- Scaled: extrapolated from fewer steps.
+
+The WASM libraries (${wasm.join(', ')}) keep data outside the JavaScript heap, so reads cost extra. Text jobs replay [editing traces](https://github.com/josephg/editing-traces) by Joseph Gentle (CC BY 4.0). Martin Kleppmann recorded automerge-paper.
+
+### Where other libraries are better
+
+These CRDT libraries beat Meldkit in at least one column. The factor is the largest lead in that job.
+
+${losses(run)}
+
+### Convergence
+
+Three replicas make random edits to three keys or a text. Updates arrive late, early and twice, in causal order where required. Replicas are also merged, saved and reloaded. After a full exchange in every order, all must be equal. No data may be lost, counted twice or reordered, and redelivery must change nothing.
+
+For “text”, replicas receive every update, as in the jobs. In the other columns they exchange what they lack. A failure applies to this usage, version and adapter only.
 
 ${lawTable(run.laws)}
-
-## Where others are ahead
-
-CRDT libraries with a better figure than Meldkit's better map (of \`lwwMap\` and \`orMap\`), its set, its counter, its text or its list,
-ranked or not; ratios are theirs to ours. WASM libraries keep their data outside the JavaScript heap and pay when it is read.
-
-${ahead(run)}
 
 ${run.tables}
 `
 }
 
-function machine({ versions, seed }: Run): string {
+function machine(): string {
   const processors = cpus()
-  return [
-    `- Machine: ${processors[0]?.model.trim()}, ${processors.length} cores, ${Math.round(totalmem() / 2 ** 30)} GB memory, Node ${process.version}, ${process.platform} ${process.arch}`,
-    `- Date: ${new Date().toISOString().slice(0, 10)}; seed ${seed}`,
-    `- ${machineLoad()}`,
-    `- Versions: ${[...versions].map(([name, version]) => `${name} ${version}`).join(', ')}`,
-  ].join('\n')
+  const date = new Date().toISOString().slice(0, 10)
+  return `Measured on ${date}: ${processors[0]?.model.trim()}, ${processors.length} cores, ${Math.round(totalmem() / 2 ** 30)} GB memory, Node ${process.version}, ${process.platform} ${process.arch}.`
 }
 
-const isOurs = ({ kind, unranked }: Peer): boolean => kind === 'ours' && unranked === undefined
-
-/** For each figure, the CRDT libraries that beat the best of ours, be they ranked or not. */
-function ahead({ results, laws }: Run): string {
-  const lines: string[] = []
-  for (const job of jobs) {
-    const measured = results.get(job.name)
-    for (const { id, title, unit } of job.columns) {
-      const value = (name: string) => measured?.get(name)?.values[id] ?? Number.POSITIVE_INFINITY
-      const best = Math.min(...peers.filter(isOurs).map(({ name }) => value(name)))
-      const better = peers.filter(peer => peer.kind === 'crdt' && value(peer.name) < best)
-      if (better.length === 0) continue
-      const names = better.map(peer => {
-        const marks = [peer.wasm ? 'WASM' : '', converges(peer, job, laws) ? '' : 'not ranked'].filter(Boolean)
-        const mark = marks.length === 0 ? '' : ` (${marks.join(', ')})`
-        return `${titleOf(peer, job.shape)}${mark} ${figure(value(peer.name) / best)}`
-      })
-      lines.push(`- ${job.title}, ${title}, ${unit}: ${names.join(', ')}`)
-    }
-  }
-  return lines.length === 0 ? 'Nowhere in this run.' : lines.join('\n')
+/** A line for each job in which a CRDT library beats the best of ours, even one that does not converge. */
+function losses({ results }: Run): string {
+  const rows = jobs.flatMap(job => {
+    const measured = results.get(job.name) ?? new Map()
+    const leads = job.columns
+      .flatMap(({ id }) =>
+        winnersOf(measured, id).map(({ peer, value }) => ({ peer, factor: bestOfOurs(measured, id) / value })),
+      )
+      .sort((a, b) => b.factor - a.factor)
+    if (leads[0] === undefined) return []
+    const [first, ...rest] = new Set(leads.map(({ peer }) => peer.title))
+    const anchor = job.title
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-')
+    const names = [
+      `${first} (${leads[0].factor.toPrecision(leads[0].factor < 1.1 || leads[0].factor >= 99.5 ? 3 : 2)}×)`,
+      ...rest,
+    ]
+    return [`- [${job.title}](#${anchor}): ${names.join(', ')}`]
+  })
+  return rows.length === 0 ? 'None in this run.' : rows.join('\n')
 }

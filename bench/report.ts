@@ -1,74 +1,90 @@
 /** Results as Markdown that also reads well on a terminal. */
 import type { Verdicts } from './convergence'
 import type { Lookup } from './jobs/goal'
-import type { Column, Job, Measured } from './jobs/job'
+import type { Job, Measured } from './jobs/job'
 import { type Peer, peers, titleOf } from './peers'
+import { goalsLine, paragraphs, type Verdict, verdictOf } from './store/run-line'
+import { markdown } from './store/tables'
 
 /** By job, then by peer. */
 export type Results = ReadonlyMap<string, Map<string, Measured>>
 export type Laws = ReadonlyMap<string, Verdicts>
 
-/** The table of one job and, below, its goals. */
+type ByPeer = ReadonlyMap<string, Measured>
+
+/** Notes that are shown as a mark after the library's name. `page.ts` explains the marks. */
+const marks = new Map([
+  ['3 samples', '†'],
+  ['1 sample', '‡'],
+])
+
+/** The table of one job and, below, its notes and goals. */
 export function report(job: Job, results: Results, laws: Laws): string {
-  const measured = results.get(job.name) ?? new Map<string, Measured>()
+  const measured: ByPeer = results.get(job.name) ?? new Map()
   const rows = peers.filter(({ name }) => measured.has(name))
-  const head = [
-    '',
-    ...job.columns.map(({ title, unit }) => (unit === 'bytes' ? `${title}, bytes` : `${title}, ${unit}`)),
-    'note',
-  ]
+  const head = ['', ...job.columns.map(({ title, unit }) => (title === '' ? unit : `${title}, ${unit}`))]
   const body = rows.map(peer => [
-    `${titleOf(peer, job.shape)}${peer.wasm ? ' (WASM)' : ''}`,
-    ...job.columns.map(column => cell(column, peer, job, measured, laws)),
-    [rankNote(peer, job, laws), measured.get(peer.name)?.note].filter(Boolean).join('; '),
+    label(peer, job, measured, laws),
+    ...job.columns.map(({ id, unit }) => {
+      const value = measured.get(peer.name)?.values[id]
+      if (value === undefined) return '–'
+      const shown = unit === 'bytes' ? value.toLocaleString('en') : figure(value)
+      return winnersOf(measured, id).some(winner => winner.peer === peer) ? `**${shown}**` : shown
+    }),
   ])
-  return [
-    `## ${job.title}`,
-    '',
-    `\`npm run bench -- ${job.name}\`. ${job.about}`,
-    '',
-    rows.length === 0
-      ? 'Nothing was measured: no library takes part, or what the job needs is absent.'
-      : markdownTable(head, body),
-    '',
-    ...goalLines(job, rows, measured),
-    ...wasmLines(job, measured),
-  ].join('\n')
+  return paragraphs(
+    `### ${job.title}`,
+    `\`${job.name}\`: ${job.about}`,
+    rows.length === 0 ? 'Nothing was measured: no library takes part, or a trace is missing.' : markdown(head, body),
+    noteLines(job, rows, measured),
+    goalsLine(goalsOf(job, rows, measured)),
+  )
 }
 
-/** Who passed the laws, and who did not and why. */
+/** The best figure of Meldkit's public types in a column. */
+export const bestOfOurs = (measured: ByPeer, column: string): number =>
+  Math.min(
+    ...peers
+      .filter(({ kind, internal }) => kind === 'ours' && !internal)
+      .map(({ name }) => measured.get(name)?.values[column] ?? Number.POSITIVE_INFINITY),
+  )
+
+/** The CRDT libraries that beat it. */
+export function winnersOf(measured: ByPeer, column: string): readonly { peer: Peer; value: number }[] {
+  const best = bestOfOurs(measured, column)
+  return peers.flatMap(peer => {
+    const value = measured.get(peer.name)?.values[column] ?? Number.POSITIVE_INFINITY
+    return peer.kind === 'crdt' && value < best && Number.isFinite(best) ? [{ peer, value }] : []
+  })
+}
+
+/** The result of the convergence check for each library, with the reasons of failures. */
 export function lawTable(laws: Laws): string {
   const shapes = ['map', 'set', 'counter', 'text', 'text, states'].filter(shape =>
     [...laws.values()].some(verdicts => shape in verdicts),
   )
   const judged = peers.filter(({ name }) => Object.keys(laws.get(name) ?? {}).length > 0)
-  const verdictOf = (peer: Peer, shape: string): string | undefined => laws.get(peer.name)?.[shape]
+  const lawOf = (peer: Peer, shape: string): string | undefined => laws.get(peer.name)?.[shape]
   const body = judged.map(peer => [
     peer.title,
     ...shapes.map(shape => {
-      const verdict = verdictOf(peer, shape)
+      const verdict = lawOf(peer, shape)
       return verdict === undefined || verdict === 'passed' ? (verdict ?? '–') : 'failed'
     }),
   ])
   const failures = judged.flatMap(peer =>
     shapes.flatMap(shape => {
-      const verdict = verdictOf(peer, shape)
+      const verdict = lawOf(peer, shape)
       return verdict === undefined || verdict === 'passed' ? [] : [`- ${peer.title}, ${shape}: ${verdict}`]
     }),
   )
   const below = failures.length === 0 ? [] : ['', ...failures]
-  return [markdownTable(['laws of convergence', ...shapes], body), ...below].join('\n')
+  return [markdown(['', ...shapes], body), ...below].join('\n')
 }
 
-/** Only types that converge are compared with each other; what is no CRDT is there for scale. */
-export function isRanked(peer: Peer, job: Job, laws: Laws): boolean {
-  return !(job.plainOnly && peer.wasm) && peer.unranked === undefined && converges(peer, job, laws)
-}
-
-/** Whether the laws hold that decide about the figures of a job. */
-export function converges(peer: Peer, job: Job, laws: Laws): boolean {
+/** True if the library keeps the laws of the type that a job uses. */
+function converges(peer: Peer, job: Job, laws: Laws): boolean {
   const verdicts = laws.get(lawsOf(peer)) ?? {}
-  if (peer.kind === 'scale') return false
   if (job.shape !== 'list') return verdicts[job.shape] === 'passed'
   // Lists have no laws of their own here: a library has to keep those of its text and of its map.
   const found = [verdicts.text, verdicts.map].filter(verdict => verdict !== undefined)
@@ -78,71 +94,47 @@ export function converges(peer: Peer, job: Job, laws: Laws): boolean {
 /** Decoded replicas are of the type whose laws were checked. */
 const lawsOf = ({ name }: Peer): string => (name === 'meldkit-apart' ? 'meldkit' : name)
 
-function rankNote(peer: Peer, job: Job, laws: Laws): string {
-  if (peer.kind === 'scale') return 'no CRDT, not ranked'
-  if (peer.unranked !== undefined) return peer.unranked
-  return converges(peer, job, laws) ? '' : 'does not converge, not ranked'
+const notesOf = (peer: Peer, measured: ByPeer): readonly string[] => measured.get(peer.name)?.note?.split('; ') ?? []
+
+function label(peer: Peer, job: Job, measured: ByPeer, laws: Laws): string {
+  const title = titleOf(peer, job.shape)
+  const samples = notesOf(peer, measured)
+    .map(note => marks.get(note) ?? '')
+    .join('')
+  if (peer.kind === 'scale') return `*${title}*${samples}`
+  return `${title}${samples}${peer.internal || converges(peer, job, laws) ? '' : '✗'}`
 }
 
-function cell({ id, unit }: Column, peer: Peer, job: Job, measured: Map<string, Measured>, laws: Laws): string {
-  const value = measured.get(peer.name)?.values[id]
-  if (value === undefined) return '–'
-  const marks = (job.baselines ?? ['yjs']).flatMap(name => {
-    const baseline = measured.get(name)?.values[id]
-    return baseline === undefined ? [] : [`${figure(value / baseline)}×`]
-  })
-  if (isRanked(peer, job, laws)) {
-    const better = peers.filter(
-      rival => isRanked(rival, job, laws) && (measured.get(rival.name)?.values[id] ?? Infinity) < value,
-    )
-    marks.push(`#${better.length + 1}`)
-  }
-  const shown = unit === 'bytes' ? value.toLocaleString('en') : figure(value)
-  return marks.length === 0 ? shown : `${shown} (${marks.join(', ')})`
-}
-
-/** Where libraries outside the ranking of plain JavaScript have better figures than the best ranked one of ours. */
-function wasmLines(job: Job, measured: Map<string, Measured>): string[] {
-  if (!job.plainOnly) return []
-  return job.columns.flatMap(({ id, title }) => {
-    const value = (peer: Peer) => measured.get(peer.name)?.values[id] ?? Number.POSITIVE_INFINITY
-    const best = Math.min(...peers.filter(({ kind, unranked }) => kind === 'ours' && unranked === undefined).map(value))
-    const ahead = peers.filter(peer => peer.wasm && value(peer) < best && Number.isFinite(best))
-    const names = ahead.map(peer => `${titleOf(peer, job.shape)} ${figure(value(peer) / best)}`)
-    return names.length === 0 ? [] : [`- WASM ahead of Meldkit, ${title}: ${names.join(', ')}`]
-  })
+/** Each note once, after the libraries that it applies to. */
+function noteLines(job: Job, rows: readonly Peer[], measured: ByPeer): string {
+  const notes = new Set(rows.flatMap(peer => notesOf(peer, measured)).filter(note => !marks.has(note)))
+  return [...notes]
+    .map(note => {
+      const names = rows.filter(peer => notesOf(peer, measured).includes(note)).map(peer => titleOf(peer, job.shape))
+      return `- ${names.length === rows.length ? 'All' : names.join(', ')}: ${note}`
+    })
+    .join('\n')
 }
 
 /** Two significant digits below 10, whole numbers from 100. */
-export function figure(value: number): string {
+function figure(value: number): string {
   if (value >= 100) return Math.round(value).toLocaleString('en')
   if (value >= 10) return value.toFixed(1)
   return value >= 0.1 ? value.toFixed(2) : value.toPrecision(2)
 }
 
-function goalLines(job: Job, rows: readonly Peer[], measured: Map<string, Measured>): string[] {
-  const ours = rows.filter(({ kind }) => kind === 'ours')
-  if (ours.length === 0) return []
-  return job.goals.flatMap(({ text, limit, peer: judged, of }) => {
-    const rated = ours.filter(({ name }) => judged === undefined || judged === name)
-    if (rated.length === 0) return []
+/** A goal that only some of our types miss names them. */
+function goalsOf(job: Job, rows: readonly Peer[], measured: ByPeer): readonly (readonly [string, Verdict])[] {
+  return job.goals.flatMap(({ text, limit, peer: only, of }): (readonly [string, Verdict])[] => {
+    const rated = rows.filter(({ kind, name }) => kind === 'ours' && (only === undefined || only === name))
     const verdicts = rated.map(peer => {
       const lookup: Lookup = (column, rival = peer.name) => measured.get(rival)?.values[column]
-      const value = of(lookup)
-      const verdict =
-        value === undefined ? 'not measured' : `${figure(value)}, ${value <= limit ? 'reached' : 'missed'}`
-      return `${titleOf(peer, job.shape)} ${verdict}`
+      return verdictOf(of(lookup), limit)
     })
-    return `- Goal ${text}: ${verdicts.join('; ')}`
+    if (rated.length === 0) return []
+    const missing = rated.filter((_, i) => verdicts[i] === 'missed')
+    if (missing.length === 0) return [[text, verdicts.includes('not measured') ? 'not measured' : 'met']]
+    const names = missing.map(peer => titleOf(peer, job.shape).replace('Meldkit ', ''))
+    return [[missing.length === rated.length ? text : `${text} (only ${names.join(', ')})`, 'missed']]
   })
-}
-
-/** A table whose columns are padded: names to the left, figures to the right. */
-export function markdownTable(head: readonly string[], body: readonly (readonly string[])[]): string {
-  const widths = head.map((title, i) => Math.max(3, title.length, ...body.map(row => row[i]?.length ?? 0)))
-  const isText = (i: number) => i === 0 || i === head.length - 1
-  const line = (row: readonly string[]) =>
-    `| ${row.map((text, i) => (isText(i) ? text.padEnd(widths[i] as number) : text.padStart(widths[i] as number))).join(' | ')} |`
-  const rule = widths.map((width, i) => (isText(i) ? '-'.repeat(width) : `${'-'.repeat(width - 1)}:`))
-  return [line(head), line(rule), ...body.map(line)].join('\n')
 }

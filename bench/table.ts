@@ -33,7 +33,7 @@ const isCalled = ({ name, group }: Job, wanted: string): boolean => name === wan
 const wantedJobs = jobs.filter(job => positionals.length === 0 || positionals.some(name => isCalled(job, name)))
 const wantedPeers = peers.filter(({ name }) => options.peer === undefined || options.peer.includes(name))
 if (options.write && (wantedJobs.length < jobs.length || wantedPeers.length < peers.length)) {
-  throw new Error('--write takes the whole table: leave out names and --peer.')
+  throw new Error('--write needs a full run. Remove the job names and --peer.')
 }
 
 const unknown = positionals.find(name => name !== 'laws' && !jobs.some(job => isCalled(job, name)))
@@ -97,8 +97,8 @@ if (options.write) {
   )
 }
 
-function isJudged({ kind, name, unranked }: Peer): boolean {
-  return kind !== 'scale' && name !== 'meldkit-apart' && unranked === undefined
+function isJudged({ kind, name, internal }: Peer): boolean {
+  return kind !== 'scale' && name !== 'meldkit-apart' && !internal
 }
 
 function takesPart(job: Job): (peer: Peer) => boolean {

@@ -23,7 +23,7 @@ export function scalingSvg({ simulated, measured, fit }: Scaling): string {
     .map((n, at) => `${at === 0 ? 'M' : 'L'}${xOf(n)} ${yOf(throughputOf(fit.model, n))}`)
     .join('')
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="Eventual writes a second of all replicas together, against their number">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="Total eventual writes per second by number of replicas">`,
     `<style>${style}</style>`,
     `<rect class="paper" width="${width}" height="${height}"/>`,
     ...rules.map(

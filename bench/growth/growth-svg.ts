@@ -16,7 +16,7 @@ export function growthSvg(measured: Measured): string {
   const curves = (sync: string, change: string, unit = 1): readonly Curve[] =>
     growthPeers.map(({ name, title }) => ({ title, bold: line(name, sync, unit), thin: line(name, change, unit) }))
   return chartSvg({
-    label: 'Time and bytes of a first sync and of a change, against the page views before',
+    label: 'Cost of a first sync and a change by number of page views',
     lines: ['sync', 'edit'],
     panels: [
       {

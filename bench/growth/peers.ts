@@ -7,7 +7,7 @@ export const growthPeers: readonly GrowthPeer[] = [
     title: 'Meldkit',
     packages: [],
     about:
-      '`open` with a `pnCounter`, a `text` and an `lwwMap`, all `eventual`, and `classicLevelStorage` at the server. `writersMax` is 1,000,000 on all sides, since the default is 100,000.',
+      'An eventual `pnCounter`, `text` and `lwwMap`, with `classicLevelStorage` on the server. `writersMax` is raised from 100,000 to 1,000,000.',
     // Writers are retired after a minute of silence, and looked for once a minute.
     quietMs: 130_000,
     load: () => import('./meldkit'),
@@ -16,8 +16,7 @@ export const growthPeers: readonly GrowthPeer[] = [
     name: 'y-websocket',
     title: 'y-websocket',
     packages: ['yjs', 'y-websocket', '@y/websocket-server'],
-    about:
-      'A `Y.Map` with a number for each client as the counter, a `Y.Text` and a `Y.Map`, without awareness. The server keeps its document in LevelDB (`YPERSISTENCE`). Nothing is acknowledged.',
+    about: 'As in [The store](#the-store), plus a `Y.Text`, without awareness.',
     load: () => import('./y-websocket'),
   },
 ]

@@ -7,15 +7,14 @@ const n = 100_000
 export const bytes: Job = {
   name: 'bytes',
   title: 'Encoding and decoding 100,000 entries',
-  about:
-    'The document of the first job, made in one transaction. Decoding includes a read of one entry, since some libraries decode lazily.',
+  about: 'The map of `fill`. Decoding includes one read, because some libraries decode lazily.',
   shape: 'map',
   columns: [
-    { id: 'bytes', title: 'encoded', unit: 'bytes' },
+    { id: 'bytes', title: '', unit: 'bytes' },
     { id: 'encode', title: 'encode', unit: 'ms' },
-    { id: 'decode', title: 'decode and one get', unit: 'ms' },
+    { id: 'decode', title: 'decode', unit: 'ms' },
   ],
-  goals: [ratio('bytes', 'yjs', 0.6, 'bytes ≤ 0.6 of Yjs'), ratio('decode', 'yjs', 0.7, 'decode ≤ 0.7 of Yjs')],
+  goals: [ratio('bytes', 'yjs', 0.6, 'bytes ≤0.6× Yjs'), ratio('decode', 'yjs', 0.7, 'decode ≤0.7× Yjs')],
   run({ map }, plan) {
     const { encode, decode } = map ?? {}
     if (map === undefined || encode === undefined || decode === undefined) return

@@ -8,11 +8,11 @@ const overwritten = 1_000
 
 export const fill: Job = {
   name: 'fill',
-  title: '100,000 sets on one map in one transaction',
-  about: 'A new map gets entries `key0` … `key99999` with numeric values, all in one change or transaction.',
+  title: '100,000 map writes in one transaction',
+  about: 'A new map gets the keys `key0` to `key99999`, with numbers as values.',
   shape: 'map',
-  columns: [{ id: 'ms', title: 'time', unit: 'ms' }],
-  goals: [ratio('ms', 'yjs', 1, '≤ 1.0 of Yjs'), ratio('ms', 'yjs', 0.7, '≤ 0.7 of Yjs (stretch)')],
+  columns: [{ id: 'ms', title: '', unit: 'ms' }],
+  goals: [ratio('ms', 'yjs', 1, '≤1× Yjs'), ratio('ms', 'yjs', 0.7, '≤0.7× Yjs (stretch)')],
   run({ map }, plan) {
     if (map === undefined) return
     const rows = entries(scaled(plan, n))
@@ -27,15 +27,15 @@ export const fill: Job = {
 
 export const singles: Job = {
   name: 'singles',
-  title: '100,000 transactions of one set each',
+  title: '100,000 single map writes',
   about:
-    'The same entries, a transaction each. After each one Meldkit and Immutable.js hold a readable immutable version; the others hold the current state. The bytes are those of the whole document afterwards.',
+    'The same entries, one transaction each. Only Meldkit and Immutable.js produce an immutable version each time. Bytes are the final document size.',
   shape: 'map',
   columns: [
-    { id: 'ms', title: 'time', unit: 'ms' },
-    { id: 'bytes', title: 'encoded afterwards', unit: 'bytes' },
+    { id: 'ms', title: '', unit: 'ms' },
+    { id: 'bytes', title: '', unit: 'bytes' },
   ],
-  goals: [ratio('ms', 'yjs', 1, '≤ 1.0 of Yjs')],
+  goals: [ratio('ms', 'yjs', 1, '≤1× Yjs')],
   run({ map }, plan) {
     if (map === undefined) return
     // Automerge takes some 70 s for all, and its later transactions take longer: so the figure flatters it.
@@ -46,14 +46,14 @@ export const singles: Job = {
 
 export const overwrites: Job = {
   name: 'overwrites',
-  title: '100,000 overwrites over 1,000 keys, a transaction each',
-  about: 'Entry `i` goes under key `i mod 1,000`. The bytes are those of the whole document afterwards.',
+  title: '100,000 overwrites over 1,000 keys',
+  about: 'Like `singles`, but write `i` uses key `i mod 1,000`.',
   shape: 'map',
   columns: [
-    { id: 'ms', title: 'time', unit: 'ms' },
-    { id: 'bytes', title: 'encoded afterwards', unit: 'bytes' },
+    { id: 'ms', title: '', unit: 'ms' },
+    { id: 'bytes', title: '', unit: 'bytes' },
   ],
-  goals: [ratio('ms', 'yjs', 0.8, 'time ≤ 0.8 of Yjs'), atMost('bytes', 8_000, '≤ 8,000 bytes')],
+  goals: [ratio('ms', 'yjs', 0.8, 'time ≤0.8× Yjs'), atMost('bytes', 8_000, '≤8,000 bytes')],
   run({ map }, plan) {
     if (map === undefined) return
     const { steps: count, note } = steps(plan, n, plan.peer === 'automerge' ? 20_000 : n)

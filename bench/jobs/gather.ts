@@ -5,23 +5,22 @@ import { type Column, expectEqual, type Job, type Measured, type Plan, scaled, t
 
 const n = 1_000
 const columns: readonly Column[] = [
-  { id: 'ms', title: 'in one process', unit: 'ms' },
-  { id: 'bytesMs', title: 'from encoded edits', unit: 'ms' },
+  { id: 'ms', title: 'in-process', unit: 'ms' },
+  { id: 'bytesMs', title: 'encoded', unit: 'ms' },
 ]
-const how =
-  'In one process, edits go over as values where the library can merge them (Meldkit, json-joy, TinyBase, crdts), else as encoded updates; the second column takes encoded updates from all. Encoding is not timed.'
 const rivals: readonly Goal[] = [
-  ratio('ms', 'loro', 0.3, '≤ 0.3 of Loro'),
-  ratio('ms', 'automerge', 0.3, '≤ 0.3 of Automerge'),
+  ratio('ms', 'loro', 0.3, '≤0.3× Loro'),
+  ratio('ms', 'automerge', 0.3, '≤0.3× Automerge'),
 ]
 
 export const adds: Job = {
   name: 'adds',
-  title: '1,000 replicas add one element each to a set; all edits merged into one replica',
-  about: `Libraries without a set hold it as a map to \`true\`. ${how}`,
+  title: 'Merging 1,000 set additions',
+  about:
+    'One replica merges one addition from each of 1,000 replicas. Libraries without sets use a map to `true`. In-process, Meldkit, json-joy, TinyBase and crdts merge values directly. Encoding is not timed.',
   shape: 'set',
   columns,
-  goals: [ratio('ms', 'yjs', 0.15, '≤ 0.15 of Yjs'), ...rivals],
+  goals: [ratio('ms', 'yjs', 0.15, '≤0.15× Yjs'), ...rivals],
   run: ({ set }: Library, plan) =>
     set &&
     gather(
@@ -34,8 +33,8 @@ export const adds: Job = {
 
 export const increments: Job = {
   name: 'increments',
-  title: '1,000 replicas increment a counter once each; all edits merged into one replica',
-  about: `Only libraries that have a counter. ${how}`,
+  title: 'Merging 1,000 increments',
+  about: 'Like `adds`, for libraries that have a counter.',
   shape: 'counter',
   columns,
   goals: rivals,

@@ -39,9 +39,16 @@ export function ratioToBest(column: string, rivals: readonly string[], limit: nu
   }
 }
 
-/** The ratio of two figures of a row. */
-export function growth(large: string, small: string, limit: number, text: string): Goal {
-  return { text, limit, of: lookup => quotient(lookup(large), lookup(small)) }
+/** The largest ratio among pairs of figures of a row. */
+export function growth(pairs: readonly (readonly [large: string, small: string])[], limit: number, text: string): Goal {
+  return {
+    text,
+    limit,
+    of: lookup => {
+      const worst = Math.max(...pairs.map(([large, small]) => quotient(lookup(large), lookup(small)) ?? Number.NaN))
+      return Number.isNaN(worst) ? undefined : worst
+    },
+  }
 }
 
 /** A goal of one of ours alone. */

@@ -29,10 +29,6 @@ export interface Job {
   readonly shape: Shape
   /** One name for several jobs, by which they are asked for together. */
   readonly group?: string
-  /** Whose figures the ratios of a row are to; Yjs alone where nothing is said. */
-  readonly baselines?: readonly string[]
-  /** WASM libraries have no place in the ranking; the lines below the table say where they are ahead. */
-  readonly plainOnly?: true
   readonly columns: readonly Column[]
   readonly goals: readonly Goal[]
   /** Undefined when the library lacks what the job needs. */
@@ -50,7 +46,7 @@ let fewest = leastSamples
 
 /** What a reader has to know of the samples, since slow libraries get fewer. */
 export const samplesNote = (): string | undefined =>
-  fewest === leastSamples ? undefined : fewest === 1 ? 'slow, down to 1 sample' : `slow, down to ${fewest} samples`
+  fewest === leastSamples ? undefined : fewest === 1 ? '1 sample' : `${fewest} samples`
 
 /** Makes what `work` takes, and looks at what it gives; neither is timed. */
 export interface Timed<I, O> {

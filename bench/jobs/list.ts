@@ -8,15 +8,12 @@ const persistent = ['meldkit-text', 'immutable', 'immer', 'mutative']
 export const listSnapshots: Job = {
   name: 'list-snapshots',
   group: 'text',
-  title: '10,000 changes of a list of 10,000 objects, after each a snapshot and one read',
+  title: 'List snapshots',
   about:
-    'A step writes one number in one object, takes a value of the whole list that stays as it is while the document goes on, and reads that number from it. Where the library has no snapshot, its plain JSON is taken. Ranked by the laws of its text or map.',
+    'Like `snapshots`, but each step writes one number in a list of 10,000 objects. The text and map convergence checks apply.',
   shape: 'list',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
-  goals: [
-    atMost('us', 8, '≤ 8 µs'),
-    ratioToBest('us', otherCrdts, 0.01, 'at least 100 times ahead of every other CRDT'),
-  ],
+  goals: [atMost('us', 8, '≤8 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],
   run({ list }, plan) {
     if (list === undefined) return
     const { steps: count, note } = steps(plan, n, persistent.includes(plan.peer) ? n : 200)

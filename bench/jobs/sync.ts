@@ -6,19 +6,18 @@ import { expectEqual, filled, type Job, type Measured, type Plan, scaled, timed 
 const n = 100_000
 const differences = [1, 10, 1_000]
 const many = (count: number): string => `${count.toLocaleString('en')} ${count === 1 ? 'entry' : 'entries'}`
-const before =
-  'Two replicas of 100,000 entries, one forked or decoded from the other. For each sample they are made anew and synced once; then the source overwrites 1, 10 or 1,000 entries, a transaction each.'
 
 export const merge: Job = {
   name: 'merge',
-  title: 'Merging a replica of the same process that has 1, 10 or 1,000 newer entries',
-  about: `${before} Merged as values where the library can (Meldkit, json-joy, Automerge, TinyBase, and those for scale), else what is lacking is encoded and applied. “Decoded” is a Meldkit replica that shares no structure with the source.`,
+  title: 'Merging map replicas',
+  about:
+    'Two new, synced replicas in one process hold 100,000 entries. One overwrites some, one transaction each, and the other merges it. Meldkit, json-joy, Automerge, TinyBase and the non-CRDTs merge values; the rest encode and apply a delta. A “decoded” replica shares no structure with the source.',
   shape: 'map',
   columns: differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' })),
   goals: [
-    ratio('ms1', 'yjs', 0.1, '1 entry: ≤ 0.1 of Yjs'),
-    ratio('ms10', 'yjs', 0.1, '10 entries: ≤ 0.1 of Yjs'),
-    ratio('ms1000', 'yjs', 0.4, '1,000 entries: ≤ 0.4 of Yjs'),
+    ratio('ms1', 'yjs', 0.1, '1 entry: ≤0.1× Yjs'),
+    ratio('ms10', 'yjs', 0.1, '10 entries: ≤0.1× Yjs'),
+    ratio('ms1000', 'yjs', 0.4, '1,000 entries: ≤0.4× Yjs'),
   ],
   run({ map }, plan) {
     if (map === undefined) return
@@ -29,19 +28,20 @@ export const merge: Job = {
 
 export const delta: Job = {
   name: 'delta',
-  title: 'Sending a replica the 1, 10 or 1,000 entries that it lacks',
-  about: `${before} Timed: finding and encoding what the target lacks, decoding and merging it. Meldkit finds it by \`diff\` of two versions at hand; “decoded” knows only what the target has seen, and finds it by \`changesSince\`. Bytes include what the target has to send first, where that grows with the document (TinyBase: its hashes).`,
+  title: 'Sending map deltas',
+  about:
+    'Like `merge`, but the delta is computed, encoded, decoded and merged. Meldkit uses `diff`, or `changesSince` if “decoded”. Bytes include a request that grows with the document (TinyBase’s hashes).',
   shape: 'map',
   columns: [
     ...differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' as const })),
     ...differences.map(d => ({ id: `bytes${d}`, title: many(d), unit: 'bytes' as const })),
   ],
   goals: [
-    ratio('ms1', 'yjs', 0.5, '1 entry: time ≤ 0.5 of Yjs'),
-    ratio('ms10', 'yjs', 0.5, '10 entries: time ≤ 0.5 of Yjs'),
-    ratio('ms1000', 'yjs', 0.5, '1,000 entries: time ≤ 0.5 of Yjs'),
-    atMost('bytes1', 64, '1 entry: ≤ 64 bytes'),
-    ratio('bytes1000', 'yjs', 1.3, '1,000 entries: bytes ≤ 1.3 of Yjs'),
+    ratio('ms1', 'yjs', 0.5, '1 entry: time ≤0.5× Yjs'),
+    ratio('ms10', 'yjs', 0.5, '10 entries: time ≤0.5× Yjs'),
+    ratio('ms1000', 'yjs', 0.5, '1,000 entries: time ≤0.5× Yjs'),
+    atMost('bytes1', 64, '1 entry: ≤64 bytes'),
+    ratio('bytes1000', 'yjs', 1.3, '1,000 entries: bytes ≤1.3× Yjs'),
   ],
   run({ map }, plan) {
     const take = map && viaBytes(map)
@@ -100,5 +100,5 @@ function sync(map: MapShape<unknown>, plan: Plan, take: Take): Measured | undefi
     })
     if (bytes !== undefined) values[`bytes${wanted}`] = bytes
   }
-  return { values, ...(atOnce && { note: 'newer entries made in one transaction' }) }
+  return { values, ...(atOnce && { note: 'overwrites in one transaction' }) }
 }

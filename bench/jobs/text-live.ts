@@ -12,12 +12,12 @@ interface Session {
 export const textLive: Job = {
   ...textJob,
   name: 'text-live',
-  title: 'Two writers at the same time, as they were recorded',
+  title: 'Recorded collaboration',
   about:
-    'friendsforever: 26,078 edits of two writers, with 2,258 merges. Live: before an edit, its replica applies the updates that its writer had seen, one by one, then edits and encodes its update; at the end each applies the rest. Afterwards a new replica applies all updates one by one.',
+    'Replays friendsforever: two writers, 26,078 edits, 2,258 merges. Each replica applies the updates that its writer had seen, edits, and encodes the update. Finally both catch up. Then a new replica applies all updates one by one.',
   columns: [
     { id: 'live', title: 'live', unit: 'ms' },
-    { id: 'fresh', title: 'a new replica', unit: 'ms' },
+    { id: 'fresh', title: 'new replica', unit: 'ms' },
     { id: 'updates', title: 'all updates', unit: 'bytes' },
     { id: 'bytes', title: 'stored', unit: 'bytes' },
   ],
@@ -50,7 +50,7 @@ export const textLive: Job = {
         updates: updates.reduce((sum, { length }) => sum + length, 0),
         bytes: (text.encodeDense ?? text.encode)?.(docs[0]).length ?? Number.NaN,
       },
-      ...noteOf([text.note, end === all.end ? undefined : 'ends in another order']),
+      ...noteOf([text.note, end === all.end ? undefined : 'the final order differs']),
     }
   },
 }

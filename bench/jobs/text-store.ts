@@ -8,20 +8,20 @@ import { affordable, alone, expectText, noteOf, paperTrace, partNote, replay, te
 export const textOpen: Job = {
   ...textJob,
   name: 'text-open',
-  title: 'A stored text: its bytes, and opening it',
+  title: 'Storing and opening text',
   about:
-    'The text of automerge-paper, replayed by one replica. The history of diamond-types, Loro and Automerge includes deleted text, that of the others says only what was deleted. Of libraries with several formats the densest. Then it is opened from its bytes: decoded and read; and decoded, read and edited once, by a new replica. What Meldkit opens is without history, as the bytes of json-joy and Yjs hold no deleted text; those of diamond-types, Loro and Automerge do.',
+    'Stores automerge-paper in each library’s densest format. A new replica decodes and reads it, then edits once. Only the histories of diamond-types, Loro and Automerge include deleted text. Meldkit opens the form without history, comparable to json-joy and Yjs.',
   columns: [
     { id: 'bytes', title: 'with history', unit: 'bytes' },
     { id: 'short', title: 'without', unit: 'bytes' },
-    { id: 'read', title: 'decode and text', unit: 'ms' },
-    { id: 'ms', title: 'decode, text and first edit', unit: 'ms' },
+    { id: 'read', title: 'open', unit: 'ms' },
+    { id: 'ms', title: 'open and edit', unit: 'ms' },
   ],
   goals: [
-    only('meldkit-text', atMost('short', 75_000, 'without history ≤ 75,000 bytes')),
-    only('meldkit-text', atMost('bytes', 92_000, 'with history ≤ 92,000 bytes')),
-    only('meldkit-text', ratio('ms', 'yjs', 0.05, 'with the first edit ≤ 0.05 of Yjs')),
-    only('meldkit-text', ratio('ms', 'diamond-types', 1, 'with the first edit ahead of diamond-types (WASM)')),
+    only('meldkit-text', atMost('short', 75_000, 'without history ≤75,000 bytes')),
+    only('meldkit-text', atMost('bytes', 92_000, 'with history ≤92,000 bytes')),
+    only('meldkit-text', ratio('ms', 'yjs', 0.05, 'open and edit ≤0.05× Yjs')),
+    only('meldkit-text', ratio('ms', 'diamond-types', 1, 'open and edit faster than diamond-types')),
   ],
   run({ text }, plan) {
     const encode = text?.encode
@@ -71,13 +71,13 @@ const samples = 3
 export const textHeap: Job = {
   ...textJob,
   name: 'text-heap',
-  title: 'Memory that a text holds',
-  about: `What the JavaScript heap and the memory of WASM instances grow by when automerge-paper is replayed, after the garbage is collected. “Per version”: one of every ${every} versions is kept, which only Meldkit and articulated have.`,
+  title: 'Text memory',
+  about: `Growth of the JavaScript heap and WASM memory after replaying automerge-paper. For “per version”, every ${every}th version is kept.`,
   columns: [
     { id: 'mb', title: 'text', unit: 'MB' },
-    { id: 'kb', title: 'per version kept', unit: 'KB' },
+    { id: 'kb', title: 'per version', unit: 'KB' },
   ],
-  goals: [only('meldkit-text', atMost('mb', 4, '≤ 4 MB')), only('meldkit-text', atMost('kb', 4, 'per version ≤ 4 KB'))],
+  goals: [only('meldkit-text', atMost('mb', 4, '≤4 MB')), only('meldkit-text', atMost('kb', 4, 'per version ≤4 KB'))],
   run({ text }, plan) {
     if (text === undefined) return
     const whole = paperTrace(plan)

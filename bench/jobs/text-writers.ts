@@ -21,33 +21,35 @@ interface Place {
 }
 
 const places: readonly Place[] = [
-  { id: 'run', title: 'a run', index: length => length },
-  { id: 'random', title: 'random places', index: (length, next) => below(next, length + 1) },
-  { id: 'prepend', title: 'prepended', index: () => 0 },
+  { id: 'run', title: 'append', index: length => length },
+  { id: 'random', title: 'random', index: (length, next) => below(next, length + 1) },
+  { id: 'prepend', title: 'prepend', index: () => 0 },
 ]
 const columns: readonly Column[] = [
   ...places.map(({ id, title }) => ({ id, title, unit: 'ms' as const })),
-  ...places.map(({ id, title }) => ({ id: `${id}4`, title: `${title}, 4 times`, unit: 'ms' as const })),
+  ...places.map(({ id, title }) => ({ id: `${id}4`, title: `${title} ×4`, unit: 'ms' as const })),
 ]
 const goals = [
-  only('meldkit-text', ratio('run', 'json-joy', 1.5, 'a run ≤ 1.5 of json-joy')),
-  only('meldkit-text', ratio('random', 'json-joy', 0.8, 'random places ≤ 0.8 of json-joy')),
-  only('meldkit-text', ratio('prepend', 'json-joy', 0.2, 'prepended ≤ 0.2 of json-joy')),
+  only('meldkit-text', ratio('run', 'json-joy', 1.5, 'append ≤1.5× json-joy')),
+  only('meldkit-text', ratio('random', 'json-joy', 0.8, 'random ≤0.8× json-joy')),
+  only('meldkit-text', ratio('prepend', 'json-joy', 0.2, 'prepend ≤0.2× json-joy')),
   // 4 · log 48,000 / log 12,000 is 4.6.
-  ...places.map(({ id, title }) =>
-    only('meldkit-text', growth(`${id}4`, id, 5, `${title}: 4 times the edits in ≤ 5 times the time (n log n)`)),
+  only(
+    'meldkit-text',
+    growth(
+      places.map(({ id }) => [`${id}4`, id]),
+      5,
+      '4× the edits in ≤5× the time',
+    ),
   ),
 ]
-const apart =
-  'All share a text of 100 characters and go apart. Each then types single characters, a transaction each: a run from the end of its own text, or each at a random place, or each before the first character.'
-const columnsSaid =
-  'The last columns have four times as many edits; “–” where the first took over 1 s, or 5 s with all samples and the typing.'
 
 export const textTwoWriters: Job = {
   ...textJob,
   name: 'text-two-writers',
-  title: 'Two writers of 6,000 concurrent edits each',
-  about: `${apart} Timed: each merges the updates of the other, one by one. ${columnsSaid}`,
+  title: 'Two concurrent writers',
+  about:
+    'Starting from 100 shared characters, each writer types 6,000 more offline, one transaction each. Timed: each merges the other’s updates one by one. “×4” has four times the edits, and is skipped if the base case took over 1 s (5 s with all samples and typing).',
   columns,
   goals,
   run: ({ text }, plan) => text && atPlaces(text, 2, scaled(plan, edits)),
@@ -56,8 +58,8 @@ export const textTwoWriters: Job = {
 export const textTwentyWriters: Job = {
   ...textJob,
   name: 'text-twenty-writers',
-  title: 'Twenty writers of 300 concurrent edits each',
-  about: `${apart} Timed: one merges the updates of all others, one by one: the first of each, then the second of each, and so on. ${columnsSaid}`,
+  title: 'Twenty concurrent writers',
+  about: 'The same with 300 edits each. One writer merges all updates, round-robin.',
   columns,
   goals,
   run: ({ text }, plan) => text && atPlaces(text, 20, scaled(plan, edits / 20)),
@@ -76,7 +78,7 @@ function atPlaces(text: TextShape<unknown>, writers: number, count: number): Mea
     const first = merging(text, writers, some, index)
     // What grows faster than the edits is flattered by this.
     values[id] = (first * count) / some
-    if (some < count) notes.push(`${title}: ${some} of ${count} edits each, scaled`)
+    if (some < count) notes.push(`${title}: ${some} of ${count} edits, scaled`)
     if (some < count || first > tooSlow || performance.now() - startMs > tooSlowTogether) continue
     values[`${id}4`] = merging(text, writers, count * larger, index)
   }

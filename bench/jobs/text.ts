@@ -8,24 +8,21 @@ import { type Column, expectEqual, type Job, type Measured, type Plan, steps, ti
 export const textJob = {
   shape: 'text',
   group: 'text',
-  baselines: ['json-joy', 'yjs'],
-  plainOnly: true,
 } as const
 
-const paper: readonly Column[] = [{ id: 'ms', title: 'time', unit: 'ms' }]
-const of = (name: Sequential): string => `of the ${sizes[name]} edits of ${name}`
+const paper: readonly Column[] = [{ id: 'ms', title: '', unit: 'ms' }]
 const sizes = { 'automerge-paper': '259,778', rustcode: '40,173', 'seph-blog1': '137,993' }
 
 export const textEdits: Job = {
   ...textJob,
   name: 'text-edits',
-  title: 'Replaying a session, a transaction per edit',
-  about: `Each ${of('automerge-paper')} (one character each), ${sizes.rustcode} of rustcode and ${sizes['seph-blog1']} of seph-blog1 (both with pasted and cut passages) is a transaction. After each one Meldkit and articulated hold a readable immutable version; the others hold the current state. “Sequence” are the functions below Meldkit's text without its verbs.`,
+  title: 'Text edits',
+  about: `One transaction per edit: ${sizes['automerge-paper']} single characters in automerge-paper, ${sizes.rustcode} edits in rustcode and ${sizes['seph-blog1']} in seph-blog1 (both with cut and paste). Only Meldkit and articulated produce an immutable version each time. “Sequence” is the internal layer below \`text\`.`,
   columns: sequential.map(name => ({ id: name, title: name, unit: 'ms' })),
   goals: [
-    only('meldkit-text', ratio('automerge-paper', 'json-joy', 1.2, 'automerge-paper ≤ 1.2 of json-joy')),
-    only('meldkit-text', ratio('automerge-paper', 'yjs', 0.1, 'automerge-paper ≤ 0.1 of Yjs')),
-    only('meldkit-sequence', ratio('automerge-paper', 'json-joy', 0.8, 'automerge-paper ≤ 0.8 of json-joy')),
+    only('meldkit-text', ratio('automerge-paper', 'json-joy', 1.2, 'automerge-paper ≤1.2× json-joy')),
+    only('meldkit-text', ratio('automerge-paper', 'yjs', 0.1, 'automerge-paper ≤0.1× Yjs')),
+    only('meldkit-sequence', ratio('automerge-paper', 'json-joy', 0.8, 'sequence on automerge-paper ≤0.8× json-joy')),
   ],
   run: ({ text }, plan) =>
     text &&
@@ -41,10 +38,10 @@ export const textEdits: Job = {
 export const textOneChange: Job = {
   ...textJob,
   name: 'text-one-change',
-  title: 'Replaying a session in one transaction',
-  about: `All ${of('automerge-paper')} in one change or transaction. diamond-types has none.`,
+  title: 'Text edits in one transaction',
+  about: 'Replays automerge-paper. diamond-types has no transactions.',
   columns: paper,
-  goals: [only('meldkit-text', ratio('ms', 'json-joy', 0.35, '≤ 0.35 of json-joy'))],
+  goals: [only('meldkit-text', ratio('ms', 'json-joy', 0.35, '≤0.35× json-joy'))],
   run: ({ text }, plan) =>
     text &&
     overPaper(plan, text, all =>
@@ -59,12 +56,12 @@ export const textOneChange: Job = {
 export const textUpdates: Job = {
   ...textJob,
   name: 'text-updates',
-  title: 'Replaying a session and encoding the update of each edit',
-  about: `Each ${of('automerge-paper')} is a transaction, and its update is encoded for other replicas. The bytes are those of all updates; replica ids are as long as random ones of 64 bits, where the library does not ask for shorter ones (Yjs 32, json-joy 53 bits).`,
+  title: 'Encoding text updates',
+  about: 'Replays automerge-paper and encodes an update per edit. Replica ids have 64 bits (Yjs 32, json-joy 53).',
   columns: [...paper, { id: 'bytes', title: 'all updates', unit: 'bytes' }],
   goals: [
-    only('meldkit-text', ratio('ms', 'json-joy', 1, 'time ≤ 1.0 of json-joy')),
-    only('meldkit-text', ratio('bytes', 'yjs', 0.85, 'bytes ≤ 0.85 of Yjs')),
+    only('meldkit-text', ratio('ms', 'json-joy', 1, 'time ≤1× json-joy')),
+    only('meldkit-text', ratio('bytes', 'yjs', 0.85, 'bytes ≤0.85× Yjs')),
   ],
   run({ text }, plan) {
     if (text?.edit === undefined) return
@@ -88,15 +85,15 @@ export const textUpdates: Job = {
 export const textReceive: Job = {
   ...textJob,
   name: 'text-receive',
-  title: 'A second replica that receives a session',
-  about: `The updates ${of('automerge-paper')}, applied to an empty replica one by one; and at once, as what the library sends a replica that has nothing.`,
+  title: 'Receiving text updates',
+  about: 'An empty replica applies those updates one by one, or the whole document as one update.',
   columns: [
-    { id: 'single', title: 'update by update', unit: 'ms' },
+    { id: 'single', title: 'one by one', unit: 'ms' },
     { id: 'big', title: 'one update', unit: 'ms' },
   ],
   goals: [
-    only('meldkit-text', ratio('single', 'json-joy', 1, 'update by update ≤ 1.0 of json-joy')),
-    only('meldkit-text', ratio('big', 'yjs', 0.3, 'one update ≤ 0.3 of Yjs')),
+    only('meldkit-text', ratio('single', 'json-joy', 1, 'one by one ≤1× json-joy')),
+    only('meldkit-text', ratio('big', 'yjs', 0.3, 'one update ≤0.3× Yjs')),
   ],
   run({ text }, plan) {
     const { apply, since, applySince = apply } = text ?? {}
@@ -116,7 +113,7 @@ export const textReceive: Job = {
       work: doc => applySince(doc, update),
       check: doc => expectText(text, doc, all.end),
     })
-    const notes = [note && `update by update: ${note}`, all.note]
+    const notes = [note && `one by one: ${note}`, all.note]
     return {
       values: { single: (single * all.patches.length) / some.patches.length, big },
       ...noteOf(notes),
@@ -189,7 +186,7 @@ export function affordable(text: TextShape<unknown>, all: Trace): Trace {
 /** Says so where it is not all of a trace. */
 export function partNote(name: Sequential, some: Trace, all: Trace): string | undefined {
   const counts = [some, all].map(({ patches }) => patches.length.toLocaleString('en'))
-  return some === all ? undefined : `${name}: ${counts.join(' of ')} edits, scaled`
+  return some === all ? undefined : `${counts.join(' of ')} ${name} edits, scaled`
 }
 
 type Work = (all: Trace) => number

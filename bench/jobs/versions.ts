@@ -7,15 +7,12 @@ const persistent = ['meldkit', 'meldkit-or-map', 'immutable']
 
 export const snapshots: Job = {
   name: 'snapshots',
-  title: '10,000 changes of a map of 10,000 entries, after each a snapshot and one read',
+  title: 'Map snapshots',
   about:
-    'A step changes one entry, takes a value of the whole map that stays as it is while the document goes on, and reads one entry from it. Where the library has no snapshot, its plain JSON is taken.',
+    'Each of 10,000 steps changes one of 10,000 entries, takes an immutable snapshot and reads one entry. Libraries without snapshots export plain JSON.',
   shape: 'map',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
-  goals: [
-    atMost('us', 6, '≤ 6 µs'),
-    ratioToBest('us', otherCrdts, 0.01, 'at least 100 times ahead of every other CRDT'),
-  ],
+  goals: [atMost('us', 6, '≤6 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],
   run({ map }, plan) {
     const { snapshot, read } = map ?? {}
     if (map === undefined || snapshot === undefined || read === undefined) return
@@ -42,12 +39,12 @@ export const snapshots: Job = {
 
 export const immer: Job = {
   name: 'immer',
-  title: '10,000 edits by drafts of a map of 10,000 entries, beside Immer',
+  title: 'Drafts compared with Immer',
   about:
-    'A step sets one entry by assignment to a draft. All keep every version immutable; Meldkit also makes the delta of each edit. `npm run bench -- draft` measures drafts of larger documents.',
+    'Each step assigns one of 10,000 entries in a draft and produces an immutable version. Meldkit also computes the delta.',
   shape: 'map',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
-  goals: [ratioToBest('us', ['immer', 'immer-map'], 2, '≤ 2.0 of the faster Immer')],
+  goals: [ratioToBest('us', ['immer', 'immer-map'], 2, '≤2× the faster Immer')],
   run({ map }, plan) {
     const { draft } = map ?? {}
     if (map === undefined || draft === undefined) return

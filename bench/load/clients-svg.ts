@@ -19,7 +19,7 @@ export function clientsSvg(measured: Measured): string {
       ...(thin !== undefined && { thin: line(name, thin) }),
     }))
   return chartSvg({
-    label: 'Latency and server time of a letter, against the number of clients',
+    label: 'Latency and server time per keystroke by number of clients',
     lines: ['p99', 'p50'],
     panels: [
       {

@@ -9,14 +9,14 @@ export interface Peer {
   /** What the tables call it; by shape where that differs. */
   readonly title: string
   readonly titles?: Partial<Readonly<Record<Shape, string>>>
-  /** `ours`; another CRDT; or no CRDT, for scale, which is never ranked. */
+  /** `ours`; another CRDT; or no CRDT, for scale. */
   readonly kind: 'ours' | 'crdt' | 'scale'
   readonly package?: string
   readonly wasm?: true
   /** The jobs it takes part in, if not all that it has the means for. */
   readonly jobs?: readonly string[]
-  /** Why its figures have no place among the others. */
-  readonly unranked?: string
+  /** A layer below a public type. Other libraries are not compared with it. */
+  readonly internal?: true
   readonly load: () => Promise<Library>
 }
 
@@ -31,7 +31,7 @@ export const peers: readonly Peer[] = [
   },
   {
     name: 'meldkit-apart',
-    title: 'Meldkit lwwMap, decoded',
+    title: 'Meldkit decoded lwwMap',
     kind: 'ours',
     jobs: ['merge', 'delta'],
     load: () => import('./meldkit-apart'),
@@ -47,7 +47,7 @@ export const peers: readonly Peer[] = [
     name: 'meldkit-sequence',
     title: 'Meldkit sequence',
     kind: 'ours',
-    unranked: 'the layer below the text, not ranked',
+    internal: true,
     jobs: ['text-edits', 'text-one-change', 'text-heap'],
     load: () => import('./meldkit-sequence'),
   },
@@ -85,7 +85,7 @@ export const peers: readonly Peer[] = [
   { name: 'immutable', title: 'Immutable.js', kind: 'scale', package: 'immutable', load: () => import('./immutable') },
   {
     name: 'immer',
-    title: 'Immer, object',
+    title: 'Immer (object)',
     kind: 'scale',
     package: 'immer',
     jobs: ['snapshots', 'immer', 'list-snapshots'],
@@ -93,14 +93,14 @@ export const peers: readonly Peer[] = [
   },
   {
     name: 'immer-map',
-    title: 'Immer, Map, not frozen',
+    title: 'Immer (unfrozen Map)',
     kind: 'scale',
     jobs: ['snapshots', 'immer'],
     load: () => import('./immer-map'),
   },
   {
     name: 'mutative',
-    title: 'mutative, object',
+    title: 'mutative (object)',
     kind: 'scale',
     package: 'mutative',
     jobs: ['snapshots', 'immer', 'list-snapshots'],

@@ -6,15 +6,14 @@ import { attempt, inRounds } from '../store/attempts'
 import { type Child, startChild, withStarted } from '../store/children'
 import { chosen } from '../store/chosen'
 import { pause } from '../store/clock'
-import { figure, median } from '../store/figures'
+import { median } from '../store/figures'
 import { flagsWithRounds } from '../store/flags'
 import type { Figures } from '../store/jobs'
-import { machineLoad } from '../store/machine-load'
 import { writeSection } from '../store/section'
-import { markdown } from '../store/tables'
 import { versionsOf } from '../versions'
 import type { clientActions, serverActions } from './actions'
 import { roomPeers } from './peer'
+import { roomsSection, roomsTable } from './tables'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
@@ -72,43 +71,10 @@ for (const count of counts.filter(isWanted)) {
   measured.push(await inRounds(rounds, peers, order, ({ name }) => attempt(`${count} ${name}`, () => run(name))))
 }
 
-const lines = [
-  ['all open, new documents in a new process, ms', 'cold', '1,500 / 5,000'],
-  ['all open again from their saved bytes, ms', 'warm', ''],
-  ['heap per open document, KB', 'open', '12'],
-  ['heap per closed document, KB', 'closed', ''],
-  ['idle, % of a core', 'cpu', '1'],
-  ['idle, bytes/s per client', 'bytes', ''],
-  ['close and reopen one, ms', 'reopen', '6'],
-] as const
-const table = markdown(
-  [
-    `${counts
-      .filter(isWanted)
-      .map(count => Number(count).toLocaleString('en'))
-      .join(' / ')} documents`,
-    ...peers.map(({ title }) => title),
-    'target',
-  ],
-  lines.map(([title, id, target]) => [
-    title,
-    ...peers.map(({ name }) => measured.map(all => figure(all.get(name)?.[id])).join(' / ')),
-    target,
-  ]),
-)
+const table = roomsTable(counts.filter(isWanted).map(Number), peers, measured)
 console.log(table)
 if (options.write) {
-  const versions = [...versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])].map(each => each.join(' '))
-  const text = `## Rooms
-
-${machineLoad()}
-
-\`npm run bench -- rooms\`, about ${Math.ceil((performance.now() - started) / 60_000)} minutes; \`--seed ${seed}\` for the order of this run. Versions: ${versions.join(', ')}. Medians of ${rounds} runs.
-
-Each document has one client and one map entry. The server loads it on demand, saves it into a map in its own memory, and unloads it after its client.
-All clients are one other process, and connect 50 at a time over loopback. A document counts as open when its client has the entry.
-The heap is the server's, with connections and saved bytes. Idle time is 30 s. Reopening is the median of 31 times, from a new client to its content.
-
-${table}`
-  writeSection('rooms', text, scale)
+  const versions = versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])
+  const minutes = (performance.now() - started) / 60_000
+  writeSection('rooms', roomsSection({ tables: [table], seed, minutes, rounds, versions }), scale)
 }

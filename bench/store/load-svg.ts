@@ -11,11 +11,11 @@ export function loadSvg(loads: LoadCurves): string {
     return points.length === 0 ? [] : [{ title, bold: line('p99'), thin: line('p50') }]
   })
   return chartSvg({
-    label: 'Latency of a change at the other side, against the changes offered a second',
+    label: 'Replication latency by offered load',
     lines: ['p99', 'p50'],
     panels: [
       {
-        x: { title: 'changes offered a second', least: 1_000, most: 200_000, ticks: [1_000, 10_000, 100_000] },
+        x: { title: 'offered changes/s', least: 1_000, most: 200_000, ticks: [1_000, 10_000, 100_000] },
         y: { title: 'ms', least: 0.1, most: 10_000, ticks: [0.1, 1, 10, 100, 1_000, 10_000] },
         curves,
       },

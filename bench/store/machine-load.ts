@@ -4,5 +4,5 @@ import { cpus, loadavg } from 'node:os'
 export function machineLoad(): string {
   const [load = 0] = loadavg()
   const cores = cpus().length
-  return `Load of the machine at the end of the run: ${load.toFixed(1)} on ${cores} cores.${load > 2 * cores ? ' **It was busy with other work: times, rates and quantiles are worth little, and bytes and turns are what to read.**' : ''}`
+  return `Final load average: ${load.toFixed(1)}.${load > 2 * cores ? ' **The machine was busy, so only bytes and round trips are reliable.**' : ''}`
 }

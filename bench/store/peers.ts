@@ -7,15 +7,15 @@ export const storePeers: readonly StorePeer[] = [
     title: 'Meldkit',
     packages: [],
     about:
-      '`open` with a `pnCounter` and an `lwwMap`, both `eventual`. Changes go through handles, and each is a change with a receipt; what is sent is gathered while something is on its way, for 5 ms at most.',
+      'An eventual `pnCounter` and `lwwMap`. Each change has a receipt. While a message is in flight, changes are batched for up to 5 ms.',
     load: () => import('./meldkit'),
   },
   {
     name: 'y-websocket',
-    title: 'Yjs, y-websocket',
+    title: 'y-websocket',
     packages: ['yjs', 'y-websocket', '@y/websocket-server'],
     about:
-      'A `Y.Map`, and another `Y.Map` with a number for each client as the counter, since Yjs has none. Each transaction is a message of its own; nothing is acknowledged, and there is no receipt. The server keeps its document in LevelDB (its own `YPERSISTENCE`) where a folder is asked for, the client in a file that the adapter reads and writes whole, since y-indexeddb needs a browser.',
+      'Two `Y.Map`s, one with a number per client as the counter. Each transaction is one unacknowledged message. To persist, the server uses LevelDB (`YPERSISTENCE`) and the client one file, because y-indexeddb needs a browser.',
     load: () => import('./y-websocket'),
   },
   {
@@ -28,7 +28,7 @@ export const storePeers: readonly StorePeer[] = [
       '@automerge/automerge-repo-storage-nodefs',
     ],
     about:
-      'A document with a `Counter` and an object. It keeps the history of all changes, which the others do not, and sends at most every 100 ms. The core is WASM. Folders are kept by its `NodeFSStorageAdapter`.',
+      'A `Counter` and an object, persisted by `NodeFSStorageAdapter`. It alone keeps the full history, and sends at most every 100 ms.',
     load: () => import('./automerge-repo'),
   },
 ]
