@@ -12,22 +12,22 @@ export type Arguments =
 
 export const help = `Seven consistency guarantees on real records: three replicas share a flight board of 2001.
 
-  npm start                                            what each guarantee does while a replica is offline, in seconds
+  npm start                                            a short demo of each guarantee with one replica offline
   npm start -- --web [--input FILE.json]               the same as a live page, where you cut the connections
   npm run flights -- [--input FILE.json] [--seed N]    the full run: 20,000 flights, every value checked, about a minute
   npm run flights -- --engines [--input FILE.json] [--seed N]
   npm run flights -- --explore [--input FILE.json]
 
-  --web          serves the page to this machine until Ctrl-C
+  --web          serves the page on localhost until Ctrl-C
   --input FILE   your own records: a JSON array of { date, delay, distance, origin, destination },
                  date as "YYYY/MM/DD HH:MM", delay in minutes, distance in miles
   --seed N       changes which process is killed, and when
-  --engines      keeps the data in etcd, NATS, memcached, Redis and PostgreSQL, which it starts and stops; fewer flights
-  --explore      a tour of drafts, undo, reasons, live views and compaction on the first 2,000 records
+  --engines      keeps the data in etcd, NATS, memcached, Redis and PostgreSQL, and starts and stops them; uses fewer flights
+  --explore      a tour of drafts, undo, conflicts, live views and compaction on the first 2,000 records
   --help         prints this text
 
-"npm start --" takes the same options as "npm run flights --".
-Exit code 0: every guarantee was kept. 1: one was not, or a value was wrong. 2: bad input or options.`
+"npm start --" accepts the same options as "npm run flights --".
+Exit codes: 0 if all checks passed, 1 if a guarantee or value was wrong, 2 for bad input or options.`
 
 /** Reads the arguments after the program's name. */
 export function parseArguments(args: readonly string[]): Arguments {
@@ -45,20 +45,20 @@ export function parseArguments(args: readonly string[]): Arguments {
     if (option === '--help') return { kind: 'help' }
     const other = others.find(name => option === `--${name}`)
     if (other !== undefined) {
-      if (kind !== 'run') return failed('--engines, --explore and --web: take one of them')
+      if (kind !== 'run') return failed('use only one of --engines, --explore and --web')
       kind = other
       continue
     }
     const value = words[++i]
     if (option !== '--input' && option !== '--seed')
       return failed(`unknown option ${JSON.stringify(option)}; --help lists the options`)
-    if (value === undefined || value === '') return failed(`${option} needs a value; --help says which`)
+    if (value === undefined || value === '') return failed(`${option} needs a value; see --help`)
     if (option === '--input') input = value
     else if (/^\d{1,15}$/.test(value)) seed = Number(value)
     else return failed(`--seed: expected a whole number of at least 0, got ${JSON.stringify(value)}`)
   }
-  if (kind === 'explore' && seed !== undefined) return failed('--seed: in the tour nobody is killed')
-  if (kind === 'web' && seed !== undefined) return failed('--seed: on the page you choose who is killed')
+  if (kind === 'explore' && seed !== undefined) return failed('--seed has no effect with --explore; remove it')
+  if (kind === 'web' && seed !== undefined) return failed('--seed has no effect with --web; remove it')
   return { kind, input, seed }
 }
 

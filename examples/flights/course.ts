@@ -122,7 +122,7 @@ export async function courseOf(
   async function settle(region: Region): Promise<void> {
     const others = regions.filter(other => other !== region && desks[other].isUp && isReached(region, other))
     if (!(await asked(region, 'settle', others)))
-      throw new Error(`The replica ${region} does not catch up with ${others}.`)
+      throw new Error(`The replica ${region} did not catch up with ${others}.`)
   }
 
   /** Hands over what waits; resolves when all is acknowledged, or in doubt. */
@@ -198,7 +198,7 @@ export async function courseOf(
     const log = new Set(known.log)
     return [...new Set([...beforeCut, ...must])]
       .filter(batch => !board.has(batch.number) || (hasLines(batch) && !log.has(batch.number)))
-      .map(batch => `${region} does not show batch ${batch.number} of ${batch.region}`)
+      .map(batch => `${region} is missing batch ${batch.number} of ${batch.region}`)
   }
 
   return {

@@ -57,7 +57,7 @@ export function draftStep(scene: Scene): Step {
     ],
     shown: [
       `${hub} has ${number(after.departures)} departures, alert: ${after.alert}, flies to the moon: ${after.routes.has('MOON')}`,
-      `a delta of ${encode(Board, delta).length} bytes, and the same view as by change`,
+      `a delta of ${encode(Board, delta).length} bytes, and the same view as with change()`,
     ],
     isRight:
       JSON.stringify(plainOf(after)) === JSON.stringify(expected) &&
@@ -86,7 +86,7 @@ export function whyStep(scene: Scene): Step {
   const line = ({ dot, value, stamp }: (typeof winners)[number]) =>
     `${JSON.stringify(value)}, written as ${dot} with the stamp ${stamp}`
   return {
-    title: 'Two writers of one register, and why one of them shows',
+    title: 'Two writers of one register, and why one of them wins',
     code: [`why(Board, both, ['airports', '${hub}', 'lastMovement'])`],
     shown: [...winners.map(one => `wins:  ${line(one)}`), ...losers.map(one => `loses: ${line(one)}`)],
     isRight:
@@ -119,11 +119,11 @@ export function undoStep(scene: Scene): Step {
       `${departures}${['OOPS', 'MOON'].map(code => (routes.has(code) ? ` and ${code}` : '')).join('')}`,
   )
   return {
-    title: 'An undo after the other side has written on',
+    title: 'Undo after a remote change',
     code: ['undo(Board, merge(Board, west, east), history)', 'redo(Board, undone.replica, undone.history)'],
     shown: [
-      `${before.departures} departures; here by mistake 100 more and a route OOPS, from east 7 more and a route MOON`,
-      `merged: ${text[0]}; undone: ${text[1]}, what east wrote stands; redone: ${text[2]}`,
+      `${before.departures} departures; west adds 100 and the route OOPS by mistake, east adds 7 and the route MOON`,
+      `merged: ${text[0]}; undone: ${text[1]} (east's changes remain); redone: ${text[2]}`,
     ],
     isRight:
       JSON.stringify(text) ===
@@ -159,7 +159,7 @@ export function lookStep(scene: Scene): Step {
     code: ['sortBy(airport => airport.departures, { descending: true })', 'sum(airport => airport.departures)'],
     shown: [
       `${line}; ${number(total(airports))} in all`,
-      `${number(callsOfAll)} calls for the first look at ${number(first.length)} airports, ${callsOfOne} after one more departure`,
+      `${number(callsOfAll)} calls for the first read of ${number(first.length)} airports, ${callsOfOne} after one more departure`,
     ],
     isRight:
       callsOfOne <= 2 &&
@@ -175,7 +175,7 @@ export function overheadStep({ Board, west }: Scene): Step {
     code: ['overhead(Board, west)'],
     shown: [
       `${number(total)} bytes: ${number(content)} keys and values, ${number(metadata)} dots, stamps and lengths,`,
-      `${number(history)} who has written, ${frame} frame; ${metadataPerEntry.toFixed(1)} bytes of metadata an entry`,
+      `${number(history)} writer ids, ${frame} frame; ${metadataPerEntry.toFixed(1)} bytes of metadata per entry`,
     ],
     isRight: total === encode(Board, west).length && total === frame + history + content + metadata,
   }
@@ -198,11 +198,11 @@ export function compactStep(scene: Scene): Step {
   const full = matrixUpdate(half, 1, theirs.id, versionOf(east.seen))
   const [late, delta] = compact(Board, both, stableVector(full, membership))
   return {
-    title: 'Compaction: what lost is dropped once everybody is known to have seen it',
+    title: 'Compaction: losing writes are dropped once all replicas have seen them',
     code: ['compact(Board, both, stableVector(matrix, membership))'],
     shown: [
-      `losers before: ${losers(both)}; while east is not known to have seen both writes: ${losers(early)}; then: ${losers(late)}`,
-      `the view is the same, and a delta of ${number(encode(Board, delta).length)} bytes tells east`,
+      `losing writes: ${losers(both)}; before east confirms both writes: ${losers(early)}; after: ${losers(late)}`,
+      `the view is unchanged, and east receives a delta of ${number(encode(Board, delta).length)} bytes`,
     ],
     isRight:
       losers(both) === 1 &&

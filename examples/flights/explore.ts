@@ -32,7 +32,7 @@ function loadStep({ west, east, Board, view }: Scene, flights: readonly Flight[]
   return {
     title: `${number(flights.length)} flights on two replicas`,
     code: ["change(Board, west, edit => edit.airports.at('…').departures.increment())", 'merge(Board, west, east)'],
-    shown: [`west and east both show ${number(departures ?? 0)} departures and ${number(arrivals ?? 0)} arrivals`],
+    shown: [`west and east both have ${number(departures ?? 0)} departures and ${number(arrivals ?? 0)} arrivals`],
     isRight:
       departures === flights.length &&
       arrivals === flights.length &&
@@ -46,6 +46,6 @@ export function tourText(steps: readonly Step[]): readonly string[] {
     `${i + 1}. ${title}`,
     ...code.map(line => `     ${line}`),
     ...shown.map(line => `   → ${line}`),
-    ...(isRight ? [''] : ['   ✗ This is not what plain JavaScript says.', '']),
+    ...(isRight ? [''] : ['   ✗ This differs from the result in plain JavaScript.', '']),
   ])
 }

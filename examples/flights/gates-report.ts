@@ -57,9 +57,9 @@ export function gatesReport(run: GatesRun, where = 'on the three replicas'): Jud
   const verdict = gatesVerdict(run)
   const [first] = twice
   const lines = [
-    `Gates: ${number(gates)} registers ${where}, asked for by ${number(bookings.length)} flights.`,
+    `Gates: ${number(gates)} registers ${where}, requested by ${number(bookings.length)} flights.`,
     ...(['during the cut', 'after the cut'] as const).flatMap(phase => phaseLines(bookings, phase)),
-    `Of all unknown outcomes, ${number(foundHeld)} turned out as assigned when retried.`,
+    `Retries resolved ${number(foundHeld)} unknown outcomes as assigned.`,
     `Double bookings: ${number(twice.length)}${first === undefined ? '' : `; WRONG: ${first.gate} by flights ${first.flights.join(' and ')}`}.`,
     verdict.kind === 'ok'
       ? `${number(history.length)} compare-and-sets are linearizable.`

@@ -23,7 +23,7 @@ export function guaranteesReport(
 /** Weak data promise nothing, so they are reported and not judged. */
 function positions(reads: ReadsRun): Judged {
   const lines = [
-    'Aircraft positions, which expire after 4 s: those of all three replicas were visible in',
+    'Aircraft positions expire after 4 s. Positions from all three replicas were visible in',
     `${shares(reads, 'allPositions')}.`,
   ]
   return { lines, isRight: true }
@@ -33,8 +33,8 @@ function dispatcher({ shifts, refused, vanished }: StaffRun): Judged {
   const isRight = vanished.length === 0
   return {
     lines: [
-      `Watch list: read and extended ${counted(shifts, 'time')}, each time at another replica.`,
-      `${isRight ? 'Every flight added before was there' : `WRONG: missing ${vanished[0]}`}. Reads that failed because the replica was behind: ${number(refused)}.`,
+      `Watch list: read and extended ${counted(shifts, 'time')}, each time on a different replica.`,
+      `${isRight ? 'No earlier flight was missing' : `WRONG: missing ${vanished[0]}`}. Reads that failed because the replica was behind: ${number(refused)}.`,
     ],
     isRight,
   }
@@ -43,8 +43,8 @@ function dispatcher({ shifts, refused, vanished }: StaffRun): Judged {
 function delays(reads: ReadsRun, missing: readonly string[], where: string): Judged {
   const isRight = missing.length === 0
   const verdict = isRight
-    ? `None marked fresh lacked a change that was ${where} more than 2 s before.`
-    : `WRONG: ${number(missing.length)} marked fresh lacked something older: ${missing[0]}.`
+    ? `No fresh read missed a change that was ${where} more than 2 s earlier.`
+    : `WRONG: ${number(missing.length)} fresh reads missed an older change: ${missing[0]}.`
   return {
     lines: ['Delay figures, stale after 2 s: marked fresh in', `${shares(reads, 'freshFigures')}.`, verdict],
     isRight,

@@ -11,16 +11,18 @@ export function logFaults({ shown, written }: Pick<Moment, 'shown' | 'written'>)
   const known = new Set(written)
   return regions.flatMap(region => {
     const lines = linesIn(shown[region])
-    const torn = lines.filter(line => !known.has(line)).map(line => `${region} shows a line that nobody wrote: ${line}`)
+    const torn = lines
+      .filter(line => !known.has(line))
+      .map(line => `${region} has a line that was never written: ${line}`)
     const off = regions.filter(writer => {
       const isBy = (line: string): boolean => line.includes(` ${writer}: `)
       return lines.filter(isBy).join('\n') !== written.filter(isBy).join('\n')
     })
     const isOther = lines.join('\n') !== linesIn(shown.west).join('\n')
     return [
-      ...(isOther ? [`${region} shows another log than west`] : []),
+      ...(isOther ? [`${region} has a different log than west`] : []),
       ...torn,
-      ...off.map(writer => `${region} shows other lines by ${writer} than it wrote, or in another order`),
+      ...off.map(writer => `${region} has wrong or reordered lines from ${writer}`),
     ]
   })
 }
@@ -34,12 +36,12 @@ export function logReport(before: Moment, after: Moment, end: Moment): Judged {
   const causeless = [before, after, end].flatMap(moment => moment.causeless)
   return {
     lines: [
-      `Log: ${counted(merged.length, 'line')} when east reconnected; it had lacked ${lacking(east)} of them, the others ${lacking(west)}.`,
+      `Log: ${counted(merged.length, 'line')} when east reconnected. East was missing ${lacking(east)}, west and central ${lacking(west)}.`,
       faults.length === 0
-        ? 'All three show the same text, each line once and whole, in the order of its writer.'
+        ? 'All three have the same text. Each line appears once, intact and in order.'
         : `WRONG: ${faults[0]}.`,
       causeless.length === 0
-        ? 'No replica ever showed a line without everything that its writer had seen.'
+        ? 'No line was ever visible before the lines that its writer had seen.'
         : `WRONG: an effect without its cause: ${causeless[0]}.`,
     ],
     isRight: faults.length === 0 && causeless.length === 0,

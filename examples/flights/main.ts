@@ -46,7 +46,7 @@ function explore(flights: readonly Flight[]): number {
 }
 
 async function web(flights: readonly Flight[]): Promise<number> {
-  await serveUntilInterrupted(flights, url => console.log(`Open ${url} in a browser. Ctrl-C ends it.`))
+  await serveUntilInterrupted(flights, url => console.log(`Open ${url} in a browser. Press Ctrl-C to stop.`))
   return 0
 }
 
@@ -57,7 +57,7 @@ async function fly(flights: readonly Flight[], seed: number): Promise<number> {
   const airports = new Set(flights.flatMap(({ origin, destination }) => [origin, destination]))
   const [from, to] = [flights[0], flights.at(-1)].map(flight => timeText(flight?.at ?? 0).slice(0, 10))
   console.log(`${number(flights.length)} flights between ${airports.size} airports, ${from} to ${to}.`)
-  console.log(`Three replicas, a process each: ${regions.join(', ')}. Seed ${seed}.`)
+  console.log(`Three replicas, one process each: ${regions.join(', ')}. Seed ${seed}.`)
   const result = await run(processes, tasks, regionOf, {
     ...defaults,
     seed,

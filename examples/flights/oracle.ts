@@ -119,7 +119,7 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
       }
     }
     const stuck = regions.flatMap(region => queues[region].slice(0, 1))
-    if (stuck.length > 0) throw new Error(`Batch ${stuck[0]?.batch} knew of a batch that nobody wrote.`)
+    if (stuck.length > 0) throw new Error(`Batch ${stuck[0]?.batch} depends on a batch that was never written.`)
   }
 
   return {

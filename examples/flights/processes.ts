@@ -142,7 +142,7 @@ async function startProcess(
   const ended = new Promise<void>(resolve => {
     child.once('close', (code, signal) => {
       if (one.isKilled) for (const { answered } of asks.values()) answered(undefined)
-      else fail(`ended by itself: ${signal ?? code}.`)
+      else fail(`exited unexpectedly: ${signal ?? code}.`)
       resolve()
     })
   })

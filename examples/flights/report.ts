@@ -59,12 +59,12 @@ function boardReport(run: Run): Judged {
   const gone = new Set([...west, ...east].filter(path => !now.has(path))).size
   return {
     lines: [
-      `${number(total)} values compared with a plain computation: ${wrong.length === 0 ? 'every one is right' : `${number(wrong.length)} are WRONG`}.`,
+      `${number(total)} values compared with a plain computation: ${wrong.length === 0 ? 'all are correct' : `${number(wrong.length)} are WRONG`}.`,
       ...wrong
         .slice(0, differencesShown)
-        .map(({ path, expected, shown }) => `  ${path}: expected ${expected}, shown ${shown}`),
-      `Routes: ${number(kept)} that east had dropped or never seen are there, since others had flown them;`,
-      `  ${number(gone)} are gone, since the replica that dropped them had seen all their flights.`,
+        .map(({ path, expected, shown }) => `  ${path}: expected ${expected}, got ${shown}`),
+      `Routes: ${number(kept)} that east had removed or never seen remain, because other replicas added flights;`,
+      `  ${number(gone)} were removed by a replica that had seen all their flights.`,
     ],
     isRight: wrong.length === 0,
   }
@@ -81,6 +81,6 @@ function equalityReport({ afterHealing, end }: Run): Judged {
   const isRight = isEqual(afterHealing) && isEqual(end)
   const verdict = isRight
     ? `All three are equal: ${number(bytes)} identical bytes, sha256 ${sha256.slice(0, 16)}….`
-    : 'WRONG: they differ at the end, or did after east had reconnected.'
+    : 'WRONG: they differ at the end, or differed after east reconnected.'
   return { lines: [verdict], isRight }
 }

@@ -39,7 +39,6 @@ export interface Parts {
 /** Sound parts. */
 export const soundParts: Parts = { counter: pnCounter(), set: addWinsSet(), flag: enableWinsFlag(), log: text() }
 
-// #region board
 /** The board, on which all three replicas write. */
 export function boardOf({ counter, set, flag }: Parts) {
   const airport = struct({
@@ -67,9 +66,6 @@ export function boardOf({ counter, set, flag }: Parts) {
   return { airports: orMap(airport), routes: orMap(route), incidents: orMap(incident), delays: orMap(delays) }
 }
 
-// #endregion
-
-// #region guarantees
 /** An aircraft in the air. */
 export type Aircraft = {
   /** Its route and time of departure, which identify it. */
@@ -113,7 +109,6 @@ export function schemaOf(parts: Parts, gates: readonly string[]) {
   const strongData: Gates = Object.fromEntries(gates.map(name => [`gate ${name}`, strong(register(0))]))
   return { ...data, ...strongData } as typeof data & Gates
 }
-// #endregion
 
 /** What a store is opened with. */
 export type FlightsSchema = ReturnType<typeof schemaOf>

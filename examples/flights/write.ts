@@ -7,7 +7,6 @@ import { logLine, note, perform, rules } from './operations'
 import type { RegionOf } from './regions'
 import type { Flights } from './schema'
 
-// #region write
 /** Writes what is missing of a batch: the board in one transaction, the log in another, each with the batch's number. */
 export async function writeBatch(
   store: Flights,
@@ -50,4 +49,3 @@ export async function changeGate(
     return holder <= 0 ? flight : holder
   }, options)
 }
-// #endregion

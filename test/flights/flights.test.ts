@@ -42,7 +42,7 @@ describe('the flights example', () => {
     const world = inProcess(regionOf)
     const result = await run(world, tasksOf(chosen, regionOf), regionOf, { ...options, hasGates: true })
     const { lines, isRight } = reportOf(result, chosen, regionOf)
-    expect(lines.join('\n')).toContain('every one is right')
+    expect(lines.join('\n')).toContain('all are correct')
     expect(isRight).toBe(true)
   })
 

@@ -80,13 +80,13 @@ describe('options', () => {
     [['--seed', '7', '--input=a=b.json'], { kind: 'run', input: 'a=b.json', seed: 7 }],
     [['--help'], { kind: 'help' }],
     [['--engines', '--seed', '7'], { kind: 'engines', input: undefined, seed: 7 }],
-    [['--engines', '--web'], { kind: 'failed', fault: '--engines, --explore and --web: take one of them' }],
+    [['--engines', '--web'], { kind: 'failed', fault: 'use only one of --engines, --explore and --web' }],
     [['--web', '--input', 'a.json'], { kind: 'web', input: 'a.json', seed: undefined }],
-    [['--web', '--explore'], { kind: 'failed', fault: '--engines, --explore and --web: take one of them' }],
-    [['--web', '--seed', '7'], { kind: 'failed', fault: '--seed: on the page you choose who is killed' }],
+    [['--web', '--explore'], { kind: 'failed', fault: 'use only one of --engines, --explore and --web' }],
+    [['--web', '--seed', '7'], { kind: 'failed', fault: '--seed has no effect with --web; remove it' }],
     [['--sede', '7'], { kind: 'failed', fault: 'unknown option "--sede"; --help lists the options' }],
     [['my.json'], { kind: 'failed', fault: 'unknown option "my.json"; --help lists the options' }],
-    [['--input'], { kind: 'failed', fault: '--input needs a value; --help says which' }],
+    [['--input'], { kind: 'failed', fault: '--input needs a value; see --help' }],
     [['--seed', '-1'], { kind: 'failed', fault: '--seed: expected a whole number of at least 0, got "-1"' }],
   ])('%j', (args, expected) => {
     expect(parseArguments(args)).toEqual(expected)
@@ -94,7 +94,7 @@ describe('options', () => {
 })
 
 test('servers that are not here are named with their packages', () => {
-  const text = '--engines: there is no etcd, no postgres here; on Debian: apt-get install etcd-server postgresql'
+  const text = '--engines: cannot find etcd, postgres. On Debian, run: apt-get install etcd-server postgresql'
   expect([missingText([]), missingText(['etcd', 'postgres'])]).toEqual([undefined, text])
 })
 
@@ -128,7 +128,7 @@ describe('npm start', () => {
     writeFileSync(join(folder, 'mine.json'), JSON.stringify([fine, { ...fine, origin: 'XX1', delay: -3 }]))
     const { status, stdout, stderr } = await start(['--input', 'mine.json', '--seed', '3'])
     expect([status, stderr]).toEqual([0, ''])
-    expect(stdout).toContain('every one is right')
+    expect(stdout).toContain('all are correct')
   })
 
   test.concurrent('without options shows the guarantees, and says where the live page is', patience, async () => {

@@ -70,7 +70,7 @@ describe('three stores at work', () => {
     )
     await until(all, () => statuses(all, 'east').quorum?.text === 'no majority')
     expect(statuses(all, 'west').quorum?.text).toBe('read from 2 of 3')
-    expect(statuses(all, 'east').eventual?.text).toMatch(/^\d+ unsent to others$/)
+    expect(statuses(all, 'east').eventual?.text).toMatch(/^\d+ unsent to peers$/)
     for (const link of ends) all.network.setLink(link, true)
     all.setSpeed(0)
     await until(all, () =>

@@ -30,14 +30,14 @@ test.skipIf(!haveServers(...kinds))('the flights run on all engines, of which so
   rmSync(folder, { recursive: true })
   expect([status, stderr], stdout).toEqual([0, ''])
   for (const line of [
-    /every one is right/,
+    /all are correct/,
     /Double bookings: 0/,
     /compare-and-sets are linearizable/,
     /all of them in the stream/,
-    /each payment once/,
-    /etcd-\d +gone for/,
-    /nats-\d +gone for/,
-    /postgres +gone for/,
+    /each payment applied once/,
+    /etcd-\d +down for/,
+    /nats-\d +down for/,
+    /postgres +down for/,
   ])
     expect(stdout).toMatch(line)
   expect(stdout).not.toContain('WRONG')

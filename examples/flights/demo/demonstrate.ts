@@ -41,7 +41,7 @@ export async function demonstrate(
   const lineOf = (first: string, { text, isRight }: Finding): string => `${mark(isRight)} ${first.padEnd(9)} ${text}`
   return {
     lines: [
-      `East was offline for ${(offlineMs / 1000).toFixed(1)} s, and all three kept working. This is what each guarantee did:`,
+      `East was offline for ${(offlineMs / 1000).toFixed(1)} s, and all three kept working. Results by guarantee:`,
       '',
       ...all.flatMap(({ guarantee }, i) => [
         lineOf(guarantee, offline[i] as Finding),

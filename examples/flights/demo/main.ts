@@ -15,7 +15,7 @@ const isRight = await showGuarantees()
 if (!isRight) process.exitCode = 1
 else if (process.stdin.isTTY && process.stdout.isTTY && !process.env.CI)
   await serveUntilInterrupted(flightsOf(readFlights(file)), url =>
-    console.log(`\nNow cut the connections yourself: open ${url} in a browser. Ctrl-C ends it.`),
+    console.log(`\nNow cut the connections yourself: open ${url} in a browser. Press Ctrl-C to stop.`),
   )
 else console.log(`\nTo cut the connections yourself, run "npm start -- --web" and open ${pageUrl}`)
 

@@ -57,12 +57,12 @@ function weak({ stores, day, until }: Stage): Scene {
     },
     async offline() {
       const isRight = await until(isExpired)
-      const text = `Aircraft positions vanish after 1 s without updates: west showed ${shown('west')} of ${all}, east ${shown('east')}.`
+      const text = `Aircraft positions expire after 1 s without updates: west saw ${shown('west')} of ${all}, east ${shown('east')}.`
       return () => ({ text, isRight })
     },
     async reconnected() {
       const isRight = await until(() => regions.every(region => shown(region) === all))
-      return { text: `${agreed(shown, 'showed')}.`, isRight }
+      return { text: `${agreed(shown, 'saw')}.`, isRight }
     },
   }
 }
@@ -82,7 +82,7 @@ function eventual({ stores, day, until }: Stage): Scene {
       for (const region of regions) count(region, day.during)
       await until(() => shown('west') === before + during - east)
       return () => ({
-        text: `Departures, ${before} so far: east added ${east} and read ${shown('east')}; the others added ${during - east} and read ${shown('west')}.`,
+        text: `Departures, ${before} so far: east added ${east} and read ${shown('east')}; the rest added ${during - east} and read ${shown('west')}.`,
         isRight: shown('west') === before + during - east && shown('east') === before + east,
       })
     },
@@ -122,7 +122,7 @@ function causal({ stores, day, until }: Stage): Scene {
       const isSame = () => new Set(regions.map(at => stores[at].log.value)).size === 1
       const isRight = await until(() => seenBy('east') === 2 && isSame())
       return {
-        text: `east saw ${seenBy('east')}, and ${isTorn ? 'once' : 'never'} the reply without the line before it.`,
+        text: `east saw ${seenBy('east')} lines, ${isTorn ? 'but saw the reply first' : 'and never saw the reply first'}.`,
         isRight: isRight && !isTorn,
       }
     },
@@ -219,7 +219,7 @@ function strong({ stores, day, offlineWait }: Stage): Scene {
     stores[at].gate.update(holder => holder || flight, patience)
   const came = (flight: string, asked: Outcome<string>) => {
     if (asked.kind !== 'ok') return 'failed: no majority'
-    return asked.value === flight ? 'got it' : `was refused: ${asked.value} has it`
+    return asked.value === flight ? 'got it' : `was denied: ${asked.value} holds the gate`
   }
   return {
     guarantee: 'strong',
@@ -228,14 +228,14 @@ function strong({ stores, day, offlineWait }: Stage): Scene {
       const west = await assign('west', mine, wait)
       const east = await assign('east', other, offlineWait)
       return () => ({
-        text: `Gate: ${mine} asked for it in west and ${came(mine, west)}; ${other} in east ${came(other, east)}.`,
+        text: `Gate: ${mine} requested it in west and ${came(mine, west)}; ${other} in east ${came(other, east)}.`,
         isRight: west.kind === 'ok' && west.value === mine && east.kind !== 'ok',
       })
     },
     async reconnected() {
       const east = await assign('east', other, wait)
       return {
-        text: `${other} asked again and ${came(other, east)}.`,
+        text: `${other} retried and ${came(other, east)}.`,
         isRight: east.kind === 'ok' && east.value === mine,
       }
     },

@@ -35,7 +35,7 @@ export async function flyOnEngines(
   }
   const tasks = tasksOf(flights, regionOf)
   console.log(`${number(flights.length)} flights, ${number(tasks.length)} tasks on the replicas ${regions.join(', ')},`)
-  console.log(`seed ${seed}; on 3 etcd, 3 NATS, 3 Redis, 1 memcached and 1 PostgreSQL of this machine.`)
+  console.log(`seed ${seed}; on 3 etcd, 3 NATS, 3 Redis, 1 memcached and 1 PostgreSQL, all local.`)
   const servers = await startServers()
   try {
     const progress = progressOn(process.stdout, tasks.length)

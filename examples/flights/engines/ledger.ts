@@ -76,7 +76,6 @@ function clerk(from: Region, store: Store<typeof accounts>): Clerk {
   let owed: readonly Region[] = []
   let working: Promise<void> | undefined
 
-  // #region pay
   /** Changes all accounts or none, and only once: an unknown outcome is resumed under the same operation id. */
   async function transact(change: (now: Balances) => Balances): Promise<Balances> {
     let operation: OperationId | undefined
@@ -90,7 +89,6 @@ function clerk(from: Region, store: Store<typeof accounts>): Clerk {
       await pause(200)
     }
   }
-  // #endregion
 
   async function work(): Promise<void> {
     while (owed.length > 0) {

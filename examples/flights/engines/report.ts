@@ -9,10 +9,10 @@ import type { Blow } from './trouble'
 /** Which servers were killed, and what went on without them. */
 export function blowsReport(blows: readonly Blow[]): readonly string[] {
   return titled('servers', [
-    'Killed, and restarted with their disks:',
+    'Servers killed and restarted from disk:',
     ...blows.map(
       ({ server, deadMs, batches, gates }) =>
-        `  ${server.padEnd(9)} gone for ${(deadMs / 1000).toFixed(1)} s, while replicas saved ${number(batches)} batches and got ${counted(gates, 'answer')} about gates`,
+        `  ${server.padEnd(9)} down for ${(deadMs / 1000).toFixed(1)} s, while replicas saved ${number(batches)} batches and got ${counted(gates, 'answer')} about gates`,
     ),
   ])
 }
@@ -25,7 +25,7 @@ export function ledgerReport({ expected, found, payments, resumed, audits, unbal
     lines: titled('ledger', [
       `Gate fees in PostgreSQL: ${number(payments)} payments between regions in ${number(audits)} transactions.`,
       `Unknown outcomes that were resumed: ${number(resumed)}.`,
-      `The accounts hold ${textOf(found)}: ${wrong.length === 0 ? 'each payment once' : `WRONG, expected ${textOf(expected)}`}.`,
+      `The accounts hold ${textOf(found)}: ${wrong.length === 0 ? 'each payment applied once' : `WRONG, expected ${textOf(expected)}`}.`,
       first === undefined
         ? 'Their sum was 0 in every read.'
         : `WRONG: in ${number(unbalanced.length)} reads their sum was not 0: ${textOf(first)}.`,

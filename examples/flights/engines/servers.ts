@@ -36,7 +36,7 @@ export interface Servers {
 export function missingText(lacking: readonly Kind[]): string | undefined {
   if (lacking.length === 0) return undefined
   const from = lacking.map(kind => packages[kind].from)
-  return `--engines: there is no ${lacking.join(', no ')} here; on Debian: apt-get install ${from.join(' ')}`
+  return `--engines: cannot find ${lacking.join(', ')}. On Debian, run: apt-get install ${from.join(' ')}`
 }
 
 /** Starts three etcd, three NATS, three Redis, a memcached and a PostgreSQL. They end with this process, however it ends. */

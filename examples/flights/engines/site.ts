@@ -10,7 +10,6 @@ import type { Ask, Asks, BriefingAnswer } from '../messages'
 import { type Site, type SiteOptions, siteOf } from '../site'
 import type { Addresses } from './servers'
 
-// #region engines
 /** The engine for each class of data. */
 const enginesAt = ({ etcd: hosts, nats, memcached: caches }: Addresses) => ({
   strong: etcd({ hosts }), // gates
@@ -24,7 +23,6 @@ const enginesAt = ({ etcd: hosts, nats, memcached: caches }: Addresses) => ({
  */
 const openBriefing = (replica: string, { redis }: Addresses) =>
   open({ briefing: strong(register('')) }, { replica, store: 'briefing', engine: { strong: redisStrong(redis) } })
-// #endregion
 
 /** Opens the same store as every site, and one for the briefing. */
 export async function engineSite(options: SiteOptions, addresses: Addresses): Promise<Site> {

@@ -77,7 +77,7 @@ export function deskOf(
     },
     async brief(text) {
       const outcome = await store()?.briefing.write(text, { deadline })
-      return outcome ?? { kind: 'failed', reason: 'The replica is dead.' }
+      return outcome ?? { kind: 'failed', reason: 'The replica is not running.' }
     },
     ask() {
       void read('briefing', at => at.briefing.read({ deadline }))

@@ -69,7 +69,7 @@ export function dispatcher(
       state = { region: to, waitsSinceMs: undefined, watched: seen.value.value }
       moveAt = now() + stayMs
     } else {
-      mark(to, 'back', `the user gives up waiting and goes back to ${from}`)
+      mark(to, 'back', `the user stops waiting and returns to ${from}`)
       void go(store(from) === undefined ? to : from)
     }
   }

@@ -29,7 +29,7 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
   const flying = new Map<string, SVGPathElement>()
   const land = drawing(
     'svg',
-    { viewBox, role: 'img', 'aria-label': `The map as ${region} shows it` },
+    { viewBox, role: 'img', 'aria-label': `The map as seen from ${region}` },
     drawing('clipPath', { id: clip }, drawing('path', { d: states })),
     drawing('path', { d: states, class: 'land' }),
     drawing('path', { d: areas[region], class: 'area', 'clip-path': `url(#${clip})` }),

@@ -60,7 +60,7 @@ const minute = new Intl.DateTimeFormat('en', { timeZone: 'UTC', hour: '2-digit',
 
 function show(): void {
   const at = world.at()
-  write(clock, world.isOver() ? 'The records are over' : `${day.format(at)}, ${minute.format(at)}`)
+  write(clock, world.isOver() ? 'End of the records' : `${day.format(at)}, ${minute.format(at)}`)
   network.show()
   offline.show()
   for (const panel of panels) panel.show(now())

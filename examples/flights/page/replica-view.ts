@@ -40,10 +40,7 @@ export function replicaView(region: Region, world: World, data: PageData): Repli
       list.inert = store === undefined
       map.show(store, now)
       if (store === undefined) {
-        write(
-          waiting,
-          `Killed. ${world.desks[region].waiting()} batches of work wait for it; what was saved is on its disk.`,
-        )
+        write(waiting, `Killed. ${world.desks[region].waiting()} batches are waiting. Saved data is still on its disk.`)
         return
       }
       for (const row of rowsOf(region, store, world, now)) {
@@ -61,13 +58,13 @@ export function replicaView(region: Region, world: World, data: PageData): Repli
 
 /** What each guarantee promises, for those who point at its name. */
 const promises: Readonly<Record<Row['guarantee'], string>> = {
-  weak: 'Shown at once, and gone after 4 s without an update.',
+  weak: 'Visible immediately. Expires after 4 s without an update.',
   eventual: 'Works offline; all replicas end up with the same value.',
-  causal: 'Like eventual, and no replica shows a reply before what it replies to.',
-  session: 'A user always finds what they have seen, on any replica, or waits for it.',
-  bounded: 'Marked as stale when it may lack changes older than 2 s.',
+  causal: 'Like eventual, but a reply is never visible before the message it answers.',
+  session: 'You always see your own writes and earlier reads, on any replica. A read may wait for them.',
+  bounded: 'Marked as stale when it may be missing changes older than 2 s.',
   quorum: 'A read returns the last write, or fails without a majority.',
-  strong: 'All replicas agree on each change, or it fails: no gate is assigned twice.',
+  strong: 'A majority must agree on each change, so no gate is assigned twice.',
 }
 
 function badge(guarantee: Row['guarantee']): HTMLElement {

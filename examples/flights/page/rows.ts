@@ -93,7 +93,7 @@ export function countsStatus(
   const [first] = apart
   if (first === undefined) return { tone: 'good', text: 'synced with all' }
   if (apart.length === 1) return { tone: 'old', text: `${first.behind} unsent to ${first.name}` }
-  return { tone: 'old', text: `${Math.max(...apart.map(({ behind }) => behind))} unsent to others` }
+  return { tone: 'old', text: `${Math.max(...apart.map(({ behind }) => behind))} unsent to peers` }
 }
 
 function logRow({ log, status }: Flights): Row {

@@ -61,7 +61,7 @@ export async function worldOf({ flights, spots }: PageData, now: () => number): 
 
   function brief(region: Region): void {
     const count = traffic.inAir(at)[region].length
-    const text = `${timeText(at).slice(11)} ${region}: ${count} aircraft in our air`
+    const text = `${timeText(at).slice(11)} ${region}: ${count} aircraft in our airspace`
     void desks[region].brief(text).then(({ kind }) => {
       if (kind !== 'ok') story.mark(region, kind, `briefing ${kind}`)
     })
