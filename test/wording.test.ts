@@ -1,9 +1,9 @@
 // The search of `npm run check:wording` finds phrases in prose, and ignores names and code.
 
 import { expect, test } from 'vitest'
-import { findInHover, findInMessages, findInProse } from '../scripts/wording.mjs'
+import { type Finding, findInHover, findInMessages, findInProse } from '../scripts/wording.mjs'
 
-const phrasesOf = found => found.map(({ problem }) => problem.split('"')[1])
+const phrasesOf = (found: Finding[]) => found.map(({ problem }) => problem.split('"')[1])
 
 test('a page is searched outside of its names, links and code', () => {
   const page = 'It gives\nback `others` [a link](ways.md), in place.\n```ts\nconst gone = 1 // a datum\n```'

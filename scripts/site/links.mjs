@@ -11,7 +11,7 @@ export function linkGuidesAndNames(app) {
       if (reflection.isDocument()) reflection.content = linkNames(reflection.content, names)
       const { comment } = reflection
       if (comment === undefined) continue
-      const link = parts => parts.flatMap(part => linkGuides(part, project, app.logger))
+      const link = parts => parts.flatMap(part => linkGuides(part, project))
       comment.summary = link(comment.summary)
       for (const tag of comment.blockTags) tag.content = link(tag.content)
     }
@@ -21,13 +21,13 @@ export function linkGuidesAndNames(app) {
 const titleOf = ({ content }) => /^# (.*)/m.exec(content.map(({ text }) => text).join(''))[1].replaceAll('`', '')
 
 /** Turns each path such as `docs/store.md#receipts` into a link with the title of the page. TypeDoc checks the anchor. */
-function linkGuides(part, project, logger) {
+function linkGuides(part, project) {
   if (part.kind !== 'text') return [part]
   return part.text.split(/(\bdocs\/[\w/-]+\.md(?:#[\w-]+)?)/).flatMap((text, at) => {
     if (at % 2 === 0) return [{ kind: 'text', text }]
     const { target, anchor } = project.files.registerAbsolute(`${process.cwd().replaceAll('\\', '/')}/${text}`)
     const guide = project.files.resolve(target, project)
-    if (typeof guide !== 'object') logger.warn(`A comment links to ${text}, which does not exist.`)
+    if (typeof guide !== 'object') throw new Error(`A comment links to ${text}, which does not exist.`)
     const link = { kind: 'relative-link', text, target, targetAnchor: anchor }
     return [{ kind: 'text', text: `[${guide.name}](` }, link, { kind: 'text', text: ')' }]
   })

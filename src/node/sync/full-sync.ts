@@ -40,7 +40,7 @@ export const allExtensions: SyncExtensions = {
  * effects[0].kind === 'send' && effects[0].to // => 'bob'
  * ```
  *
- * @see docs/sync.md
+ * @see docs/deltas-and-sync.md
  */
 export function sync<T extends AnyCrdt>(options: SyncOptions<T>): SyncMachine<T, SyncView<T>> {
   return syncMachine(options, allExtensions)

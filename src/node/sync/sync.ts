@@ -17,7 +17,7 @@ import type { SyncMessage, SyncSession } from './sync-message'
 /**
  * Options of `sync`.
  *
- * @see docs/sync.md
+ * @see docs/deltas-and-sync.md
  */
 export interface SyncOptions<T extends AnyCrdt> {
   readonly type: T
