@@ -46,7 +46,7 @@ function extract(commit, folder) {
 }
 
 /**
- * Three things may change: types may accept more than they did, the error messages in reworded.json have their new text, and the
+ * Three things may change: types may accept more than they did, the messages in reworded.json have their new text, and the
  * expressions in corrected.json have their new result. That file lists them by reason, then by example.
  */
 function allowChanges(commit, folder) {
@@ -54,12 +54,10 @@ function allowChanges(commit, folder) {
   const [reworded, corrections] = [read('reworded.json'), Object.values(read('corrected.json'))]
   for (const file of ts.sys.readDirectory(join(folder, 'examples'), ['.ts', '.tsx'])) {
     const corrected = Object.assign({}, ...corrections.map(byFile => byFile[relative(join(folder, 'examples'), file)]))
-    const text = readFileSync(file, 'utf8')
+    let text = readFileSync(file, 'utf8')
       .replaceAll('@ts-expect-error', '@ts-ignore')
-      .replace(
-        /^(.*?) \/\/ => (.*)/gm,
-        (_, code, claim) => `${code} // => ${corrected[code] ?? reworded[claim] ?? claim}`,
-      )
+      .replace(/^(.*?) \/\/ => (.*)/gm, (_, code, claim) => `${code} // => ${corrected[code] ?? claim}`)
+    for (const [before, after] of Object.entries(reworded)) text = text.replaceAll(before, () => after)
     writeFileSync(file, text)
   }
 }
