@@ -33,6 +33,7 @@ export default {
   excludeInternal: true,
   sortEntryPoints: false,
   useFirstParagraphOfCommentAsSummary: true,
+  kindSortOrder: ['Function'],
   groupOrder: ['Start here', 'Functions', 'Classes', 'Variables', 'Types', '*'],
   visibilityFilters: {},
   highlightLanguages: ['ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],

@@ -2,7 +2,7 @@
 
 import MiniSearch from 'minisearch'
 
-const fillers = new Set('a an and are can do does for from how i is it my of on or the to what when with'.split(' '))
+const fillers = new Set('a an and are can do does for from how i in is it my of on or the to what when with'.split(' '))
 const base = document.documentElement.dataset.base.replace(/\/?$/, '/')
 const status = () => document.getElementById('tsd-search-status')
 let index

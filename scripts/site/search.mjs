@@ -38,13 +38,13 @@ function sectionsOf({ model, url, contents }) {
   for (let at = 0; at < rest.length; at += 3) {
     const [anchor, title, body] = rest.slice(at, at + 3)
     const section = { url: `${url}#${anchor}`, title: plainText(title), parent: model.name, text: textOf(body) }
-    found.push({ ...section, boost: boost * (entry === undefined ? 0.8 : 0.5) })
+    found.push({ ...section, boost: boost / 2 })
   }
   return found
 }
 
 function boostOf(model, url) {
-  if (model.isDocument()) return /internals|CHANGELOG|CONTRIBUTING|benchmarks/.test(url) ? 0.4 : 1.5
+  if (model.isDocument()) return /internals|CHANGELOG|CONTRIBUTING|benchmarks/.test(url) ? 0.5 : 2
   if (model.isDeprecated()) return 0.3
   return model.kindOf(ReflectionKind.Function) ? 1 : 0.6
 }
