@@ -27,6 +27,7 @@ export default {
     'bench/engines/main.ts',
     'scripts/*.mjs',
     'scripts/servers/main.ts',
+    'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
     'test/node/check-nodes.ts',
     'test/node/soak-retiring.ts',
@@ -43,9 +44,11 @@ export default {
     'bench/*.bench.ts',
     'bench/harness.ts',
     'bench/engines/*.ts',
-    'scripts/**/*.{mjs,ts}',
+    'scripts/**/*.{js,mjs,ts}',
   ],
   // Loaded by name in test/frameworks/ and test/expo/.
   ignoreDependencies: ['solid-js-1', 'sql.js'],
+  // The name of our TypeDoc theme, which knip takes for a package.
+  ignoreUnresolved: ['site'],
   ignoreExportsUsedInFile: true,
 }

@@ -328,7 +328,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
       isElsewhere
         ? 'Other stores have them, so the next sync restores them.'
-        : 'They are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
+        : 'Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
     }`,
   )
 }

@@ -102,8 +102,8 @@ describe('lwwMap', () => {
     expect(view(Settings, set(alice, 'theme', null)).get('theme')).toBe(null)
     expect(view(Settings, set(alice, 'theme', null)).has('theme')).toBe(true)
     expect(() => set(alice, 'theme', undefined as unknown as Json)).toThrow(InvariantError)
-    expect(() => set(alice, '\ud800', 1)).toThrow(/well-formed text/)
-    expect(() => remove(alice, 7 as unknown as string)).toThrow(/well-formed text/)
+    expect(() => set(alice, '\ud800', 1)).toThrow(/well-formed string/)
+    expect(() => remove(alice, 7 as unknown as string)).toThrow(/well-formed string/)
   })
 
   test('a deleted key travels as a write without a value, in bytes and in JSON', () => {

@@ -32,7 +32,7 @@ test('on a full disk: how many changes, in which fields, why, and how to keep th
   store.tags.change(tags => tags.add('new'))
   await store.close()
   expect(errors.map(({ message }) => message)).toEqual([
-    'Store "phone" was closed before 2 changes were saved, in "cart", "tags": the storage disk failed with "no space left". They are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.',
+    'Store "phone" was closed before 2 changes were saved, in "cart", "tags": the storage disk failed with "no space left". Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.',
   ])
   expect(errors[0]).toBeInstanceOf(StorageError)
   storage.failWith(undefined)
@@ -114,7 +114,7 @@ test('a storage that names itself in its errors is named once, with the whole re
   store.cart.change(cart => cart.add('milk'))
   await store.close()
   expect(errors.map(({ message }) => message)).toEqual([
-    expect.stringContaining(`in "cart": t${reason.slice(1)} They are lost`),
+    expect.stringContaining(`in "cart": t${reason.slice(1)} Unsaved changes are lost`),
   ])
 })
 

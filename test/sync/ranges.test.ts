@@ -165,7 +165,7 @@ describe('stories', () => {
     const [noted] = change(Later, replica(Later, 'carol'), edit =>
       (edit as unknown as { note: { set(text: string): void } }).note.set('hi'),
     )
-    expect(() => findOut(Board, alice, noted, rightSteps, Later)).toThrow(/newer .* upgrade.*"note"/)
+    expect(() => findOut(Board, alice, noted, rightSteps, Later)).toThrow(/newer: upgrade.*"note"/)
     const { theirs } = findOut(Later, noted, bob, rightSteps, Board)
     expect(same(Later, theirs as Board, decode(Later, encode(Board, bob)))).toBe(true)
     // As long as nobody has written it, it is no reason.
