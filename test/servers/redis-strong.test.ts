@@ -151,7 +151,7 @@ test('one Redis is refused, whatever stands behind it, and it is said what to ta
   expect(() => redisStrong({ a: 'redis://127.0.0.1:1' })).toThrow(
     /also with replicas and WAIT. Use more servers, or etcd/,
   )
-  expect(() => redisStrong('redis://127.0.0.1:1' as never)).toThrow(/needs three or five servers/)
+  expect(() => redisStrong('redis://127.0.0.1:1' as never)).toThrow(/needs three or five independent servers/)
 })
 
 test.skipIf(!isHere)('the script answers as the function does that it is made after', async () => {

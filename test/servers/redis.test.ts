@@ -68,7 +68,7 @@ describe.skipIf(!isHere)('a replica in Redis', () => {
       await expect(introduce(toA()!, 'b')).rejects.toThrow('has a name')
       await cluster.crash('b')
       await expect(askRedis(cluster.connectionOf, 'x', null)('b', { kind: 'query', epoch: 1 })).rejects.toThrow(
-        'no way',
+        'no connection',
       )
     } finally {
       await cluster.stop()
