@@ -1,5 +1,6 @@
 // Reproduces the problems and error codes that docs/gotchas.md lists.
 
+import { strict as assert } from 'node:assert'
 import {
   addWinsSet,
   branch,
@@ -37,7 +38,7 @@ const Title = lwwRegister('')
 
 const [tab1] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(1))
 const [tab2] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(2))
-merge(Likes, tab1, tab2) // => throws ForkedReplicaError
+assert.throws(() => merge(Likes, tab1, tab2), { name: 'ForkedReplicaError' })
 
 const [again] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(1))
 view(Likes, merge(Likes, tab1, again)) // => 1
@@ -45,46 +46,50 @@ view(Likes, merge(Likes, tab1, again)) // => 1
 const base = replica(Tags, 'alice')
 const [first] = change(Tags, base, tags => tags.add('a'))
 const [other] = change(Tags, base, tags => tags.add('b'))
-merge(Tags, first, other) // => throws ForkedReplicaError
+assert.throws(() => merge(Tags, first, other), { name: 'ForkedReplicaError' })
 const [branched] = change(Tags, branch(Tags, base, replicaId('alice', 1)), tags => tags.add('b'))
 view(Tags, merge(Tags, first, branched)).size // => 2
 
 const saved = encode(Tags, first)
-replica(Tags, 'alice', decode(Tags, saved)) // => throws argument
+assert.throws(() => replica(Tags, 'alice', decode(Tags, saved)), { code: 'argument' })
 replica(Tags, replicaId('alice', 1), decode(Tags, saved)).id // => 'alice#1'
 
 const kept: { add(tag: string): void }[] = []
 change(Tags, first, tags => void kept.push(tags))
 codeOf(() => kept[0]?.add('late')) // => 'edit-outside-change'
 
-change(Tags, first, async tags => tags.add('later')) // => throws argument
+assert.throws(() => change(Tags, first, async tags => tags.add('later')), { code: 'argument' })
 
-change(Tags, first, tags => {
-  tags.add('half')
-  throw new RangeError('No.')
-}) // => throws RangeError
+assert.throws(
+  () =>
+    change(Tags, first, tags => {
+      tags.add('half')
+      throw new RangeError('No.')
+    }),
+  { name: 'RangeError' },
+)
 view(Tags, first).has('half') // => false
 
 const Worst = maxRegister()
 const [nine] = change(Worst, replica(Worst, 'alice'), worst => worst.raise(9))
 change(Worst, nine, worst => worst.raise(5))[0] === nine // => true
-change(Worst, nine, worst => worst.raise(NaN)) // => throws value
+assert.throws(() => change(Worst, nine, worst => worst.raise(NaN)), { code: 'value' })
 
-change(Likes, tab1, likes => likes.increment(-1)) // => throws value
+assert.throws(() => change(Likes, tab1, likes => likes.increment(-1)), { code: 'value' })
 
 const Points = addWinsSet()
 // @ts-expect-error: an element is a scalar.
-change(Points, replica(Points, 'alice'), points => points.add({ x: 1 })) // => throws value
+assert.throws(() => change(Points, replica(Points, 'alice'), points => points.add({ x: 1 })), { code: 'value' })
 
 const Any = lwwRegister<null | number | { readonly at: string }>(null)
 const setAny = (value: unknown) => change(Any, replica(Any, 'alice'), any => any.set(value as null))
-setAny(NaN) // => throws value
-setAny(undefined) // => throws value
-setAny({ at: new Date(0) }) // => throws value
-setAny('\ud800') // => throws value
+assert.throws(() => setAny(NaN), { code: 'value' })
+assert.throws(() => setAny(undefined), { code: 'value' })
+assert.throws(() => setAny({ at: new Date(0) }), { code: 'value' })
+assert.throws(() => setAny('\ud800'), { code: 'value' })
 
 // @ts-expect-error: only causal types can be removed.
-orMap(latticeRegister(maxLattice)) // => throws argument
+assert.throws(() => orMap(latticeRegister(maxLattice)), { code: 'argument' })
 
 const [letters] = change(Tags, replica(Tags, 'alice'), tags => ['a', 'b', 'c', 'd'].forEach(tags.add))
 const unsorted = [...view(Tags, letters)]
@@ -93,7 +98,7 @@ unsorted.sort() // => ['a', 'b', 'c', 'd']
 
 const Todo = struct({ title: lwwRegister(''), tags: Tags })
 const todo = view(Todo, replica(Todo, 'alice'))
-Object.assign(todo, { title: 'x' }) // => throws TypeError
+assert.throws(() => Object.assign(todo, { title: 'x' }), { name: 'TypeError' })
 'add' in todo.tags // => false
 
 const Score = lwwRegister(0)
@@ -126,7 +131,7 @@ view(Done, merge(Done, byAlice, byBob)) // => false
 
 const Board1 = struct({ tags: Tags })
 const Board2 = struct({ tags: Tags, likes: Likes })
-decode(Board2, encode(Board1, replica(Board1, 'alice'))) // => throws type
+assert.throws(() => decode(Board2, encode(Board1, replica(Board1, 'alice'))), { code: 'type' })
 
 codeOf(() => replica(Tags, 'alice@home')) // => 'replica-id'
 
@@ -142,4 +147,4 @@ Object.keys({ ...peers, ...refused }) // => []
 storage.kind // => 'memory'
 codeOf(() => store.tags.change(() => void store.tags.change(tags => tags.add('a')))) // => 'edit-outside-change'
 await store.close()
-store.tags.change(tags => tags.add('a')) // => throws closed
+assert.throws(() => store.tags.change(tags => tags.add('a')), { code: 'closed' })

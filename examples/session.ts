@@ -1,5 +1,7 @@
 // The code of docs/guarantees/session.md: a browser whose requests reach different servers.
 
+import { strict as assert } from 'node:assert'
+
 // #region use
 import { addWinsSet, joinTokens, session, sessionToken } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -31,6 +33,6 @@ hub.cut('east', 'west')
 const next = east.posts.change(posts => posts.add('again'), { token })
 const late = await west.posts.read({ token: next.token, deadline: 20 })
 late.kind // => 'failed'
-west.posts.change(posts => posts.remove('again'), { token: next.token }) // => throws session
+assert.throws(() => west.posts.change(posts => posts.remove('again'), { token: next.token }), { code: 'session' })
 
 await Promise.all([east.close(), west.close()])

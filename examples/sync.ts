@@ -1,5 +1,7 @@
 // The code of docs/deltas-and-sync.md.
 
+import { strict as assert } from 'node:assert'
+
 // #region deltas
 import { addWinsSet, change, merge, replica, view } from 'meldkit'
 
@@ -77,7 +79,7 @@ const receive = (bytes: Uint8Array, nowMs: number) =>
 const [, honest] = change(Tags, replica(Tags, 'frank'), tags => tags.add('f'), { now: 1_000_000 })
 const [, future] = change(Tags, replica(Tags, 'grace'), tags => tags.add('g'), { now: 9_000_000 })
 typeof receive(encode(Tags, honest), 1_000_000) // => 'object'
-receive(encode(Tags, future), 1_000_000) // => throws limit
+assert.throws(() => receive(encode(Tags, future), 1_000_000), { code: 'limit' })
 
 import { branch, ForkedReplicaError, replicaId } from 'meldkit'
 

@@ -7,7 +7,11 @@ import { z } from 'zod'
 
 const store = await open({ age: eventual(lwwRegister(0, { schema: z.number().min(0) })) })
 store.age.change(age => age.set(31))
-store.age.change(age => age.set(-1)) // => throws InvariantError
+try {
+  store.age.change(age => age.set(-1))
+} catch (error) {
+  String(error).includes('The schema rejects -1') // => true
+}
 store.age.value // => 31
 // #endregion
 await store.close()

@@ -1,5 +1,7 @@
 // The code of docs/verbs.md.
 
+import { strict as assert } from 'node:assert'
+
 // #region change
 import { addWinsSet, change, pnCounter, replica, struct, view } from 'meldkit'
 
@@ -31,7 +33,7 @@ const bytes = encode(Shop, alice)
 const restored = replica(Shop, replicaId('alice', 1), decode(Shop, bytes))
 restored.id // => 'alice#1'
 // #endregion
-replica(Shop, 'alice', decode(Shop, bytes)) // => throws argument
+assert.throws(() => replica(Shop, 'alice', decode(Shop, bytes)), { code: 'argument' })
 Buffer.compare(encode(Shop, merge(Shop, alice, bob)), encode(Shop, merged)) // => 0
 
 // #region subscribe

@@ -1,5 +1,7 @@
 // The code of docs/views.md.
 
+import { strict as assert } from 'node:assert'
+
 // #region store
 import { enableWinsFlag, eventual, filter, lwwRegister, orMap, sortBy, struct, sum, type Value } from 'meldkit'
 import { open } from 'meldkit/store'
@@ -60,6 +62,6 @@ unfinishedFirst(store.todos.value).at(0)?.[0] // => 't1'
 const inGerman = sortBy((todo: Todo) => todo.title, { compare: new Intl.Collator('de').compare })
 inGerman(store.todos.value).at(0)?.[0] // => 't2'
 fold({ zero: 0, of: (todo: Todo) => todo.hours, plus: Math.max })(store.todos.value) // => 1
-totalHours(new Map()) // => throws argument
+assert.throws(() => totalHours(new Map()), { code: 'argument' })
 
 await store.close()
