@@ -1,7 +1,7 @@
 // `npm run check:site`: opens the site of `npm run docs` in Chromium with the screen of a phone.
 
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium as browserType } from 'playwright'
@@ -40,21 +40,18 @@ try {
   await page.click('.col-content a:text-is("open")')
   await page.getByText("import { open } from 'meldkit/store'").first().waitFor()
 
-  // Without --all: the pages with the widest tables, code and signatures.
-  const paths = process.argv.includes('--all')
-    ? readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
-    : [
-        'index.html',
-        'guides/benchmarks.html',
-        'guides/store.html',
-        'reference/meldkit/store/interfaces/StoreVerbs.html',
-      ]
+  // Loading each page would take minutes, so their content is put into the open one.
+  const paths = readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
   const tooWide = []
   for (const path of paths) {
-    await visit(path)
-    if (await page.evaluate('document.documentElement.scrollWidth > 360')) tooWide.push(path)
+    const [, content] = readFileSync(join(site, path), 'utf8').split(/<div class="col-(?:content|sidebar)">/)
+    const width = await page.evaluate(html => {
+      document.querySelector('.col-content').innerHTML = html
+      return document.documentElement.scrollWidth
+    }, content)
+    if (width > page.viewportSize().width) tooWide.push(path)
   }
-  assert.deepEqual(tooWide, [], `These pages are wider than a phone: ${tooWide.join(', ')}`)
+  assert.deepEqual(tooWide, [], 'These pages are wider than a phone.')
   assert.deepEqual(errors, [])
   console.log(`site: search and navigation work, and ${paths.length} pages fit a phone.`)
 } finally {
