@@ -14,8 +14,12 @@ export function searchSections({ renderer }) {
     const assets = join(outputDirectory, 'assets')
     // A script instead of JSON, so that the site also works without a server.
     writeFileSync(join(assets, 'sections.js'), `globalThis.sections = ${JSON.stringify(sections)}`)
-    const options = { bundle: true, minify: true, allowOverwrite: true }
-    buildSync({ ...options, entryPoints: ['scripts/site/search-box.js'], outfile: join(assets, 'search.js') })
+    buildSync({
+      bundle: true,
+      minify: true,
+      entryPoints: ['scripts/site/search-box.js'],
+      outfile: join(assets, 'search.js'),
+    })
   })
 }
 

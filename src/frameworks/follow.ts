@@ -43,7 +43,7 @@ export function statusOf(caller: string, store: WithStatus): Live<StoreStatus> {
 }
 
 /** Calls `listener` after each change, and returns an unsubscribe function. */
-export function follow<V>(source: Live<V>, listener: (value: V) => void): () => void {
+export function follow<V>(source: Pick<Live<V>, 'subscribe'>, listener: (value: V) => void): () => void {
   // Sync, so that a render during an input event cannot write the old text back and move the caret.
   return source.subscribe(listener, { flush: 'sync' })
 }

@@ -15,7 +15,7 @@ import { roundStep } from './rounds'
 // Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is `failed` until
 // an accept was sent, and `unknown` afterwards, since another operation may complete it.
 // Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman, "Flexible
-// Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once whoever retries; and a
+// Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once across all retries; and a
 // promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two meets it in phase 1.
 /**
  * Creates an operation that changes a register with a pure function, linearizably and at most once.

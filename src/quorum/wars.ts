@@ -28,7 +28,7 @@ export interface StalenessEstimate {
 // The write commits after W acknowledgements. A read that starts t later uses the first R answers, and is stale if all of them left
 // before the write arrived. O(trials × (N log N + log trials)), about 1 µs per message.
 // Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 4.1 and 5.1. We
-// differ in keeping the time of freshness of each trial, where the paper runs the trials anew for each t.
+// differ in keeping the time of freshness of each trial, where the paper repeats the trials for each t.
 /**
  * Estimates how stale quorum reads are, by simulating writes and reads with random latencies.
  *

@@ -3,7 +3,7 @@ import type { ReadWrite } from './counts'
 import { type QuorumSystem, systemOf } from './quorums'
 
 // Source: Gifford, "Weighted Voting for Replicated Data" (SOSP 1979). We differ in refusing members without votes: they are caches,
-// and whoever asks them asks no quorum.
+// and a request to them never counts toward a quorum.
 /**
  * Creates a quorum system of weighted votes. A read needs `read` votes, and a write needs `write` votes.
  *

@@ -2,8 +2,7 @@
  * Hooks for live data: a component renders again when what it shows has changed, and not else.
  */
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react'
-import type { Live } from '../frameworks/follow'
-import type { Subscribe } from '../store/watchers'
+import { follow, type Live } from '../frameworks/follow'
 import { useServerSide } from './hydration'
 import { kept } from './kept'
 
@@ -88,21 +87,16 @@ interface Shown<R> {
   readonly result: R
 }
 
-interface Listened {
-  readonly subscribe: Subscribe<unknown>
-}
-
 /**
  * What `read` gives of a source now. A store tells its listeners after a batch, and of a value that is back by then it tells nothing; `flushSync`
  * may have rendered another within the batch. So each one that is new on the screen is compared again after its batch.
  */
-function useLive<R>({ subscribe }: Listened, read: () => R, readServer: () => R): R {
+function useLive<R>({ subscribe }: Live<unknown>, read: () => R, readServer: () => R): R {
   const look = useRef(() => {})
   const listen = useCallback(
     (changed: () => void) => {
       look.current = changed
-      // Within the event: when it is over, React puts a text field back to the value that it has rendered, and the caret to the end.
-      return subscribe(changed, { flush: 'sync' })
+      return follow({ subscribe }, changed)
     },
     [subscribe],
   )
