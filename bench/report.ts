@@ -1,10 +1,11 @@
 /** Results as Markdown that also reads well on a terminal. */
+
 import type { Verdicts } from './convergence'
 import type { Lookup } from './jobs/goal'
 import type { Job, Measured } from './jobs/job'
 import { type Peer, peers, titleOf } from './peers'
+import { markdown } from './store/figures'
 import { goalsLine, paragraphs, type Verdict, verdictOf } from './store/run-line'
-import { markdown } from './store/tables'
 
 /** By job, then by peer. */
 export type Results = ReadonlyMap<string, Map<string, Measured>>

@@ -1,7 +1,6 @@
 /** The section of docs/benchmarks.md on engines. */
-import { figure } from '../store/figures'
+import { figure, markdown } from '../store/figures'
 import { machineLoad } from '../store/machine-load'
-import { markdown } from '../store/tables'
 import type { Edits, What } from './batches'
 import type { Medians } from './pairs'
 import type { ServiceTimes } from './replicas'

@@ -1,8 +1,8 @@
 /** The figures after page views as tables with their targets, and the section of docs/benchmarks.md around them. */
-import { figure } from '../store/figures'
+import { figure, markdown } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import { goalsLine, paragraphs, runLine, type Verdict } from '../store/run-line'
-import { markdown, type StorePage } from '../store/tables'
+import type { StorePage } from '../store/tables'
 import { growthPeers } from './peers'
 import { over } from './steps'
 

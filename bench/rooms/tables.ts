@@ -1,8 +1,8 @@
 /** The figures of many rooms as a table, and the section of docs/benchmarks.md around it. */
-import { figure } from '../store/figures'
+import { figure, markdown } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import { runLine } from '../store/run-line'
-import { markdown, type StorePage } from '../store/tables'
+import type { StorePage } from '../store/tables'
 
 const lines = [
   ['open all in a new process, ms', 'cold', '1,500 / 5,000'],

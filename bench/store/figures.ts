@@ -1,4 +1,4 @@
-/** Numbers as people read them. */
+/** Medians, and the formatting of numbers and tables. */
 import type { Figures } from './jobs'
 
 export function median(values: readonly number[]): number | undefined {
@@ -16,4 +16,12 @@ export function figure(value: number | undefined): string {
   if (value === undefined) return '–'
   if (value >= 100) return Math.round(value).toLocaleString('en')
   return String(Number(value.toPrecision(3)))
+}
+
+export function markdown(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const widths = head.map((title, i) => Math.max(3, title.length, ...rows.map(row => (row[i] as string).length)))
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i] as number) : cell.padStart(widths[i] as number))).join(' | ')} |`
+  const rule = `|${widths.map((width, i) => (i === 0 ? '-'.repeat(width + 2) : `${'-'.repeat(width + 1)}:`)).join('|')}|`
+  return [line(head), rule, ...rows.map(line)].join('\n')
 }

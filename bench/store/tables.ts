@@ -1,5 +1,5 @@
 /** The figures of the store as tables, with the goals below, and the section of docs/benchmarks.md around them. */
-import { figure } from './figures'
+import { figure, markdown } from './figures'
 import type { Figures } from './jobs'
 import { storePeers } from './peers'
 import { goalsLine, paragraphs, type RunInfo, runLine, type Verdict } from './run-line'
@@ -145,12 +145,4 @@ ${peers.join('\n')}
 ${tables.join('\n\n')}
 
 ![Latency under load](benchmarks-load.svg)`
-}
-
-export function markdown(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const widths = head.map((title, i) => Math.max(3, title.length, ...rows.map(row => (row[i] as string).length)))
-  const line = (cells: readonly string[]): string =>
-    `| ${cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i] as number) : cell.padStart(widths[i] as number))).join(' | ')} |`
-  const rule = `|${widths.map((width, i) => (i === 0 ? '-'.repeat(width + 2) : `${'-'.repeat(width + 1)}:`)).join('|')}|`
-  return [line(head), rule, ...rows.map(line)].join('\n')
 }
