@@ -40,7 +40,7 @@ import { lacksOf, roleOf } from '../replicated/partial-state'
 import { heldOf, withFieldsOf, withoutFields } from '../replicated/partial-type'
 import { schemasOf, versionOfPeer } from '../schema/state'
 import { stampTime } from '../steady-clock'
-import { broughtBy, changesBeyond, copyOf, isReachable, isStopped, sessionOf } from '../sync/queries'
+import { broughtBy, changesBeyond, copyOf, isReachable, isStopped, sessionOf, sessionOfPeer } from '../sync/queries'
 import type { Barred, Copied, Rejected } from '../sync/rejection'
 import type { PeerRole, SyncEvent, SyncView } from '../sync/sync'
 import type { SyncMessage } from '../sync/sync-message'
@@ -164,10 +164,10 @@ export function receiveForRetake(
   } else if (
     message.kind === 'hello' &&
     message.heard === undefined &&
-    context.self > from &&
-    running.edition === undefined
+    running.edition === undefined &&
+    // Either the peer fetches the copy that is here, and one of the two must answer; or the session that was sending its copy has ended.
+    (context.self > from || (sessionOfPeer(running.sync, from) ?? message.session) !== message.session)
   ) {
-    // It fetches the copy that is here: one of the two must be there to answer.
     endRetake(context, settings, from)
     return false
   }

@@ -24,6 +24,11 @@ export function sessionOf(view: SyncView<AnyCrdt>): SyncSession {
   return (view as SyncState<AnyCrdt>).session
 }
 
+/** Returns the latest session of a peer, once its handshake has arrived. */
+export function sessionOfPeer(view: SyncView<AnyCrdt>, name: string): SyncSession | undefined {
+  return (view as SyncState<AnyCrdt>).peers.get(name)?.out?.life
+}
+
 /** Returns what a peer is known to have in a session, or nothing if that is not its latest one. */
 export function hasIn(view: SyncView<AnyCrdt>, name: string, session: SyncSession): CausalContext {
   const peer = (view as SyncState<AnyCrdt>).peers.get(name)
