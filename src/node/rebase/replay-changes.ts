@@ -2,8 +2,7 @@
  * What becomes of the changes that only this replica has, when it takes the copy of a peer: they are made again, but for those that were
  * rejected.
  *
- * A replica cannot forget a change, so it begins anew with the copy. Each change is made as the difference that it had made to the view,
- * without what the rejected ones had done. Left out: where the copy comes from (`take-snapshot.ts`).
+ * A replica cannot forget a change, so it restarts from the copy. `take-snapshot.ts` gets the copy, and `replay-edits.ts` builds the edits.
  */
 
 import { InvariantError } from '../../core/base/error'
@@ -18,34 +17,34 @@ import {
 import { authoredDots, isInitialWriter } from '../../core/clock/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
-import type { DotWithStamp, Writer } from '../../core/codec/format'
-import { sizeWriter } from '../../core/codec/size-writer'
-import { type AnyChamp, champEntries } from '../../core/collections/champ'
-import type { Scalar } from '../../core/collections/key'
-import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
-import { reconcileIn } from '../../replica/reconcile'
-import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { type Delta, deltaOf, type Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
-import { carriedIn } from '../../types/carried'
-import { type AnyCrdt, type Scope, shownState } from '../../types/contract'
-import { facetsOf } from '../../types/facets'
-import { newRestored } from '../../types/record-fields'
-import { isStruct } from '../../types/shape'
-import type { StructState } from '../../types/struct'
-import { withSource } from '../../types/view-source'
+import type { AnyCrdt } from '../../types/contract'
 import { type FieldSet, hasField } from '../field-set'
 import type { Dropped, GivenUp, RejectedRow } from '../replicated/class-state'
-import { namesHeld, type Place, placesOf } from '../sync/leaf-fields'
+import { namesHeld, type Place, placeId, placesOf } from '../sync/leaf-fields'
 import type { OutboxEntry } from '../sync/outbox'
 import { changesOf } from '../sync/queries'
 import type { Rejected, Rejection } from '../sync/rejection'
 import type { SyncView } from '../sync/sync'
+import {
+  changed,
+  type Gone,
+  hasSequence,
+  isBound,
+  isTouched,
+  type Made,
+  moves,
+  refersTo,
+  replayed,
+  type Target,
+  touched,
+  without,
+} from './replay-edits'
 
 /** A change on top of the copy. `from` is the peer that had sent it, if it is taken over as it was. */
-export interface Remade {
-  readonly replica: Replica<AnyCrdt>
-  readonly delta: Delta<AnyCrdt>
+export interface Remade extends Made {
   readonly from: string | undefined
 }
 
@@ -86,8 +85,12 @@ export function remake(what: Remaking): Outcome {
 }
 
 /**
- * A change keeps its dots, so that it counts once, however it comes to others. But nobody takes what a writer did after a change that is
- * rejected. So that is nowhere for good, and its author alone makes it again, under new dots.
+ * A change keeps its dots, so that it counts once, however it reaches others. The exception is what a writer did after a rejected change:
+ * no store accepts that, so its author alone replays it, under new dots.
+ *
+ * It is not known here if a dropped change of another writer will return, since one delta may hold both rejected and allowed changes.
+ * What depends on it is therefore handled in a way that is right in both cases. A change of another writer is dropped, and arrives again
+ * from its source. An own change stays, and what it inserted is moved if it would be invisible.
  */
 function remakeEach(
   { type, copy, dropped, doubtful, peer, nowMs }: Remaking,
@@ -96,13 +99,17 @@ function remakeEach(
   const made: Remade[] = []
   const givenUp: GivenUp[] = []
   const gone: Gone[] = []
-  // Writers of whom something is not taken over, and those among them who will not bring it as it was.
+  // The writers of changes that are not kept, and the sequences that lack their elements.
   const ended = new Set<ReplicaId>()
-  const lost = new Set<ReplicaId>()
+  const gapped = new Set<string>()
   let replica = copy
   // What the old replica would be with the copy, and the same without what is dropped, for types that cannot take anything back.
   let all: Delta<AnyCrdt> = deltaOf(copy)
   let allowed = all
+  const add = (next: Made, from?: string): void => {
+    if (next.replica !== replica) made.push({ ...next, from })
+    replica = next.replica
+  }
   for (const { delta: edit, from } of pending) {
     const before = all
     // The change that had brought the initial content may be dropped.
@@ -118,43 +125,43 @@ function remakeEach(
     const missing = subtractContexts(all.seen, joinContexts(replica.seen, delta.seen)).ids.filter(id =>
       isInitialWriter(id),
     )
-    const absent = new Set([...lost, ...missing])
-    const isLost = (isBlocked && isAuthor) || places.some(place => refersTo(absent, place, delta))
-    const keep = (): void => {
-      const merged = merge(type, replica, delta)
-      if (merged !== replica) made.push({ replica: merged, delta, from })
-      replica = merged
+    const absent = new Set([...ended, ...missing])
+    const asItIs = (): Made => ({ replica: merge(type, replica, delta), delta })
+    const target = (): Target => {
+      const left = places.some(place => isTouched(place, gone)) ? without(type, all, gone) : all
+      return { all, left, allowed: merge(type, allowed, delta), gone }
     }
-    if (!isAgain && !rejected && !isLost && !dots.ids.some(id => ended.has(id))) {
-      allowed = merge(type, allowed, delta)
-      keep()
-      continue
+    const isCutOff = isAuthor ? isBlocked : places.some(place => isBound(place.type) && refersTo(absent, place, delta))
+    if (!isAgain && !rejected && !isCutOff && !dots.ids.some(id => ended.has(id))) {
+      const kept = asItIs()
+      const atRisk = places.filter(place => gapped.has(placeId(place)))
+      const repair = atRisk.length === 0 ? [] : moves(type, kept, atRisk, target(), nowMs)
+      if (isAuthor || repair.length === 0) {
+        allowed = merge(type, allowed, delta)
+        add(kept, from)
+        for (const move of repair) add(move)
+        continue
+      }
     }
     for (const id of dots.ids) ended.add(id)
-    const isOver = isAgain || isAuthor || isLost
-    for (const id of isOver ? dots.ids : dots.ids.filter(id => rejected && highestOf(rejected.dots, id) > 0))
-      lost.add(id)
+    for (const place of places) if (hasSequence(place.type)) gapped.add(placeId(place))
     // A change whose time was wrong is made again by its author.
     const isFast = rejected?.wallMs !== undefined
     const isDropped = isAgain || (rejected && !(isFast && isAuthor))
-    if (isDropped || !isAuthor) gone.push({ before, after: all, delta })
     if (isDropped) {
       const { reason, data } = isAgain ? madeThere : (rejected as Rejection)
       givenUp.push({ dots, peer, reason, data, isFast, again: undefined })
     }
-    if (isDropped || !isAuthor) continue
-    allowed = merge(type, allowed, delta)
-    const isMixed = places.some(place => isTouched(place, gone))
-    const target = { all, left: isMixed ? without(type, all, gone) : all, allowed, gone }
-    const next = changed(type, replica, places, target, nowMs, delta)
-    if (next === undefined) {
-      keep()
+    if (isDropped || !isAuthor) {
+      gone.push({ before, after: all, delta })
       continue
     }
-    const isNews = next.replica !== replica
-    if (isNews) made.push({ ...next, from: undefined })
-    replica = next.replica
-    givenUp.push({ dots, peer, reason: '', data: [], again: isNews ? lastOf(replica) : undefined })
+    allowed = merge(type, allowed, delta)
+    const replay = replayed(type, replica, places, target(), nowMs, delta)
+    const count = made.length
+    for (const next of replay ?? [asItIs()]) add(next)
+    if (replay)
+      givenUp.push({ dots, peer, reason: '', data: [], again: made.length > count ? lastOf(replica) : undefined })
   }
   return { made, givenUp, lost: [] }
 }
@@ -246,117 +253,6 @@ function lastOf({ id, seen }: Replica<AnyCrdt>): { readonly id: ReplicaId; reado
 }
 
 const madeThere = { reason: '', data: [] } as const
-
-/** A change that is dropped, with the versions around it. */
-interface Gone {
-  readonly before: Delta<AnyCrdt>
-  readonly after: Delta<AnyCrdt>
-  readonly delta: Delta<AnyCrdt>
-}
-
-/** A version without what dropped changes did and what still stands of it. It is only looked at. */
-function without(type: AnyCrdt, version: Delta<AnyCrdt>, gone: readonly Gone[]): Delta<AnyCrdt> {
-  let left = version
-  for (const { before, after, delta } of gone.toReversed()) {
-    // A counter's row is its writer's own, so each change is taken back in the name of who made it.
-    for (const author of authoredDots(delta.seen).ids)
-      [left] = changeInScope(
-        type,
-        replicaOf(author, left, emptyDeltaLog()),
-        scope =>
-          facetsOf(type).inverse(scope, shownState(type, before.state), shownState(type, after.state), {
-            ...newRestored(),
-            author,
-          }),
-        {},
-      )
-  }
-  return left
-}
-
-/** What the view is to become. */
-interface Target {
-  /** All that was here, and the same without what was dropped. */
-  readonly all: Delta<AnyCrdt>
-  readonly left: Delta<AnyCrdt>
-  /** Only the changes that stay. */
-  readonly allowed: Delta<AnyCrdt>
-  readonly gone: readonly Gone[]
-}
-
-/** The replica with these places as they are to be; undefined when their types cannot become that by an edit. */
-function changed(
-  type: AnyCrdt,
-  replica: Replica<AnyCrdt>,
-  places: readonly Place[],
-  { all, left, allowed, gone }: Target,
-  nowMs: number,
-  delta?: Delta<AnyCrdt>,
-): Pick<Remade, 'replica' | 'delta'> | undefined {
-  let { state } = replica
-  const keys = new Map<unknown, readonly Scalar[]>()
-  for (const place of places) {
-    // Types that cannot forget are as if nothing had been taken back. Their deltas hold nothing of earlier changes.
-    const isStuck = place.get(left.state) === place.get(all.state) && isTouched(place, gone)
-    const part = place.get((isStuck ? allowed : left).state)
-    state = place.put(state, part)
-    // Of a large map only the keys are compared that the change was about.
-    if (delta && place.type.isKeyed === true)
-      keys.set(
-        place.type.view(part),
-        Array.from(champEntries(place.get(delta.state) as AnyChamp), ([key]) => key),
-      )
-  }
-  try {
-    const next = changedView(type, replica.state, state)
-    const write = (scope: Scope<unknown>): void =>
-      reconcileIn(type, scope, next, { changed: (_, wanted) => keys.get(wanted) })
-    const [after, delta] = changeInScope(type, replica, write, { now: nowMs })
-    return { replica: after, delta }
-  } catch (error) {
-    if (error instanceof InvariantError) return undefined
-    throw error
-  }
-}
-
-/** Returns the view of `after` for `reconcile`, with carried fields, and without the declared fields that are as `before`. */
-function changedView(type: AnyCrdt, before: unknown, after: unknown): unknown {
-  if (!isStruct(type)) return type.view(after)
-  const [old, next] = [before as StructState, after as StructState]
-  const fields = type.children.flatMap(([name, child], at) =>
-    old[at] === next[at] ? [] : [[name, changedView(child, old[at], next[at])]],
-  )
-  return withSource(Object.fromEntries(fields), { bottom: type.bottom, carried: carriedIn(type, next) })
-}
-
-function isTouched(place: Place, gone: readonly Gone[]): boolean {
-  return gone.some(({ delta }) => place.get(delta.state) !== place.type.bottom)
-}
-
-function touched(type: AnyCrdt, { state }: Delta<AnyCrdt>): readonly Place[] {
-  return placesOf(type, state).filter(place => place.get(state) !== place.type.bottom)
-}
-
-/** Whether a change names at a place what some of these writers made there, as a letter names the one before it. */
-function refersTo(writers: ReadonlySet<ReplicaId>, { type, get }: Place, { state }: Delta<AnyCrdt>): boolean {
-  if (writers.size === 0 || !isBound(type)) return false
-  let isNamed = false
-  const writer: Writer = Object.assign(sizeWriter(), {
-    id(id: ReplicaId) {
-      isNamed ||= writers.has(id)
-    },
-    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, write: (entry: Entry, to: Writer) => void) {
-      for (const entry of entries) if (entry.stamp >= 0) write(entry, writer)
-    },
-  })
-  type.write(writer, get(state))
-  return isNamed
-}
-
-/** Whether a type has elements behind each other, or a row for each writer, here or below. Others name what they hold by its dots alone. */
-function isBound({ at, tag, children }: AnyCrdt): boolean {
-  return at !== undefined || /Counter$/.test(tag) || children.some(([, child]) => isBound(child))
-}
 
 /**
  * So many changes are asked about one by one: more than a program makes that knows its rights. Then the next ones of the same fields are

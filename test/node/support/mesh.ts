@@ -1,20 +1,47 @@
 // A server that forbids some fields, and clients that are connected to it and to each other, like the tabs of one user. Each connection keeps
 // its order, but which message arrives next is drawn: a seed is a schedule. Every allowed change must be everywhere in the end, exactly once.
 
-import { addWinsSet, encode, growOnlySet, operationId, orMap, pnCounter, struct, text, view } from 'meldkit'
+import {
+  addWinsSet,
+  encode,
+  growOnlySet,
+  list,
+  lwwRegister,
+  movableList,
+  operationId,
+  orMap,
+  pnCounter,
+  richText,
+  struct,
+  text,
+  view,
+} from 'meldkit'
 import type { ChangeFilter } from '../../../src/node/change-filter'
 import { sendsOf } from '../../../src/node/rebase/partial-copies'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node } from './full-node'
 
-const Page = struct({
-  tags: addWinsSet<number>(),
-  likes: pnCounter(),
-  note: text(),
-  tasks: orMap(struct({ votes: pnCounter() })),
-  locked: addWinsSet<number>(),
-  marks: growOnlySet<number>(),
-})
+const pageWith = (note: ReturnType<typeof text>) =>
+  struct({
+    tags: addWinsSet<number>(),
+    likes: pnCounter(),
+    note,
+    tasks: orMap(struct({ votes: pnCounter() })),
+    locked: addWinsSet<number>(),
+    marks: growOnlySet<number>(),
+  })
+
+/** What the note can be: each holds letters. */
+export const sequences = {
+  text: text(),
+  richText: richText(),
+  list: list<string>(),
+  movableList: movableList<string>(),
+  rows: list(lwwRegister('')),
+  nested: orMap(struct({ text: text() })),
+}
+const lettersOf = (note: Edits): string[] => [...((note.get ? note.get('k')?.text : (note.text ?? note)) ?? '')]
+
 const classes = ['eventual', 'causal'] as const
 type Of = (typeof classes)[number]
 
@@ -28,6 +55,10 @@ export interface MeshOptions {
   /** What each server forbids its clients; all of them forbid the same if left out. */
   readonly forbidden?: Readonly<Record<string, readonly string[]>>
   readonly edits?: number
+  /** Clients mostly append to a note of this kind, and delete letters of their own. Many letters are then anchored to discarded ones. */
+  readonly typing?: keyof typeof sequences
+  /** Whether the nodes rely on their links, as stores do. */
+  readonly isReliable?: boolean
   /** Who may stop and start again with its disk. */
   readonly restarting?: readonly string[]
   /** Those of them that may lose their disk by that. */
@@ -54,9 +85,12 @@ export function runMesh(
     emptied = [],
     wandering = [],
     retiring,
+    typing,
+    isReliable = retiring !== undefined,
   }: MeshOptions,
   seed: number,
 ): string | undefined {
+  const Page = pageWith(sequences[typing ?? 'text'] as never)
   let drawn = (seed * 7919 + 13) % 2_147_483_647
   const draw = (n: number): number => {
     drawn = (drawn * 48_271) % 2_147_483_647
@@ -120,8 +154,7 @@ export function runMesh(
   const roleOf = (name: string, peer: string) =>
     up[name]?.includes(peer) ? 'server' : up[peer]?.includes(name) ? 'client' : undefined
   const start = (name: string) => {
-    // The links keep the order and lose nothing; stores say so.
-    const sync = retiring ? { isReliable: true } : { heartbeatMs: 300, retryMs: 100 }
+    const sync = isReliable ? { isReliable } : { heartbeatMs: 300, retryMs: 100 }
     const fields = forbidden[name] ?? ['locked', 'marks']
     const rule: ChangeFilter = ({ from, data }) =>
       up[name]?.includes(from) || !data.some(field => fields.includes(field)) ? undefined : 'locked'
@@ -197,16 +230,18 @@ export function runMesh(
   const nothing = () => ({ likes: 0, letters: new Set<string>(), votes: 0, tags: new Set<number>() })
   const expected = { eventual: nothing(), causal: nothing() }
   const writers = Object.keys(clients)
+  const authors = new Map<string, string>()
   const isFree = Object.keys(servers).every(name => forbidden[name]?.length === 0)
   for (let i = 0; i < edits; i++) {
-    const of = classes[draw(2)] as Of
+    const of = classes[draw(typing ? 1 : 2)] as Of
     const name = writers[draw(writers.length)] as string
-    const what = draw(isFree ? 4 : 6)
+    const what = typing ? [1, 2, 2, 2, 2, 4, 4, 6][draw(8)] : draw(isFree ? 4 : 6)
     const at = draw(1000)
     const there = expected[of]
     const shown = view(Page, states.get(name)?.[of].sync.replica as never)
     const isRemoval = retiring !== undefined && draw(2) === 0
     const recipe = (edit: Edits) => {
+      const note = () => (typing === 'nested' ? edit.note.at('k').text : edit.note)
       if (isRemoval && what === 0) {
         for (const tag of shown.tags) {
           edit.tags.remove(tag)
@@ -223,11 +258,18 @@ export function runMesh(
         there.likes++
       } else if (what === 2) {
         const letter = String.fromCodePoint(0x4e00 + i)
-        edit.note.insert(at % (edit.note.length + 1), letter)
+        if (typing === 'rows') note().push().set(letter)
+        else note().insert(typing ? note().length : at % (note().length + 1), letter)
+        authors.set(letter, name)
         there.letters.add(letter)
       } else if (what === 3) {
         edit.tasks.at('k').votes.increment()
         there.votes++
+      } else if (what === 6) {
+        const own = lettersOf(shown.note).findLast(letter => authors.get(letter) === name)
+        for (const [index, letter] of [...lettersOf(shown.note).entries()].reverse())
+          if (letter === own) note().delete(index, 1)
+        there.letters.delete(own as string)
       } else if (what === 4) edit.locked.add(i)
       else edit.marks.add(i)
     }
@@ -257,12 +299,13 @@ export function runMesh(
   for (const of of classes) {
     const replicas = names.map(name => states.get(name)?.[of].sync.replica as never)
     for (const [at, replica] of replicas.entries()) {
-      const { likes, note, tasks, tags, locked, marks } = view(Page, replica)
+      const { likes, note: sequence, tasks, tags, locked, marks } = view(Page, replica)
+      const note = lettersOf(sequence)
       const votes = tasks.get('k')?.votes ?? 0
       const shown = textOf({ likes, letters: new Set(note), votes, tags })
       const right = textOf(expected[of])
-      if (shown !== right || new Set(note).size < note.length)
-        return `${of} data of ${names[at]} show ${shown} in place of ${right}`
+      if (shown !== right) return `${of} data of ${names[at]} show ${shown} in place of ${right}`
+      if (new Set(note).size < note.length) return `${of} data of ${names[at]} show a letter twice: ${note.join('')}`
       if (locked.size + marks.size > 0) return `${names[at]} has ${of} data that are forbidden`
       if (Buffer.compare(encode(Page, replica), encode(Page, replicas[0] as never)) !== 0)
         return `${of} data of ${names[0]} and ${names[at]} differ`

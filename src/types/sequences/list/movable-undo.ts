@@ -76,6 +76,8 @@ function restoreElement(undo: ListUndo, key: string, old: Row, next: Row): void 
   const row = rowScope(undo, key)
   const slot = placeOf(old)
   if (slot === undefined || isPresent(row.peek())) return
+  // Reverting a rejected change must not reveal an element that was waiting for its neighbour.
+  if (restored.author && !seekSlot(edit(slotsOf(undo.before), null), slot)) return
   if (isCreated(row.peek())) clearKeys(undo, [key])
   row.emit(parts.element.bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
   putBack(undo, key, slot, [])
