@@ -79,6 +79,12 @@ describe('typing behind edge servers that accept everything', () => {
     ['an element that dropped changes added and deleted stays deleted', twoEdges, 'movableList', 43],
     ['a dropped move does not reveal the original', edge, 'movableList', 106],
     ['a client goes on when its server rebases while it fetches a snapshot', twoEdges, 'text', 16],
+    [
+      'a writer that was retired loses only its rejected change',
+      { ...edge, retiring: { by: 'one', least: 1 } },
+      'text',
+      149,
+    ],
   ] as const)('%s', (_, mesh, typing, seed) => {
     expect(problemsOf({ ...mesh, typing, isReliable: true }, [seed])).toEqual([])
   })

@@ -117,9 +117,10 @@ function remakeEach(
     const dots = subtractContexts(authoredDots(delta.seen), replica.seen)
     all = merge(type, all, delta)
     const isAgain = contextLeq(authoredDots(delta.seen), dropped.again)
-    const rejected =
-      dropped.rejected && !contextsDisjoint(dropped.rejected.dots, delta.seen) ? dropped.rejected : undefined
     const isAuthor = from === undefined
+    // Each change of a writer that was retired also claims its earlier dots.
+    const own = isAuthor ? subtractContexts(delta.seen, before.seen) : delta.seen
+    const rejected = dropped.rejected && !contextsDisjoint(dropped.rejected.dots, own) ? dropped.rejected : undefined
     const places = touched(type, delta)
     const isBlocked = dots.ids.some(id => highestOf(dots, id) >= (getOf(doubtful, id)?.[0] ?? Number.POSITIVE_INFINITY))
     const missing = subtractContexts(all.seen, joinContexts(replica.seen, delta.seen)).ids.filter(id =>

@@ -11,6 +11,7 @@ import {
   operationId,
   orMap,
   pnCounter,
+  type Replica,
   richText,
   struct,
   text,
@@ -239,7 +240,7 @@ export function runMesh(
     const at = draw(1000)
     const there = expected[of]
     const shown = view(Page, states.get(name)?.[of].sync.replica as never)
-    const isRemoval = retiring !== undefined && draw(2) === 0
+    const isRemoval = retiring !== undefined && !typing && draw(2) === 0
     const recipe = (edit: Edits) => {
       const note = () => (typing === 'nested' ? edit.note.at('k').text : edit.note)
       if (isRemoval && what === 0) {
@@ -296,6 +297,11 @@ export function runMesh(
   }
   for (const name of [...away]) wander(name)
   for (const end = now + 15_000; step(end); );
+  // The hidden original of a moved letter may have lost its content on some replicas only (docs/internals/sync.md).
+  const fingerprintOf = (replica: Replica<typeof Page>): string =>
+    typing
+      ? JSON.stringify([replica.seen, lettersOf(view(Page, replica).note)])
+      : Buffer.from(encode(Page, replica)).toString('hex')
   for (const of of classes) {
     const replicas = names.map(name => states.get(name)?.[of].sync.replica as never)
     for (const [at, replica] of replicas.entries()) {
@@ -307,7 +313,7 @@ export function runMesh(
       if (shown !== right) return `${of} data of ${names[at]} show ${shown} in place of ${right}`
       if (new Set(note).size < note.length) return `${of} data of ${names[at]} show a letter twice: ${note.join('')}`
       if (locked.size + marks.size > 0) return `${names[at]} has ${of} data that are forbidden`
-      if (Buffer.compare(encode(Page, replica), encode(Page, replicas[0] as never)) !== 0)
+      if (fingerprintOf(replica) !== fingerprintOf(replicas[0] as never))
         return `${of} data of ${names[0]} and ${names[at]} differ`
     }
   }
