@@ -5,11 +5,14 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { entries } from './scripts/entries.mjs'
 import { claims } from './test/support/claims.ts'
 import { isDeep, isLong, isSearch, isSlow } from './test/support/depth.ts'
+import { plainExports } from './test/support/plain-exports.ts'
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
 /** The folder of test/ that this run is for, if it is one of those with a run of their own. */
 const own = process.env.MELDKIT_TESTS
+
+const cache = process.env.MELDKIT_CACHE
 
 /** The files that take longest, which begin first: one that begins last keeps one core busy and the others idle. */
 const longest = ['test/laws/laws.test.ts', 'test/mutants.test.ts']
@@ -99,12 +102,16 @@ const costs = {
 }
 
 export default defineConfig({
-  plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] })],
+  plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] }), plainExports(here('./src/'))],
   resolve: { alias: { ...alias, ...react, ...native } },
   test: {
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
     maxWorkers: own === 'editors' ? 1 : '100%',
     sequence: { sequencer: Grouped },
+    // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time.
+    execArgv: ['--max-semi-space-size=64'],
+    // The runs of .ci/run share their compiled modules.
+    experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
     setupFiles: ['test/setup.ts'],
     // Machines are slow at times; a test that hangs is found all the same.
     testTimeout: isLong ? 3_600_000 : isDeep ? 600_000 : 60_000,
