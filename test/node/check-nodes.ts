@@ -47,11 +47,11 @@ async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [re
 }
 
 /** Looks for what must be found; after how many schedules each was, on average, and what was not. */
-async function found(workers: number, times: number): Promise<readonly [readonly number[], readonly string[]]> {
+async function found(jobs: Iterator<Job>, workers: number): Promise<readonly [readonly number[], readonly string[]]> {
   console.log('\nMistakes and weaker data: schedules until each was found, on average, and the budget')
   const means: number[] = []
   const wrong: string[] = []
-  await share<Job, Result>(program, searches(times), workers, ({ job, gaps, ms }) => {
+  await share<Job, Result>(program, jobs, workers, ({ job, gaps, ms }) => {
     const { name, within } = searched[job.of]!
     const { first, found, schedules } = gaps!
     const start = first === 1 ? '' : `, from schedule ${count(first).trim()} on`
@@ -73,6 +73,7 @@ async function main(): Promise<void> {
       minutes: { type: 'string' },
       from: { type: 'string', default: '1' },
       workers: { type: 'string', default: '2' },
+      'skip-mutants': { type: 'boolean', default: false },
       write: { type: 'boolean', default: false },
     },
   })
@@ -84,7 +85,8 @@ async function main(): Promise<void> {
     runsFor(schedules, Number(values.from), () => Date.now() > until),
     workers,
   )
-  const [means, missed] = wrong.length === 0 ? await found(workers, values.write ? 3 : 1) : [[], []]
+  const sought = searches(values.write ? 3 : 1, values['skip-mutants'])
+  const [means, missed] = wrong.length === 0 ? await found(sought, workers) : [[], []]
   const matrix = matrixOf(tallies, weaker.map((_, i) => means[i] ?? 0)) // biome-ignore format: one line
   console.log(`\n${matrixText(matrix)}`)
   const all = [

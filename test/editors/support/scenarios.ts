@@ -35,9 +35,10 @@ const undoing =
   }
 
 export const scenarios: Record<string, Scenario> = {
-  async 'both type 250 characters at once'(room) {
+  async 'both type many characters at once'(room) {
     const { alice, bob } = room
-    const [letters, digits] = ['abcdefghij'.repeat(25), '0123456789'.repeat(25)]
+    const bursts = byDepth(6, 25, 25)
+    const [letters, digits] = ['abcdefghij'.repeat(bursts), '0123456789'.repeat(bursts)]
     await given(room, '|')
     await Promise.all([alice.select(0), bob.select(1)])
     await Promise.all([alice.typeFast(letters), bob.typeFast(digits)])

@@ -87,7 +87,7 @@ export function* runsFor(schedules: number, first: number, isTimeUp: () => boole
 const countOf = (share: number) => Math.round(100 * share)
 
 /** The longest first. To find each once shows that it is found, and several times how often. */
-export function searches(times: number): Iterator<Job> {
-  const order = [...searched.keys()].sort((a, b) => searched[b]!.within - searched[a]!.within)
+export function searches(times: number, skipsMutants: boolean): Iterator<Job> {
+  const order = [...(skipsMutants ? weaker : searched).keys()].sort((a, b) => searched[b]!.within - searched[a]!.within)
   return order.map(of => ({ kind: 'search', of, times }) as const)[Symbol.iterator]()
 }
