@@ -100,13 +100,12 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   const back: Dot[] = []
   let counted = 0
   everyDifferentReplica(after, before, (did, was = noRow, id) => {
-    if (id !== (restored.author ?? id)) return true
     const now = getOf(state, id) ?? noRow
     const isCleared = did.baseAt > was.baseAt
     const from = isCleared ? did.baseAt : was.at
     const standsAs = restored.find({ id, counter: did.at })
     const holder = getOf(state, standsAs.id) ?? noRow
-    const stands = did.at > from && isOpen(holder) && standsAs.counter > holder.baseAt
+    const stands = id === (restored.author ?? id) && did.at > from && isOpen(holder) && standsAs.counter > holder.baseAt
     // Of changes that are undone together, another replica may have cleared the first ones only.
     const isCut = now.baseAt > from && now.baseAt < did.at
     if (stands) {

@@ -176,6 +176,31 @@ describe.each(classes)('%s data', of => {
     expect([...told(net, 'middle'), ...told(net, 'bob')]).toEqual([])
   })
 
+  test('a removal that has seen rejected counts removes only the allowed ones', () => {
+    const net = served(['middle'], noTitle)
+    net.start('ann', [], plain as never)
+    net.connect('ann', 'middle')
+    change(net, 'ann', edit => edit.carts.at('x').count.increment(5), of)
+    net.run(1000)
+    disconnect(net, 'middle', 'server')
+    const bad = (edit: Edits) => {
+      edit.title.set('mine')
+      edit.carts.at('x').count.increment(100)
+    }
+    change(net, 'ann', bad, of)
+    net.run(1000)
+    change(net, 'middle', edit => edit.carts.delete('x'), of)
+    net.run(1000)
+    change(net, 'ann', edit => edit.carts.at('x').count.increment(1), of)
+    net.run(1000)
+    net.connect('middle', 'server')
+    net.run(10_000)
+    for (const name of ['server', 'middle', 'ann']) {
+      expect(shown(net, name, of).carts).toEqual({ x: { count: 1, name: '' } })
+      expect(bytes(net, name, of)).toBe(bytes(net, 'server', of))
+    }
+  })
+
   test('a server keeps what its client rejects, and says so once', () => {
     const net = network(plain)
     net.start('server', [])

@@ -115,10 +115,12 @@ function changedView(type: AnyCrdt, before: unknown, after: unknown): unknown {
   return withSource(Object.fromEntries(fields), { bottom: type.bottom, carried: carriedIn(type, next) })
 }
 
+/** Returns true if a dropped change has written to a place. */
 export function isTouched(place: Place, gone: readonly Gone[]): boolean {
   return gone.some(({ delta }) => place.get(delta.state) !== place.type.bottom)
 }
 
+/** Returns the places that a change has written to. */
 export function touched(type: AnyCrdt, { state }: Delta<AnyCrdt>): readonly Place[] {
   return placesOf(type, state).filter(place => place.get(state) !== place.type.bottom)
 }
@@ -198,6 +200,7 @@ export function isBound({ at, tag, children }: AnyCrdt): boolean {
   return at !== undefined || /Counter$/.test(tag) || children.some(([, child]) => isBound(child))
 }
 
+/** Returns true if a type holds elements that are invisible without their parents, here or below. */
 export function hasSequence({ tag, children }: AnyCrdt): boolean {
   return (
     /^(text$|list$|movableList$|richText|richDocument)/.test(tag) || children.some(([, child]) => hasSequence(child))
