@@ -65,11 +65,19 @@ const searching = () =>
     .map(name => `test/${name.replaceAll('\\', '/')}`)
     .filter(name => slow.includes(name) || searches.test(readFileSync(here(name), 'utf8')))
 
+/** Not for the cost tests, whose counts include the getters that this removes. */
+const plugins = [plainExports(here('./src/'))]
+
 /** What needs servers of others, processes that are killed, or a browser is a run of its own: `npm run test:servers` and so on. */
-const apart = (name: string) => ({ extends: true as const, test: { name, include: [`test/${name}/**/*.test.ts`] } })
+const apart = (name: string) => ({
+  extends: true as const,
+  plugins,
+  test: { name, include: [`test/${name}/**/*.test.ts`] },
+})
 
 const usual = {
   extends: true as const,
+  plugins,
   test: {
     name: 'usual',
     include: isSearch ? searching() : ['test/**/*.test.{ts,tsx}'],
@@ -102,7 +110,7 @@ const costs = {
 }
 
 export default defineConfig({
-  plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] }), plainExports(here('./src/'))],
+  plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] })],
   resolve: { alias: { ...alias, ...react, ...native } },
   test: {
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
