@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { chromium as browserType } from 'playwright'
 import { chromium } from './chromium.mjs'
 import { root } from './ensure-install.mjs'
+import { contentOf } from './site/page-content.mjs'
 
 const site = join(root, 'docs', 'api')
 /** Each search with the pages that must be among its first five results. */
@@ -44,7 +45,7 @@ try {
   const paths = readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
   const tooWide = []
   for (const path of paths) {
-    const [, content] = readFileSync(join(site, path), 'utf8').split(/<div class="col-(?:content|sidebar)">/)
+    const content = contentOf(readFileSync(join(site, path), 'utf8'))
     const width = await page.evaluate(html => {
       document.querySelector('.col-content').innerHTML = html
       return document.documentElement.scrollWidth

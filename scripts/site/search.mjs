@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
 import { IndexEvent, PageEvent, ReflectionKind, RendererEvent } from 'typedoc'
+import { contentOf } from './page-content.mjs'
 import { entryOf } from './reference.mjs'
 
 export function searchSections({ renderer }) {
@@ -27,15 +28,11 @@ export function searchSections({ renderer }) {
 function sectionsOf({ model, url, contents }) {
   const entry = entryOf.get(model)
   if (!model.isDocument() && entry === undefined) return []
-  const html = contents.slice(
-    contents.indexOf('<div class="col-content">'),
-    contents.indexOf('<div class="col-sidebar">'),
-  )
   const heading =
     entry === undefined
       ? /<h[23] id="([^"]+)"[^>]*>(.*?)<\/h[23]>/
       : /<h3 class="tsd-anchor-link[^"]*" id="([^"]+)">(.*?)<\/h3>/
-  const [introduction, ...rest] = html.split(heading)
+  const [introduction, ...rest] = contentOf(contents).split(heading)
   const boost = boostOf(model, url)
   const textOf = part => plainText(entry === undefined ? part : commentsIn(part))
   const found = [{ url, title: model.name, parent: entry ?? 'Guide', text: textOf(introduction), boost }]
