@@ -2,66 +2,106 @@
 
 import { strict as assert } from 'node:assert'
 
+// #region first
+import { change, lwwMap, query, replica, view } from 'meldkit'
+
+const Todos = lwwMap<{ title: string; hours: number; done: boolean }>()
+const openHours = query(Todos)
+  .filter(todo => !todo.done)
+  .sum(todo => todo.hours)
+
+const [monday] = change(Todos, replica(Todos, 'alice'), todos => {
+  todos.set('t1', { title: 'Plan', hours: 2, done: false })
+  todos.set('t2', { title: 'Build', hours: 5, done: false })
+})
+const [tuesday] = change(Todos, monday, todos => todos.set('t1', { title: 'Plan', hours: 2, done: true }))
+
+console.log(openHours(view(Todos, monday))) // 7
+console.log(openHours(view(Todos, tuesday))) // 5, and only t1 was checked again
+// #endregion
+openHours(view(Todos, monday)) // => 7
+openHours(view(Todos, tuesday)) // => 5
+
 // #region store
-import { enableWinsFlag, eventual, filter, lwwRegister, orMap, sortBy, struct, sum, type Value } from 'meldkit'
+import { eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
-const Todo = struct({ done: enableWinsFlag(), hours: lwwRegister(1), title: lwwRegister('') })
-type Todo = Value<typeof Todo>
-const store = await open({ todos: eventual(orMap(Todo, { onConflict: 'keep' })) })
-
-const unfinished = filter((todo: Todo) => !todo.done)
-const totalHours = sum((todo: Todo) => todo.hours)
-const byTitle = sortBy((todo: Todo) => todo.title)
-
-store.todos.change(all => {
-  all.at('t1').title.set('tea')
-  all.at('t2').title.set('milk')
-  all.at('t2').done.enable()
+type Order = { customer: string; cents: number }
+const shop = await open({ orders: eventual(lwwMap<Order>()), customers: eventual(lwwMap<{ name: string }>()) })
+shop.customers.change(customers => customers.set('c1', { name: 'Ann' }))
+shop.orders.change(orders => {
+  orders.set('o1', { customer: 'c1', cents: 700 })
+  orders.set('o2', { customer: 'c1', cents: 300 })
+  orders.set('o3', { customer: 'c2', cents: 500 })
 })
-totalHours(unfinished(store.todos.value)) // => 1
+
+const large = query(shop.orders).filter(order => order.cents >= 500)
+large(shop.orders.value).size // => 2
+
+// #endregion
+
+// #region functions
+import { filter, sum } from 'meldkit'
+
+const small = filter((order: Order) => order.cents < 500)
+const total = sum((order: Order) => order.cents)
+total(small(shop.orders.value)) // => 300
 // #endregion
 
 // #region sort
-const sorted = byTitle(store.todos.value)
-sorted.slice(0, 50).map(([key]) => key) // => ['t2', 't1']
-sorted.indexOf('t1') // => 1
+const byPrice = query(shop.orders).sortBy(order => order.cents)
+const sorted = byPrice(shop.orders.value)
+sorted.slice(0, 2).map(([key]) => key) // => ['o2', 'o3']
+sorted.indexOf('o1') // => 2
+// #endregion
+
+// #region group
+const spent = query(shop.orders).groupBy(
+  order => order.customer,
+  orders => orders.sum(order => order.cents),
+)
+spent(shop.orders.value) // => { c1: 1000, c2: 500 }
+// #endregion
+
+// #region join
+const labels = query(shop, all => all.orders).join(
+  all => all.customers,
+  order => order.customer,
+  (order, customer) => `${customer?.name ?? 'Unknown'}: ${order.cents}`,
+)
+labels(shop.value).get('o1') // => 'Ann: 700'
+labels(shop.value).get('o3') // => 'Unknown: 500'
 
 // #endregion
 
 // #region derive
 import { derive } from 'meldkit'
 
-const summary = derive((all: ReadonlyMap<string, Todo>) => ({
-  hours: totalHours(all),
-  next: byTitle(unfinished(all)).at(0)?.[1].title,
+const summary = derive((orders: ReadonlyMap<string, Order>) => ({
+  cents: total(orders),
+  cheapest: byPrice(orders).at(0)?.[0],
 }))
-summary(store.todos.value) // => { hours: 2, next: 'tea' }
+summary(shop.orders.value) // => { cents: 1500, cheapest: 'o2' }
 // #endregion
-const cached = summary(store.todos.value)
-summary(store.todos.value) === cached // => true
+const cached = summary(shop.orders.value)
+summary(shop.orders.value) === cached // => true
 
 // The rest checks the rules that the page states.
 
-import { fold, mapValues } from 'meldkit'
+import { groupBy, mapValues } from 'meldkit'
 
-const computed: string[] = []
-const titles = mapValues((todo: Todo) => {
-  computed.push(todo.title)
-  return todo.title
-})
-titles(store.todos.value) // => { t1: 'tea', t2: 'milk' }
-const before = unfinished(store.todos.value)
-store.todos.change(all => all.at('t2').title.set('jam'))
-titles(store.todos.value) // => { t1: 'tea', t2: 'jam' }
-computed.slice(2) // => ['jam']
-unfinished(store.todos.value) === before // => true
+const byCustomer = groupBy((order: Order) => order.customer)
+mapValues(total)(byCustomer(shop.orders.value)) // => { c1: 1000, c2: 500 }
+const before = large(shop.orders.value)
+shop.orders.change(orders => orders.set('o2', { customer: 'c2', cents: 100 }))
+large(shop.orders.value) === before // => true
 
-const unfinishedFirst = sortBy((todo: Todo) => [todo.done, todo.title])
-unfinishedFirst(store.todos.value).at(0)?.[0] // => 't1'
-const inGerman = sortBy((todo: Todo) => todo.title, { compare: new Intl.Collator('de').compare })
-inGerman(store.todos.value).at(0)?.[0] // => 't2'
-fold({ zero: 0, of: (todo: Todo) => todo.hours, plus: Math.max })(store.todos.value) // => 1
-assert.throws(() => totalHours(new Map()), { code: 'argument' })
+const orders = query(shop.orders)
+const byBoth = orders.sortBy(order => [order.customer, order.cents])
+byBoth(shop.orders.value).at(0)?.[0] // => 'o1'
+const inGerman = orders.sortBy(order => order.customer, { compare: new Intl.Collator('de').compare, descending: true })
+inGerman(shop.orders.value).at(0)?.[0] // => 'o2'
+orders.fold({ zero: 0, of: order => order.cents, plus: Math.max })(shop.orders.value) // => 700
+assert.throws(() => total(new Map()), { code: 'argument' })
 
-await store.close()
+await shop.close()

@@ -6,6 +6,7 @@ import {
   count,
   filter,
   fold,
+  groupBy,
   lwwRegister,
   mapValues,
   merge,
@@ -32,9 +33,13 @@ const edited = (from: Replica<typeof Rows>, d: number, at: number, value: number
     for (let i = 0; i < d; i++) rows.at(`key ${at + 7 * i}`).set(value + i)
   })[0]
 
+/** `mapValues` computes only the rows that are read. */
+const readingAll = (look: (rows: Rows) => Rows) => (rows: Rows) => look(rows).forEach(() => {})
+
 /** Views by name; each result of the user's function passes through `called`. */
 const views = (called: <T>(result: T) => T): Record<string, (rows: Rows) => unknown> => ({
-  mapValues: mapValues((n: number) => called(n + 1)),
+  mapValues: readingAll(mapValues((n: number) => called(n + 1))),
+  groupBy: groupBy((n: number) => called(n % 100)),
   filter: filter((n: number) => called(n % 2 === 0)),
   sum: sum((n: number) => called(n)),
   count: count((n: number) => called(n > 10)),

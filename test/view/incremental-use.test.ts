@@ -174,7 +174,7 @@ describe('inputs', () => {
       if (broken && todo.title === 'milk') throw new Error('not yet')
       return todo.title
     })
-    expect(() => titles(todosOf(board))).toThrow('not yet')
+    expect(() => titles(todosOf(board)).get('milk')).toThrow('not yet')
     broken = false
     expect([...titles(todosOf(board)).values()].sort()).toEqual(['jam', 'milk', 'tea'])
   })

@@ -2,7 +2,7 @@
 
 import { champOf } from '../../src/core/collections/champ'
 import { compareKeys } from '../../src/core/collections/key'
-import { count, filter, fold, mapValues, type Sorted, sortBy, sum } from '../../src/index'
+import { count, filter, fold, groupBy, mapValues, type Sorted, sortBy, sum } from '../../src/index'
 import { mapView } from '../../src/types/champ-view'
 import type { Input, LiveView } from './live'
 
@@ -79,6 +79,13 @@ export const liveViews: readonly LiveView[] = [
       return input => all(large(doubled(input)))
     },
     naive: content => total(content, n => (n * 2 > 4 ? n * 2 : 0)),
+  },
+  {
+    plain: (groups: ReadonlyMap<number, Input>) => [0, 1, 2].map(rest => groups.has(rest) && byKey(groups.get(rest)!)),
+    name: 'groupBy',
+    make: called => groupBy((n: number) => called(n % 3)),
+    naive: content =>
+      [0, 1, 2].map(rest => byKey(content).filter(([, n]) => n % 3 === rest)).map(rows => rows.length > 0 && rows),
   },
   {
     ...lists,

@@ -1,14 +1,14 @@
 /**
- * One value from all entries of a map or a set: sums, counts, and any other monoid.
+ * Reduces all entries of a map or set to one value: a sum, a count or any other monoid.
  *
- * The parts are summed up along the nodes of a persistent map, each of which remembers its sum. So a sum is a function of
- * the content, to the last bit also for floating point, whatever versions came before; a running sum, from which the old
- * part is taken and to which the new one is added, would not be.
+ * Each node of the trie caches the sum of its subtree. So a floating-point sum depends only on the content. A running sum,
+ * which subtracts old values, would also depend on earlier versions.
  */
 import { memoByIdentity } from '../../core/base/memo'
 import { type AnyChamp, dataLength } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import { type Entries, mapped } from './incremental'
+import { type Entries, perSeries } from './incremental'
+import { resultsOf } from './rows'
 
 /** A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its identity. */
 export interface Fold<Value, Sum, Key extends Scalar = string> {
@@ -17,7 +17,7 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
   readonly plus: (a: Sum, b: Sum) => Sum
 }
 
-/** Sums of smaller nodes are not remembered: to add them up again is cheaper than to find them. */
+/** Smaller nodes are not cached, because adding them again is cheaper than a lookup. */
 const rememberedMin = 16
 
 /**
@@ -44,7 +44,7 @@ export function fold<Value, Sum, Key extends Scalar = string>({
   of,
   plus,
 }: Fold<Value, Sum, Key>): (input: Entries<Key, Value>) => Sum {
-  const parts = mapped(of)
+  const parts = perSeries(show => resultsOf(show, (value, key) => of(value as Value, key as Key)))
   const sumOf = (node: AnyChamp): Sum => {
     const { slots } = node
     const data = dataLength(node)

@@ -1,31 +1,14 @@
-/**
- * Maps of results: another value for each entry, and the entries that satisfy a condition.
- *
- * What comes out is the view of a map or a set like any other, so it can be an input again. Left out: changing keys;
- * computing a value only when it is read, which could not tell that nothing has changed.
- */
-import type { AnyChamp } from '../../core/collections/champ'
+/** Views that keep the keys of their input: `mapValues` and `filter`. Their results are valid inputs of other views. */
+import { type AnyChamp, type Champ, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import { mapView, type Show, setView } from '../../types/champ-view'
-import { type Entries, mapped } from './incremental'
-
-/** Stands for undefined, which persistent maps do not hold. */
-const undefinedResult: unique symbol = /* @__PURE__ */ Symbol('undefined')
-
-const show: Show<unknown, unknown> = {
-  shows: () => true,
-  value: result => (result === undefinedResult ? undefined : result),
-}
-
-const store = (value: unknown): unknown => (value === undefined ? undefinedResult : value)
-const size = (map: AnyChamp): number => map.size
-const mapOf = /* @__PURE__ */ mapView<Scalar, unknown, unknown>(show, size)
-const setOf = /* @__PURE__ */ setView<Scalar, unknown>(show, size)
+import { type Cell, cellReader, cellReplacer } from './cells'
+import { type Entries, incremental, perSeries } from './incremental'
+import { newSeries, resultsOf, rowOf, updateResults } from './rows'
 
 /**
- * Creates a function that maps the values of a replicated map, and recomputes only changed entries.
+ * Creates a function that maps the values of a replicated map, and computes each entry when it is first read.
  *
- * `compute` must be pure. If no result changed (`===`), the function returns the same map as before.
+ * `compute` must be pure. If no result changed, the function returns the same map as before.
  *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
@@ -44,8 +27,14 @@ const setOf = /* @__PURE__ */ setView<Scalar, unknown>(show, size)
 export function mapValues<Value, Result, Key extends Scalar = string>(
   compute: (value: Value, key: Key) => Result,
 ): (map: ReadonlyMap<Key, Value>) => ReadonlyMap<Key, Result> {
-  const results = mapped((value: Value, key: Key) => store(compute(value, key)))
-  return map => mapOf(results(map)) as ReadonlyMap<Key, Result>
+  return perSeries(show => {
+    const reader = cellReader((row, key) => compute(show.value(row, key) as Value, key as Key))
+    const wrap = newSeries(false, reader.value)
+    const cellsOf = incremental<[AnyChamp], Champ<Scalar, Cell>>(emptyChamp(), (cells, from, to) =>
+      updateResults(cells, show, from[0], to[0], cellReplacer(reader)),
+    )
+    return map => wrap(cellsOf(map)) as ReadonlyMap<Key, Result>
+  })
 }
 
 /**
@@ -71,9 +60,9 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
 export function filter<Value, Key extends Scalar = string>(
   keeps: (value: Value, key: Key) => boolean,
 ): <Input extends Entries<Key, Value>>(input: Input) => Input {
-  const kept = mapped((value: Value, key: Key) => (keeps(value, key) ? store(value) : undefined))
-  return <Input extends Entries<Key, Value>>(input: Input) => {
-    const entries = kept(input)
-    return ('get' in input ? mapOf(entries) : setOf(entries)) as unknown as Input
-  }
+  return perSeries((show, isSet) => {
+    const wrap = newSeries(isSet)
+    const keptOf = resultsOf(show, (value, key) => (keeps(value as Value, key as Key) ? rowOf(value) : undefined))
+    return map => wrap(keptOf(map))
+  }) as never
 }

@@ -10,10 +10,10 @@ import { type Facade, facadeMaker, source } from '../../core/base/facade'
 import { type BTree, bTree, bTreeGet } from '../../core/collections/b-tree'
 import { bTreeEditor } from '../../core/collections/b-tree-editor'
 import { bTreeBisect, bTreeItems } from '../../core/collections/b-tree-search'
-import { type Champ, champEach, champGet, emptyChamp } from '../../core/collections/champ'
-import { eachDifference } from '../../core/collections/champ-diff'
+import { type AnyChamp, type Champ, champEach, champGet, emptyChamp } from '../../core/collections/champ'
 import { compareKeys, type Scalar } from '../../core/collections/key'
-import { type Entries, incremental, type KeyOfEntries, mapped } from './incremental'
+import { type Entries, incremental, type KeyOfEntries, perSeries } from './incremental'
+import { updateResults } from './rows'
 
 /** The result of `sortBy`: an immutable, array-like list of `[key, value]` entries. */
 export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Key, Value]> {
@@ -43,12 +43,17 @@ interface Item {
 
 type Items = Champ<Scalar, Item>
 type Order = (a: Item, b: Item) => number
-interface Made {
+
+/** The items by key, and in their order. */
+interface Kept {
+  readonly items: Items
   readonly tree: BTree<Item, null>
-  readonly sorted: Sorted<Scalar, unknown>
+  readonly order: Order
 }
 
-/** Indexes are all that is asked for, and nodes count their items anyway. */
+type SortedView = Sorted<Scalar, unknown> & Facade<Kept>
+
+/** No sum is needed, because every node counts its items. */
 const measure = { zero: null, of: () => null, plus: () => null, minus: () => null }
 
 /**
@@ -78,37 +83,35 @@ export function sortBy<Value, R extends Rank, Key extends Scalar = string>(
     const ranks = compare(a.rank as R, b.rank as R)
     return (descending ? -ranks : ranks) || compareKeys(a.entry[0], b.entry[0])
   }
-  const ranked = mapped((value: Value, key: Key): Item => {
-    return { entry: Object.freeze([key, value] as const), rank: rankOf(value, key) }
-  })
-  const empty = bTree<Item, null>(measure)
-  const sortedOf = incremental<Item, Made>(
-    { tree: empty, sorted: sortedView({ items: emptyChamp(), tree: empty, order }) },
-    (made, from, to) => {
-      const tree = moved(made.tree, from, to, order)
-      return tree === made.tree ? made : { tree, sorted: sortedView({ items: to, tree, order }) }
-    },
-  )
-  return input => sortedOf(ranked(input)).sorted as never
+  const empty = sortedView({ items: emptyChamp(), tree: bTree<Item, null>(measure), order })
+  return perSeries(show =>
+    incremental<[AnyChamp], SortedView>(empty, (sorted, from, to) => {
+      const kept = sorted[source]
+      const removed: Item[] = []
+      const added: Item[] = []
+      const items = updateResults(kept.items, show, from[0], to[0], (row, key, old) => {
+        if (old !== undefined) removed.push(old)
+        if (row === undefined) return undefined
+        const value = show.value(row, key)
+        added.push({ entry: Object.freeze([key, value] as const), rank: rankOf(value as Value, key as Key) })
+        return added.at(-1)
+      })
+      return items === kept.items ? sorted : sortedView({ items, tree: moved(kept, items, removed, added), order })
+    }),
+  ) as never
 }
 
-/** The tree of the items of `to`, made from the tree of those of `from`. */
-function moved(tree: BTree<Item, null>, from: Items, to: Items, order: Order): BTree<Item, null> {
-  const before: Item[] = []
-  const after: Item[] = []
-  eachDifference(from, to, (_, old, now) => {
-    if (old !== undefined) before.push(old)
-    if (now !== undefined) after.push(now)
-  })
-  // Where much differs, sorting is quicker than finding a place for each.
-  if (4 * (before.length + after.length) > to.size) {
-    const items: Item[] = []
-    champEach(to, item => items.push(item))
-    return bTree(measure, items.sort(order))
+/** Returns the tree for `items`, which differ from the kept ones by `removed` and `added`. */
+function moved({ tree, order }: Kept, items: Items, removed: Item[], added: Item[]): BTree<Item, null> {
+  // If many items changed, sorting all of them is faster than moving each.
+  if (4 * (removed.length + added.length) > items.size) {
+    const all: Item[] = []
+    champEach(items, item => all.push(item))
+    return bTree(measure, all.sort(order))
   }
   const editor = bTreeEditor(tree)
-  for (const item of before) editor.splice(placeOf(editor, item, order), 1)
-  for (const item of after)
+  for (const item of removed) editor.splice(positionOf(editor, item, order), 1)
+  for (const item of added)
     editor.splice(
       bTreeBisect(editor, other => order(other, item) >= 0),
       0,
@@ -117,18 +120,13 @@ function moved(tree: BTree<Item, null>, from: Items, to: Items, order: Order): B
   return editor.done()
 }
 
-/** The index of an item that is there. */
-function placeOf(tree: Parameters<typeof bTreeGet<Item>>[0], item: Item, order: Order): number {
+/** Returns the index of an item that is in the tree. */
+function positionOf(tree: Parameters<typeof bTreeGet<Item>>[0], item: Item, order: Order): number {
   const index = bTreeBisect(tree, other => order(other, item) >= 0)
   invariant(bTreeGet(tree, index) === item, 'argument', () => {
     return 'sortBy: compare returned inconsistent results. It must be a total order that depends only on the two ranks.'
   })
   return index
-}
-
-interface Kept extends Pick<Made, 'tree'> {
-  readonly items: Items
-  readonly order: Order
 }
 
 /** The entries of a tree in its order. */
@@ -148,7 +146,7 @@ const sortedView = /* @__PURE__ */ facadeMaker<Kept>({
   indexOf(key: Scalar) {
     const { items, tree, order } = this[source]
     const item = champGet(items, key)
-    return item === undefined ? -1 : placeOf(tree, item, order)
+    return item === undefined ? -1 : positionOf(tree, item, order)
   },
   toJSON() {
     return this.slice()
@@ -159,34 +157,27 @@ const sortedView = /* @__PURE__ */ facadeMaker<Kept>({
   [Symbol.iterator]() {
     return entriesOf(this[source])
   },
-} as { toContent(): unknown } & ThisType<Facade<Kept> & Sorted<Scalar, unknown>>) as (
-  of: Kept,
-) => Sorted<Scalar, unknown>
+} as { toContent(): unknown } & ThisType<SortedView>) as (of: Kept) => SortedView
 
 function* entriesOf({ tree }: Kept, from = 0, to = tree.root.count) {
   for (const { entry } of bTreeItems(tree, from, to)) yield entry
 }
 
-/** An index as arrays take it: what is no number is 0, fractions are dropped. */
+/** Converts an index as arrays do: NaN becomes 0, and fractions are dropped. */
 function wholeOf(index: number): number {
   return Math.trunc(index) || 0
 }
 
-/** The same within 0 and the length. */
+/** Converts an index as `Array.prototype.slice` does. */
 function clamp(index: number, length: number): number {
   const whole = wholeOf(index)
   return whole < 0 ? Math.max(0, length + whole) : Math.min(whole, length)
 }
 
-// What entries are sorted by, and the order of it where the reader gives none.
-//
-// It is total: also among types, and for what compares oddly in JavaScript. Left out: text as people sort it, which
-// depends on their language; pass `compare` for that.
-
 /** A sort key: a scalar, or an array of scalars in which later items break ties. */
 export type Rank = Scalar | readonly Scalar[]
 
-/** Null, booleans, numbers with NaN last, text by UTF-16 code units; arrays item by item, a start of another one first. */
+/** A total order: null, booleans, numbers with NaN last, then strings. Arrays compare item by item, a prefix first. */
 export function compareRanks(a: Rank, b: Rank): number {
   if (!isList(a) && !isList(b)) return compareScalars(a, b)
   const as = isList(a) ? a : [a]

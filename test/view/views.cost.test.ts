@@ -1,0 +1,60 @@
+// One changed row takes about as many steps among ten times as many rows.
+
+import { change, type Edit, lwwMap, query, replica, struct, type Value, view } from 'meldkit'
+import { expect, test } from 'vitest'
+import { stepsOf } from '../support/steps'
+
+const Shop = struct({ orders: lwwMap<{ customer: string; cents: number }>(), customers: lwwMap<string>() })
+const orders = query(Shop, shop => shop.orders)
+const named = orders.join(
+  shop => shop.customers,
+  order => order.customer,
+  (order, name) => `${name}: ${order.cents}`,
+)
+
+const shops = [2000, 20_000].map(
+  size =>
+    change(Shop, replica(Shop, 'a'), ({ orders, customers }) => {
+      for (let i = 0; i < size / 50; i++) customers.set(`c${i}`, `name ${i}`)
+      for (let i = 0; i < size; i++) orders.set(`o${i}`, { customer: `c${i % (size / 50)}`, cents: i })
+    })[0],
+)
+
+type Look = (shop: Value<typeof Shop>) => ReadonlyMap<unknown, unknown>
+type Change = (shop: Edit<typeof Shop>, i: number) => void
+const moveOrder: Change = (shop, i) => shop.orders.set(`o${i}`, { customer: `c${i + 1}`, cents: i + 1 })
+const rename: Change = (shop, i) => shop.customers.set(`c${i}`, 'Ann')
+
+/** Returns the steps of some changes in the large shop, divided by those in the small one. */
+function growthOf(look: Look, edit: Change, changes = 10): number {
+  const [small, large] = shops.map(start => {
+    let [version, steps] = [start, 0]
+    look(view(Shop, version)).forEach(() => {})
+    for (let i = 0; i < changes; i++) {
+      version = change(Shop, version, shop => edit(shop, i))[0]
+      steps += stepsOf(() => [0, 1, `c${i}`, `o${i}`].map(key => look(view(Shop, version)).get(key)))
+    }
+    return steps
+  })
+  return large! / small!
+}
+
+test.each<[string, Look, Change]>([
+  ['groupBy', orders.groupBy(order => order.customer), moveOrder],
+  [
+    'a sum of a filter in two large groups',
+    orders.groupBy(
+      order => order.cents % 2,
+      group => group.filter(order => order.cents > 0).sum(order => order.cents),
+    ),
+    moveOrder,
+  ],
+  ['join, if an order changes', named, moveOrder],
+  ['join, if a customer changes', named, rename],
+])('%s', (_, look, edit) => {
+  expect(growthOf(look, edit)).toBeLessThan(2)
+})
+
+test('the check fails for a view that starts again', () => {
+  expect(growthOf(shop => orders.groupBy(order => order.customer)(shop), moveOrder, 1)).toBeGreaterThan(3)
+})
