@@ -161,12 +161,12 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
-    mayImport: ['core/base', 'store/status', 'store/watchers'],
+    mayImport: ['core/base', 'core/codec/value', 'store/status', 'store/watchers'],
     packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
   },
   react: {
     holds: 'hooks',
-    mayImport: ['core/base', 'core/codec/value', 'store', 'edit', 'edit/bindings', 'frameworks/follow'],
+    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks'],
     packages: { react: 'react' },
     impure: true,
   },

@@ -7,8 +7,11 @@
 import { createMemo, createSignal, onCleanup } from 'solid-js'
 import type { StoreStatus } from '../store/status'
 import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import { kept } from './kept'
+import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
 export type { Live, WithStatus } from './follow'
+export type { Sources, ValuesOf } from './sources'
 
 /**
  * Returns an accessor for the current value of a field or a whole store. It unsubscribes when its owner is disposed.
@@ -32,6 +35,33 @@ export type { Live, WithStatus } from './follow'
  */
 export function createField<V>(field: Live<V> | (() => Live<V>)): () => V {
   return createLive(field, current => checkedField('createField', current))
+}
+
+/**
+ * Returns an accessor for a value selected from a store, a field or an array of fields. It triggers only when the result changes.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { createView } from 'meldkit/solid'
+ * import { open } from 'meldkit/store'
+ * import { createRoot } from 'solid-js'
+ *
+ * const page = await open({ up: eventual(pnCounter()), down: eventual(pnCounter()) })
+ * page.up.change(up => up.increment(3))
+ * const score = createRoot(() => createView([page.up, page.down], (up, down) => up - down))
+ * score() // => 3
+ * await page.close()
+ * ```
+ *
+ * @see docs/views.md#in-components
+ */
+export function createView<S extends Sources, R>(
+  sources: S | (() => S),
+  selector: (...values: ValuesOf<S>) => R,
+): () => R {
+  const values = createLive(sources, (current: S) => combined('createView', listOf(current)))
+  return createMemo((before: R | undefined) => kept(before as R, selector(...(values() as ValuesOf<S>))))
 }
 
 /**

@@ -6,8 +6,11 @@
  */
 import type { StoreStatus } from '../store/status'
 import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import { kept } from './kept'
+import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
 export type { Live, WithStatus } from './follow'
+export type { Sources, ValuesOf } from './sources'
 
 /** A read-only Svelte store. Read it with the `$` prefix, or pass it to the functions of `svelte/store`. */
 export interface SvelteReadable<V> {
@@ -35,6 +38,42 @@ export interface SvelteReadable<V> {
  */
 export function readableField<V>(field: Live<V>): SvelteReadable<V> {
   return readable(checkedField('readableField', field))
+}
+
+/**
+ * Returns a Svelte store with a value selected from a Meldkit store, a field or an array of fields. It notifies only when the result changes.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ * import { readableView } from 'meldkit/svelte'
+ * import { get } from 'svelte/store'
+ *
+ * const page = await open({ up: eventual(pnCounter()), down: eventual(pnCounter()) })
+ * page.up.change(up => up.increment(3))
+ * get(readableView([page.up, page.down], (up, down) => up - down)) // => 3
+ * await page.close()
+ * ```
+ *
+ * @see docs/views.md#in-components
+ */
+export function readableView<S extends Sources, R>(
+  sources: S,
+  selector: (...values: ValuesOf<S>) => R,
+): SvelteReadable<R> {
+  const { subscribe } = readable(combined('readableView', listOf(sources)))
+  return {
+    subscribe(run) {
+      let last: { readonly result: R } | undefined
+      return subscribe(values => {
+        const result = kept(last?.result as R, selector(...(values as ValuesOf<S>)))
+        if (last !== undefined && Object.is(last.result, result)) return
+        last = { result }
+        run(result)
+      })
+    },
+  }
 }
 
 /**

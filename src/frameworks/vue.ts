@@ -7,8 +7,11 @@
 import { type ComputedRef, computed, type MaybeRefOrGetter, shallowRef, toRaw, toValue, watch } from 'vue'
 import type { StoreStatus } from '../store/status'
 import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import { kept } from './kept'
+import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
 export type { Live, WithStatus } from './follow'
+export type { Sources, ValuesOf } from './sources'
 
 /**
  * Returns a read-only ref with the current value of a field or a whole store. It unsubscribes when the component or effect scope ends.
@@ -32,6 +35,31 @@ export type { Live, WithStatus } from './follow'
  */
 export function useField<V>(field: MaybeRefOrGetter<Live<V>>): ComputedRef<V> {
   return useLive(field, raw => checkedField('useField', raw))
+}
+
+/**
+ * Returns a read-only ref with a value selected from a store, a field or an array of fields. It triggers only when the result changes.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ * import { useView } from 'meldkit/vue'
+ *
+ * const page = await open({ up: eventual(pnCounter()), down: eventual(pnCounter()) })
+ * page.up.change(up => up.increment(3))
+ * useView([page.up, page.down], (up, down) => up - down).value // => 3
+ * await page.close()
+ * ```
+ *
+ * @see docs/views.md#in-components
+ */
+export function useView<S extends Sources, R>(
+  sources: MaybeRefOrGetter<S>,
+  selector: (...values: ValuesOf<S>) => R,
+): ComputedRef<R> {
+  const values = useLive(sources, raw => combined('useView', listOf(raw).map(toRaw)))
+  return computed(before => kept(before as R, selector(...(values.value as ValuesOf<S>))))
 }
 
 /**

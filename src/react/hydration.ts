@@ -5,7 +5,7 @@
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'
 import { invariant, show } from '../core/base/error'
 
-/** For each store and handle the one that has what the server had. */
+/** Maps each store and handle to the one that holds the server's data. */
 const ServerSide = /* @__PURE__ */ createContext<ReadonlyMap<object, object>>(/* @__PURE__ */ new Map())
 
 /** The props of `Hydration`. */
@@ -44,10 +44,19 @@ export function Hydration<S extends object>({ store, server, children }: Hydrati
   return createElement(ServerSide.Provider, { value: all }, children)
 }
 
-/** What the server had in place of a store or handle; the same one if nothing else is known. */
+/** Returns the server's counterpart of a store or handle, or the same one outside a `Hydration`. */
 export function useServerSide<Source extends object>(source: Source): Source {
+  return serverSideIn(useServerSides(), source)
+}
+
+/** Returns the server's counterparts of all stores and handles. */
+export function useServerSides(): ReadonlyMap<object, object> {
+  return useContext(ServerSide)
+}
+
+export function serverSideIn<Source extends object>(all: ReadonlyMap<object, object>, source: Source): Source {
   invariant(typeof source === 'object' && source !== null, 'argument', () => {
     return `React: expected a store or one of its fields, got ${show(source)}. Render the component after the store has opened. See docs/frameworks/next.md.`
   })
-  return (useContext(ServerSide).get(source) ?? source) as Source
+  return (all.get(source) ?? source) as Source
 }

@@ -6,6 +6,7 @@
  */
 
 export type { Live, WithStatus } from '../frameworks/follow'
+export type { Sources, ValuesOf } from '../frameworks/sources'
 export { Hydration, type HydrationProps } from './hydration'
 export { type Asked, type Pending, useOutcome } from './use-outcome'
 export { useReadOnly, useStatus } from './use-status'

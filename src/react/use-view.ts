@@ -1,10 +1,11 @@
 /**
- * Hooks for live data: a component renders again when what it shows has changed, and not else.
+ * Hooks for live data. A component re-renders only when the data that it shows changes.
  */
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react'
 import { follow, type Live } from '../frameworks/follow'
-import { useServerSide } from './hydration'
-import { kept } from './kept'
+import { kept } from '../frameworks/kept'
+import { combined, listOf, type Sources, type ValuesOf } from '../frameworks/sources'
+import { serverSideIn, useServerSide, useServerSides } from './hydration'
 
 /**
  * Returns the current value of a field, and re-renders once per batch of changes to it.
@@ -50,7 +51,7 @@ export function useDatum<V>(handle: Live<V>): V {
  * Returns a value selected from a field or a whole store, and re-renders only when the result changes.
  *
  * Arrays and plain objects are compared shallowly, so the selector can be written inline. It runs after each change and on each render, so
- * keep it cheap: for totals over many entries, use live views.
+ * keep it cheap: for totals over many entries, use lazy views.
  *
  * @example
  * ```ts
@@ -68,19 +69,55 @@ export function useDatum<V>(handle: Live<V>): V {
  *
  * @see docs/views.md
  */
-export function useView<V, R>(source: Live<V>, selector: (value: V) => R): R {
-  const server = useServerSide(source)
+export function useView<V, R>(source: Live<V>, selector: (value: V) => R): R
+/**
+ * Returns a value selected from an array of fields, and re-renders only when the result changes.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { useView } from 'meldkit/react'
+ * import { open } from 'meldkit/store'
+ * import { createElement } from 'react'
+ * import { renderToString } from 'react-dom/server'
+ *
+ * const page = await open({ up: eventual(pnCounter()), down: eventual(pnCounter()) })
+ * const Score = () => createElement('b', null, useView([page.up, page.down], (up, down) => up - down))
+ * renderToString(createElement(Score)) // => '<b>0</b>'
+ * await page.close()
+ * ```
+ *
+ * @see docs/views.md#in-components
+ */
+export function useView<S extends Sources, R>(sources: S, selector: (...values: ValuesOf<S>) => R): R
+export function useView<R>(sources: Sources, selector: (...values: never) => R): R {
+  const fields = useStable(listOf(sources))
+  const serverSides = useServerSides()
+  const [source, server] = useMemo(() => {
+    const serverFields = fields.map(field => serverSideIn(serverSides, field))
+    return [combined('useView', fields), combined('useView', serverFields)]
+  }, [fields, serverSides])
   const shown = useRef<Shown<R> | undefined>(undefined)
   const [select, selectServer] = useMemo(
     () => [selection(source, selector, shown), selection(server, selector, shown)],
     [source, server, selector],
   )
   const result = useLive(source, select, selectServer)
-  // Not while it renders: React may throw a render away.
+  // In an effect, because React may discard a render.
   useEffect(() => {
     shown.current = { result }
   }, [result])
   return result
+}
+
+/** Returns the array of the last committed render if it has the same items, so that an inline array does not resubscribe. */
+function useStable<Item>(items: readonly Item[]): readonly Item[] {
+  const committed = useRef(items)
+  const stable = kept(committed.current, items)
+  useEffect(() => {
+    committed.current = stable
+  }, [stable])
+  return stable
 }
 
 interface Shown<R> {
@@ -88,8 +125,10 @@ interface Shown<R> {
 }
 
 /**
- * What `read` gives of a source now. A store tells its listeners after a batch, and of a value that is back by then it tells nothing; `flushSync`
- * may have rendered another within the batch. So each one that is new on the screen is compared again after its batch.
+ * Subscribes to a source, and returns the result of `read`.
+ *
+ * A store does not report a change that is reverted within a batch, but `flushSync` may have rendered it. So each newly
+ * rendered result is checked again after its batch.
  */
 function useLive<R>({ subscribe }: Live<unknown>, read: () => R, readServer: () => R): R {
   const look = useRef(() => {})
@@ -106,17 +145,17 @@ function useLive<R>({ subscribe }: Live<unknown>, read: () => R, readServer: () 
   return result
 }
 
-/** Selects from each value once, and keeps the result before, or the one on the screen, if the new one is the same. */
-function selection<V, R>(
-  source: Live<V>,
-  selector: (value: V) => R,
+/** Runs the selector once for each value. Reuses the previous or the rendered result if the new one is shallowly equal. */
+function selection<R>(
+  source: Live<unknown[]>,
+  selector: (...values: never) => R,
   shown: { readonly current: Shown<R> | undefined },
 ): () => R {
-  let last: { readonly value: V; readonly result: R } | undefined
+  let last: { readonly value: unknown[]; readonly result: R } | undefined
   return () => {
     const { value } = source
     if (last !== undefined && Object.is(last.value, value)) return last.result
-    const next = selector(value)
+    const next = selector(...(value as never))
     const before = last ?? shown.current
     last = { value, result: before === undefined ? next : kept(before.result, next) }
     return last.result

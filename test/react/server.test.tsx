@@ -8,9 +8,10 @@ import { html, openShop, type ShopStore, shows, takeOver } from './support'
 function Page({ shop }: { shop: ShopStore }) {
   const stock = useOutcome(options => shop.stock.read(options), [shop])
   const items = useView(shop, ({ cart }) => [...cart].sort().join())
+  const title = useView([shop.title, shop.likes], title => title)
   return (
     <b>
-      {useField(shop.title)} {items} {useStatus(shop).replica} {stock.kind}
+      {useField(shop.title) === title ? title : 'differs'} {items} {useStatus(shop).replica} {stock.kind}
     </b>
   )
 }

@@ -3,7 +3,7 @@
  */
 import { isPlainObject } from '../core/codec/value'
 
-/** `next`, or what was there before if they are the same inside: arrays and plain objects with the same parts. */
+/** Returns `before` if it is shallowly equal to `next`, and `next` otherwise. */
 export function kept<R>(before: R, next: R): R {
   return Object.is(before, next) || hasSameParts(before, next) ? before : next
 }
@@ -11,7 +11,7 @@ export function kept<R>(before: R, next: R): R {
 function hasSameParts(a: unknown, b: unknown): boolean {
   if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((part, i) => Object.is(part, b[i]))
   if (!isPlain(a) || !isPlain(b)) return false
-  // Also in the same order, in which a component may show them.
+  // The order matters too, because a component may render it.
   const [names, others] = [Object.keys(a), Object.keys(b)]
   return names.length === others.length && names.every((name, i) => name === others[i] && Object.is(a[name], b[name]))
 }
