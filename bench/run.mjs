@@ -1,5 +1,5 @@
 // `npm run bench`: the table of Meldkit and its peers, see README.md; `store`: the stores; `load`: servers with many clients; `rooms`: many documents; `growth`:
-// an application after many page views; `engines`: the engines beside the clients of their systems; `all`: all of these. With names, the
+// an application after many page views; `views`: lazy views; `engines`: the engines beside the clients of their systems; `all`: all of these. With names, the
 // tables of these jobs, or else the *.bench.ts files whose names contain one of them, each in a process of its own, so that no benchmark
 // runs on what another one compiled or left on the heap.
 
@@ -18,7 +18,7 @@ const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && na
 
 ensureInstall()
 if (args.includes('--check')) checkTypes()
-else if (['store', 'load', 'rooms', 'growth'].includes(names[0])) await runProcesses(names[0])
+else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
 else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !== 'all'))
 else if (names[0] === 'engines') process.exitCode = await runTs('bench/engines/main.ts', args)
 else if (files.length === 0) await runTable()

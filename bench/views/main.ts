@@ -1,0 +1,49 @@
+// `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside d2mini. Prints the table of docs/views.md.
+
+import { execFileSync } from 'node:child_process'
+import { parseArgs } from 'node:util'
+import { gzipSync } from 'node:zlib'
+import { buildSync } from 'esbuild'
+import { medians } from '../store/figures'
+import { jobs } from './peer'
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    side: { type: 'string', default: '' },
+    rounds: { type: 'string', default: '3' },
+    sizes: { type: 'string', default: '50000,500000' },
+  },
+})
+const chosen = Object.entries(jobs).filter(([job]) => positionals.length < 2 || positionals.includes(job))
+const libraries = ['meldkit', 'd2mini']
+const columns = { warm: 'change, µs', cold: 'cold change, µs', first: 'first result, ms', heap: 'memory, MB' }
+
+function measure(library: string, job: string, rows: string): Record<string, number> {
+  const words = ['--expose-gc', '--max-old-space-size=8192', values.side, library, job, rows]
+  return JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' }))
+}
+
+function gzippedBytes(contents: string): number {
+  const stdin = { contents, resolveDir: 'bench' }
+  const { outputFiles } = buildSync({ stdin, bundle: true, minify: true, format: 'esm', write: false })
+  return gzipSync(outputFiles[0]?.contents ?? '', { level: 9 }).length
+}
+
+const figure = (value = Number.NaN): string => value.toLocaleString('en', { maximumSignificantDigits: 2 })
+
+console.log('Each cell is Meldkit / d2mini.\n')
+console.log(`| view | rows | ${Object.values(columns).join(' | ')} |\n|---|--:|--:|--:|--:|--:|`)
+for (const [job, title] of chosen)
+  for (const rows of values.sizes.split(',')) {
+    const rounds = Array.from({ length: Number(values.rounds) }, () => libraries.map(name => measure(name, job, rows)))
+    const figures = libraries.map((_, i) => medians(rounds.map(round => round[i] ?? {})))
+    const cells = Object.keys(columns).map(column => figures.map(all => figure(all[column])).join(' / '))
+    console.log(`| ${title} | ${Number(rows).toLocaleString('en')} | ${cells.join(' | ')} |`)
+  }
+
+const ours = gzippedBytes("export { filter, groupBy, join, mapValues, sortBy, sum } from '../src/index.ts'")
+const theirs = gzippedBytes(
+  "export { D2, MultiSet, consolidate, filter, leftJoin, map, orderByWithFractionalIndex, output, reduce } from '@electric-sql/d2mini'",
+)
+console.log(`\nThese views, minified and gzipped: ${ours} / ${theirs} bytes.`)

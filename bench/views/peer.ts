@@ -1,0 +1,41 @@
+/** The data and the jobs of the views benchmark, and what a library must offer to take part. */
+
+export interface Order {
+  readonly customer: string
+  readonly cents: number
+}
+
+export interface Customer {
+  readonly name: string
+}
+
+export interface Tables {
+  readonly orders: ReadonlyMap<string, Order>
+  readonly customers: ReadonlyMap<string, Customer>
+}
+
+export const jobs = {
+  filter: 'filter',
+  sort: 'sort',
+  group: 'sum per group',
+  join: 'join, an order changes',
+  rename: 'join, a customer changes',
+} as const
+export type Job = keyof typeof jobs
+
+export const isLarge = (order: Order): boolean => order.cents >= 500_000
+export const label = (order: Order, customer?: Customer | null): string => `${customer?.name}: ${order.cents}`
+
+/** One view over the tables. Writes to a table are not timed, because d2mini stores no tables. */
+export interface Running {
+  /** Computes the first result completely. */
+  start(): void
+  /** Writes an order. The returned function updates the view, including every row of it that changed. */
+  setOrder(key: string, before: Order, after: Order): () => void
+  /** Does the same for a customer, who has the orders `orderKeys`. */
+  setCustomer(key: string, before: Customer, after: Customer, orderKeys: readonly string[]): () => void
+  /** Returns the current result, to be checked. The result of `sort` is in order. */
+  result(): Iterable<readonly [string, unknown]>
+}
+
+export type Peer = (job: Job, tables: Tables) => Promise<Running>
