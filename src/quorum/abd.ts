@@ -36,9 +36,12 @@ export type AbdOperation<Value> = Operation<AbdState<Value>, AbdAsk<Value>, AbdA
  * ```ts
  * import { operationId } from 'meldkit'
  * import { abdRead, configuration, majorities, runOperation } from 'meldkit/quorum'
+ * import type { AbdAnswer, AbdAsk, RunOptions } from 'meldkit/quorum'
  *
+ * type Replicas = RunOptions<unknown, AbdAsk<string>, AbdAnswer<string>>
  * const options = { configuration: configuration(majorities(['a', 'b', 'c'])) }
- * const read = replicas => runOperation(abdRead({ ...options, id: operationId('alice', 1) }), replicas)
+ * const read = (replicas: Replicas) =>
+ *   runOperation(abdRead<string>({ ...options, id: operationId('alice', 1) }), replicas)
  * ```
  *
  * @see docs/quorums.md#a-register
@@ -59,9 +62,11 @@ export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
  * ```ts
  * import { operationId } from 'meldkit'
  * import { abdWrite, configuration, majorities, runOperation } from 'meldkit/quorum'
+ * import type { AbdAnswer, AbdAsk, RunOptions } from 'meldkit/quorum'
  *
+ * type Replicas = RunOptions<unknown, AbdAsk<string>, AbdAnswer<string>>
  * const options = { configuration: configuration(majorities(['a', 'b', 'c'])), value: 'open' }
- * const write = replicas => runOperation(abdWrite({ ...options, id: operationId('alice', 1) }), replicas)
+ * const write = (replicas: Replicas) => runOperation(abdWrite({ ...options, id: operationId('alice', 1) }), replicas)
  * ```
  *
  * @see docs/quorums.md#a-register

@@ -33,10 +33,12 @@ import { roundStep } from './rounds'
  * ```ts
  * import { operationId } from 'meldkit'
  * import { casChange, majorities, runOperation } from 'meldkit/quorum'
+ * import type { AcceptorAnswer, AcceptorAsk, CasState, RunOptions } from 'meldkit/quorum'
  *
+ * type Replicas = RunOptions<unknown, AcceptorAsk<CasState<number>>, AcceptorAnswer<CasState<number>>>
  * const sellOne = (stock = 10) => ({ value: stock - 1, result: true })
  * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#1' }
- * const sell = replicas => runOperation(casChange(operationId('till', 1), sellOne, options), replicas)
+ * const sell = (replicas: Replicas) => runOperation(casChange(operationId('till', 1), sellOne, options), replicas)
  * ```
  *
  * @see docs/quorums.md#compare-and-set

@@ -61,7 +61,8 @@ export function fencedReplica<State, Ask, Answer>(
  *
  * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const
- * runMachine(fencedOperation(read, 4), [begin]).effects[0].ask // => { epoch: 4, ask: { kind: 'query' } }
+ * const [effect] = runMachine(fencedOperation(read, 4), [begin]).effects
+ * effect?.kind === 'ask' && effect.ask // => { epoch: 4, ask: { kind: 'query' } }
  * ```
  */
 export function fencedOperation<State, Ask, Answer, Value>(

@@ -41,7 +41,7 @@ export function noHints<V>(): Hints<V> {
  * ```ts
  * import { hintOf, keepHint, noHints } from 'meldkit/quorum'
  *
- * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * const hints = keepHint(noHints<number>(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
  * hintOf(hints, 'c', 'door')?.versioned // => 2
  * ```
  */
@@ -61,7 +61,7 @@ export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V>
  * import { hintOf, keepHint, noHints } from 'meldkit/quorum'
  *
  * const hint = (versioned: number) => ({ target: 'c', key: 'door', versioned, expiresMs: 900 })
- * const hints = keepHint(keepHint(noHints(), hint(2), Math.max), hint(1), Math.max)
+ * const hints = keepHint(keepHint(noHints<number>(), hint(2), Math.max), hint(1), Math.max)
  * hintOf(hints, 'c', 'door')?.versioned // => 2
  * ```
  */
@@ -105,7 +105,7 @@ export function dropHint<V>(hints: Hints<V>, acknowledged: Hint<V>, join: Versio
  * ```ts
  * import { expireHints, keepHint, noHints } from 'meldkit/quorum'
  *
- * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * const hints = keepHint(noHints<number>(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
  * expireHints(hints, 1000).size // => 0
  * ```
  */
@@ -125,7 +125,7 @@ export function expireHints<V>(hints: Hints<V>, wallMs: number): Hints<V> {
  * ```ts
  * import { forgetTarget, keepHint, noHints } from 'meldkit/quorum'
  *
- * const hints = keepHint(noHints(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
+ * const hints = keepHint(noHints<number>(), { target: 'c', key: 'door', versioned: 2, expiresMs: 900 }, Math.max)
  * forgetTarget(hints, 'c').size // => 0
  * ```
  */

@@ -52,7 +52,8 @@ export function keyedReplica<State, Ask, Answer>(
  *
  * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const
- * runMachine(keyedOperation(read, 'door'), [begin]).effects[0].ask // => { key: 'door', ask: { kind: 'query' } }
+ * const [effect] = runMachine(keyedOperation(read, 'door'), [begin]).effects
+ * effect?.kind === 'ask' && effect.ask // => { key: 'door', ask: { kind: 'query' } }
  * ```
  */
 export function keyedOperation<State, Ask, Answer, Value>(

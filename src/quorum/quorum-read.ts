@@ -28,10 +28,12 @@ export interface QuorumReadOptions<V> {
  * ```ts
  * import { operationId } from 'meldkit'
  * import { configuration, majorities, quorumPlan, quorumRead, runOperation } from 'meldkit/quorum'
+ * import type { QuorumAnswer, QuorumAsk, RunOptions } from 'meldkit/quorum'
  *
+ * type Replicas = RunOptions<unknown, QuorumAsk<number>, QuorumAnswer<number>>
  * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
  * const operation = quorumRead({ id: operationId('app', 1), key: 'score', plan, join: Math.max })
- * const read = replicas => runOperation(operation, replicas)
+ * const read = (replicas: Replicas) => runOperation(operation, replicas)
  * ```
  *
  * @see docs/quorums.md#plain-reads-and-writes

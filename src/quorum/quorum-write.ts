@@ -33,10 +33,12 @@ export interface QuorumWriteOptions<V> {
  * ```ts
  * import { operationId } from 'meldkit'
  * import { configuration, majorities, quorumPlan, quorumWrite, runOperation } from 'meldkit/quorum'
+ * import type { QuorumAnswer, QuorumAsk, RunOptions } from 'meldkit/quorum'
  *
+ * type Replicas = RunOptions<unknown, QuorumAsk<number>, QuorumAnswer<number>>
  * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
  * const operation = quorumWrite({ id: operationId('app', 1), key: 'score', plan, join: Math.max, write: 7 })
- * const write = replicas => runOperation(operation, replicas)
+ * const write = (replicas: Replicas) => runOperation(operation, replicas)
  * ```
  *
  * @see docs/quorums.md#plain-reads-and-writes

@@ -49,7 +49,7 @@ export interface RunOptions<State, Ask, Answer> {
  *
  * const read = latticeRead(operationId('app', 1), { system: majorities(['a', 'b', 'c']), lattice: { bottom: 0, join: Math.max } })
  * const outcome = await runOperation(read, {
- *   ask: async () => ({ kind: 'holds', value: 3 }),
+ *   ask: async () => ({ kind: 'holds', value: 3 }) as const,
  *   now: Date.now,
  *   random: Math.random,
  *   sleep: ms => new Promise(resolve => setTimeout(resolve, ms)),

@@ -360,7 +360,8 @@ export interface Contribution {
  * ```ts
  * import { childScope, type Scope } from 'meldkit/types'
  *
- * const first = <T>(pair: Scope<[T[], T[]]>) => childScope(pair, state => state[0], (delta): [T[], T[]] => [delta, []])
+ * type Pair = [string[], string[]]
+ * const first = (pair: Scope<Pair>) => childScope(pair, state => state[0], (delta): Pair => [delta, []])
  * ```
  */
 export function childScope<Parent, Child>(

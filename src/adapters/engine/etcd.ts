@@ -28,10 +28,12 @@ const watchReadMs = 3000
  *
  * @example
  * ```ts
+ * import { register, strong } from 'meldkit'
  * import { etcd } from 'meldkit/engine/etcd'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { engine: { strong: etcd({ hosts: ['127.0.0.1:2379'] }) } })
+ * const schema = { stock: strong(register(10)) }
+ * const openShop = () => open(schema, { engine: { strong: etcd({ hosts: ['127.0.0.1:2379'] }) } })
  * ```
  *
  * @see docs/engines/etcd.md

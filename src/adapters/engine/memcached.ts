@@ -36,10 +36,12 @@ const restMs = 200
  *
  * @example
  * ```ts
+ * import { presence, weak } from 'meldkit'
  * import { memcached } from 'meldkit/engine/memcached'
  * import { open } from 'meldkit/store'
  *
- * const openGame = schema => open(schema, { engine: { cache: memcached({ servers: ['127.0.0.1:11211'] }) } })
+ * const schema = { position: weak(presence<{ x: number; y: number }>(), { expire: '10s' }) }
+ * const openGame = () => open(schema, { engine: { cache: memcached({ servers: ['127.0.0.1:11211'] }) } })
  * ```
  *
  * @see docs/engines/memcached.md

@@ -20,10 +20,12 @@ const labelOf = ({ servers }: NatsOptions): string => `nats ${servers.map(public
  *
  * @example
  * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { natsRelay } from 'meldkit/engine/nats'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { engine: { relay: natsRelay({ servers: ['127.0.0.1:4222'] }) } })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { engine: { relay: natsRelay({ servers: ['127.0.0.1:4222'] }) } })
  * ```
  *
  * @see docs/engines/nats.md
@@ -39,10 +41,12 @@ export function natsRelay(options: NatsOptions): RelayEngine {
  *
  * @example
  * ```ts
+ * import { register, strong } from 'meldkit'
  * import { natsStrong } from 'meldkit/engine/nats'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { engine: { strong: natsStrong({ servers: ['127.0.0.1:4222'] }) } })
+ * const schema = { stock: strong(register(10)) }
+ * const openShop = () => open(schema, { engine: { strong: natsStrong({ servers: ['127.0.0.1:4222'] }) } })
  * ```
  *
  * @see docs/engines/nats.md

@@ -74,10 +74,12 @@ export interface PostgresStrongOptions extends PostgresOptions {
  *
  * @example
  * ```ts
- * import { postgresStrong } from 'meldkit/engine/postgres'
+ * import { register, strong } from 'meldkit'
+ * import { type PostgresPool, postgresStrong } from 'meldkit/engine/postgres'
  * import { open } from 'meldkit/store'
  *
- * const openShop = (schema, pool) => open(schema, { engine: { strong: postgresStrong(pool) } })
+ * const schema = { stock: strong(register(10)) }
+ * const openShop = (pool: PostgresPool) => open(schema, { engine: { strong: postgresStrong(pool) } })
  * ```
  *
  * @see docs/engines/postgres.md
@@ -110,10 +112,12 @@ export function postgresStrong(
  *
  * @example
  * ```ts
- * import { postgresRelay } from 'meldkit/engine/postgres'
+ * import { addWinsSet, eventual } from 'meldkit'
+ * import { type PostgresPool, postgresRelay } from 'meldkit/engine/postgres'
  * import { open } from 'meldkit/store'
  *
- * const openShop = (schema, pool) => open(schema, { engine: { relay: postgresRelay(pool) } })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = (pool: PostgresPool) => open(schema, { engine: { relay: postgresRelay(pool) } })
  * ```
  *
  * @see docs/engines/postgres.md

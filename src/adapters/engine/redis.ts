@@ -17,10 +17,12 @@ export type { RedisInstances } from './redis-strong'
  *
  * @example
  * ```ts
+ * import { presence, weak } from 'meldkit'
  * import { redisCache } from 'meldkit/engine/redis'
  * import { open } from 'meldkit/store'
  *
- * const openGame = schema => open(schema, { engine: { cache: redisCache('redis://127.0.0.1:6379') } })
+ * const schema = { position: weak(presence<{ x: number; y: number }>(), { expire: '10s' }) }
+ * const openGame = () => open(schema, { engine: { cache: redisCache('redis://127.0.0.1:6379') } })
  * ```
  *
  * @see docs/engines/redis.md
@@ -38,10 +40,12 @@ export function redisCache(address: RedisAddress): CacheEngine {
  *
  * @example
  * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { redisRelay } from 'meldkit/engine/redis'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { engine: { relay: redisRelay('redis://127.0.0.1:6379') } })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { engine: { relay: redisRelay('redis://127.0.0.1:6379') } })
  * ```
  *
  * @see docs/engines/redis.md
@@ -63,11 +67,13 @@ export function redisRelay(address: RedisAddress): RelayEngine {
  *
  * @example
  * ```ts
+ * import { register, strong } from 'meldkit'
  * import { redisStrong } from 'meldkit/engine/redis'
  * import { open } from 'meldkit/store'
  *
  * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
- * const openShop = schema => open(schema, { engine: { strong: redisStrong(instances) } })
+ * const schema = { stock: strong(register(10)) }
+ * const openShop = () => open(schema, { engine: { strong: redisStrong(instances) } })
  * ```
  *
  * @see docs/engines/redis.md#strong-data-on-several-servers
@@ -105,7 +111,8 @@ export function introduceRedis(instances: RedisInstances): Promise<void> {
  * ```ts
  * import { replaceRedis } from 'meldkit/engine/redis'
  *
- * const readmit = instances => replaceRedis({ instances, lost: 'c', by: { name: 'c2', address: instances.c } })
+ * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
+ * const readmit = () => replaceRedis({ instances, lost: 'c', by: { name: 'c2', address: instances.c } })
  * ```
  */
 export function replaceRedis(replacement: RedisReplacement): Promise<RedisInstances> {

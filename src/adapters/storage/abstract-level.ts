@@ -161,7 +161,8 @@ export function operationOf({ key, value }: RecordChange): LevelOperation {
  * ```ts
  * import { operationOf, valueIn } from 'meldkit/storage/abstract-level'
  *
- * const { value } = operationOf({ key: 'a', value: Uint8Array.of(1) })
+ * const operation = operationOf({ key: 'a', value: Uint8Array.of(1) })
+ * const value = operation.type === 'put' ? operation.value : new Uint8Array()
  * valueIn('a', value) // => Uint8Array.of(1)
  * valueIn('b', value) // => undefined
  * ```

@@ -31,10 +31,12 @@ export interface ClassicLevelOptions {
  *
  * @example
  * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { classicLevelStorage } from 'meldkit/storage/classic-level'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { storage: classicLevelStorage('data/shop') })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { storage: classicLevelStorage('data/shop') })
  * ```
  *
  * @see docs/storage.md

@@ -40,10 +40,12 @@ export interface IndexedDbOptions {
  *
  * @example
  * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { indexedDbStorage } from 'meldkit/storage/indexed-db'
  * import { open } from 'meldkit/store'
  *
- * const openShop = schema => open(schema, { storage: indexedDbStorage('shop') })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { storage: indexedDbStorage('shop') })
  * ```
  *
  * @see docs/storage.md

@@ -54,12 +54,13 @@ export interface WebSocketServerTransport extends Transport {
    *
    * @example
    * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
    * import { open } from 'meldkit/store'
    * import { webSocketServer } from 'meldkit/transport/websocket-server'
    *
-   * async function listen(schema) {
+   * async function listen() {
    *   const listener = webSocketServer({ port: 0, host: '127.0.0.1' })
-   *   await open(schema, { peers: [listener] })
+   *   await open({ likes: eventual(pnCounter()) }, { peers: [listener] })
    *   return listener.address()?.port
    * }
    * ```

@@ -13,10 +13,13 @@ export type { WebSocketServerOptions, WebSocketServerTransport }
  *
  * @example
  * ```ts
- * import { open } from 'meldkit/store'
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { checkToken, open } from 'meldkit/store'
  * import { webSocketServer } from 'meldkit/transport/websocket-server'
  *
- * const serve = (schema, authorize) => open(schema, { peers: [webSocketServer({ port: 8080 })], authorize })
+ * const schema = { likes: eventual(pnCounter()) }
+ * const serve = (secret: string) =>
+ *   open(schema, { peers: [webSocketServer({ port: 8080 })], authorize: (_, hello) => checkToken(secret, hello) })
  * ```
  *
  * @see docs/transports.md#a-server-and-its-clients

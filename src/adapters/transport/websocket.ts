@@ -91,10 +91,12 @@ export const subprotocol = 'meldkit.1'
  *
  * @example
  * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
  * import { open } from 'meldkit/store'
  * import { webSocket } from 'meldkit/transport/websocket'
  *
- * const openShop = schema => open(schema, { peers: [webSocket('wss://app.example/sync')] })
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { peers: [webSocket('wss://app.example/sync')] })
  * ```
  *
  * @see docs/transports.md#a-server-and-its-clients
