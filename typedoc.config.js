@@ -3,7 +3,8 @@
 import { entries, moved } from './scripts/entries.mjs'
 import { pages } from './scripts/fences.mjs'
 import { linkGuidesAndNames } from './scripts/site/links.mjs'
-import { groupByTask } from './scripts/site/reference.mjs'
+import { documentOptions } from './scripts/site/options.mjs'
+import { groupByTopic } from './scripts/site/reference.mjs'
 import { searchSections } from './scripts/site/search.mjs'
 import { keepCodeInHeadings, siteTheme } from './scripts/site/theme.mjs'
 
@@ -15,7 +16,7 @@ export default {
   entryPoints: names.map(name => entries[name]),
   readme: startPage,
   projectDocuments: pages('.').filter(page => page !== startPage),
-  plugin: [groupByTask, linkGuidesAndNames, searchSections, siteTheme],
+  plugin: [groupByTopic, documentOptions, linkGuidesAndNames, searchSections, siteTheme],
   theme: 'site',
   router: 'site',
   markdownItLoader: keepCodeInHeadings,
@@ -34,7 +35,6 @@ export default {
   sortEntryPoints: false,
   useFirstParagraphOfCommentAsSummary: true,
   kindSortOrder: ['Function'],
-  groupOrder: ['Start here', 'Functions', 'Classes', 'Variables', 'Types', '*'],
   visibilityFilters: {},
   highlightLanguages: ['ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],
   treatWarningsAsErrors: true,

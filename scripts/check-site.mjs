@@ -1,4 +1,4 @@
-// `npm run check:site`: opens the site of `npm run docs` in Chromium with the screen of a phone.
+// `npm run check:site`: opens the site of `npm run docs` in Chromium with the screens of a phone and a laptop.
 
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -17,6 +17,13 @@ const searches = {
   yjs: ['guides/migrating/yjs.html'],
   nginx: ['guides/deployment.html#behind-a-proxy'],
   'How do I add a field?': ['guides/schema-evolution.html#add-a-field'],
+}
+/** Functions with an option and its type: from an interface, an inherited one, a destructured one and an inline type. */
+const options = {
+  'meldkit/store/functions/open': ['storage', 'Storage'],
+  'meldkit/quorum/functions/abdWrite': ['id', 'OperationId'],
+  'meldkit/telemetry/functions/telemetry': ['meterProvider', 'MeterProvider'],
+  'meldkit/functions/list': ['onConflict', 'delete'],
 }
 
 const browser = await browserType.launch({ executablePath: chromium })
@@ -37,24 +44,53 @@ try {
   await visit('index.html')
   await page.click('#tsd-toolbar-menu-trigger')
   await page.click('#tsd-nav-container >> text=API reference')
+  assert.equal(await page.locator('.col-content h2').first().innerText(), 'Primitives')
   await page.click('.col-content >> text="Open a store"')
   await page.click('.col-content a:text-is("open")')
   await page.getByText("import { open } from 'meldkit/store'").first().waitFor()
 
-  // Loading each page would take minutes, so their content is put into the open one.
-  const paths = readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
-  const tooWide = []
-  for (const path of paths) {
-    const content = contentOf(readFileSync(join(site, path), 'utf8'))
-    const width = await page.evaluate(html => {
-      document.querySelector('.col-content').innerHTML = html
-      return document.documentElement.scrollWidth
-    }, content)
-    if (width > page.viewportSize().width) tooWide.push(path)
+  for (const [path, [name, type]] of Object.entries(options)) {
+    await visit(`reference/${path}.html`)
+    const option = page.locator('.options dt', { hasText: new RegExp(`^${name}\\??: .*${type}`) }).first()
+    assert.notEqual(await option.locator('+ dd').innerText(), '', `${path} has no text for ${name}.`)
   }
-  assert.deepEqual(tooWide, [], 'These pages are wider than a phone.')
+
+  const paths = readdirSync(site, { recursive: true }).filter(path => path.endsWith('.html'))
+  const contents = paths.map(path => [path, contentOf(readFileSync(join(site, path), 'utf8'))])
+  const onPhone = await page.evaluate(overflowing, contents)
+  assert.deepEqual(onPhone.tooWide, [], 'These pages are wider than a phone.')
+
+  await page.setViewportSize({ width: 1360, height: 768 })
+  const onLaptop = await page.evaluate(overflowing, contents)
+  assert.deepEqual(onLaptop, { tooWide: [], clipped: [] }, 'These pages are too wide, or clip code, at 1,360 px.')
+
+  // The first example proves that clipping is found. The second needs no line break, like all formatted code.
+  const line = length => `<pre style="white-space: pre"><code>${'x'.repeat(length)}</code></pre>`
+  const samples = [200, 120].map(length => [length, line(length)])
+  assert.deepEqual((await page.evaluate(overflowing, samples)).clipped, [200])
+
   assert.deepEqual(errors, [])
-  console.log(`site: search and navigation work, and ${paths.length} pages fit a phone.`)
+  console.log(
+    `site: search, navigation and options work. ${paths.length} pages fit a phone and clip no code at 1,360 px.`,
+  )
 } finally {
   await browser.close()
+}
+
+/**
+ * Runs in the browser. Returns the pages that are wider than the window, and those with code that is wider than its box.
+ * Loading each page would take minutes, so their content is put into the open one.
+ */
+function overflowing(contents) {
+  const column = document.querySelector('.col-content')
+  const overflows = element => element.scrollWidth > element.clientWidth
+  const rightOf = element => Math.round(element.getBoundingClientRect().right)
+  const isClipped = code => overflows(code) || rightOf(code) > rightOf(column)
+  const found = { tooWide: [], clipped: [] }
+  for (const [path, html] of contents) {
+    column.innerHTML = html
+    if (overflows(document.documentElement)) found.tooWide.push(path)
+    if ([...column.querySelectorAll('pre, .tsd-signature')].some(isClipped)) found.clipped.push(path)
+  }
+  return found
 }

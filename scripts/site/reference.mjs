@@ -1,44 +1,79 @@
-// A TypeDoc plugin: groups the exported names by task instead of by entry point, and requires a comment and an example for each.
+// A TypeDoc plugin: groups the exported names by topic instead of by entry point, and requires a comment and an example for each.
 
-import { Comment, CommentTag, Converter, DeclarationReflection, ReflectionKind } from 'typedoc'
+import { Comment, Converter, DeclarationReflection, ReflectionGroup, ReflectionKind } from 'typedoc'
 import { entries } from '../entries.mjs'
-import { deprecated, taskOf, tasks } from './tasks.mjs'
+import { areas, deprecated, topicOf } from './topics.mjs'
 
 /** The entry point of each exported name, by its reflection. */
 export const entryOf = new WeakMap()
 
-export function groupByTask(app) {
+/** A longer list needs subtopics. */
+const listMax = 40
+
+export function groupByTopic(app) {
+  let sections
   // Runs after TypeDoc has removed the internal names and moved comments to signatures.
-  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => regroup(project, app.logger), -1000)
+  const afterComments = -1000
+  app.converter.on(
+    Converter.EVENT_RESOLVE_BEGIN,
+    ({ project }) => {
+      sections = moveToSections(project, app.logger)
+    },
+    afterComments,
+  )
   app.converter.on(Converter.EVENT_END, ({ project }) => {
     for (const { comment } of Object.values(project.reflections)) if (comment) showExamplesFirst(comment)
-    // The front page of the reference lists the tasks only. TypeDoc shows no heading for the title "None".
-    project.groups = project.groups.filter(({ title }) => title === 'Modules')
-    project.groups[0].title = 'None'
+    const sectionsOf = topics => topics.map(topic => sections.get(topic))
+    project.groups = Object.entries(areas).map(([title, topics]) => groupOf(project, title, sectionsOf(topics)))
+    for (const [topic, section] of sections) {
+      section.groups = groupsOf(topic, section)
+      for (const { title } of section.groups.filter(({ children }) => children.length > listMax))
+        app.logger.warn(`${topic.title}: "${title}" has over ${listMax} names. Split it in scripts/site/topics.mjs.`)
+    }
   })
 }
 
-function regroup(project, logger) {
+/** Replaces the entry points with one section for each topic. Returns the sections by topic. */
+function moveToSections(project, logger) {
   const entryModules = [...project.children]
-  const sections = new Map([...tasks, deprecated].map(task => [task, addSection(project, task)]))
+  const topics = Object.values(areas).flat()
+  const sections = new Map(topics.map(topic => [topic, addSection(project, topic)]))
   for (const module of entryModules) {
     const entry = Object.keys(entries).find(name => entries[name] === sourceOf(module))
     for (const name of module.children?.filter(child => !child.isReference()) ?? []) {
-      const task = name.isDeprecated() ? deprecated : taskOf(entry, sourceOf(name))
-      if (task === undefined) throw new Error(`${name.name} of ${entry} has no task in scripts/site/tasks.mjs.`)
-      module.removeChild(name)
-      name.parent = sections.get(task)
-      name.parent.addChild(name)
       entryOf.set(name, entry)
+      const topic = name.isDeprecated() ? deprecated : topicOf(originOf(name))
+      if (topic === undefined) throw new Error(`${name.name} of ${entry} has no topic in scripts/site/topics.mjs.`)
+      module.removeChild(name)
+      name.parent = sections.get(topic)
+      name.parent.addChild(name)
       const missing = missingOf(name)
       if (missing !== undefined) logger.warn(`${name.name} in ${sourceOf(name)} has no ${missing}.`)
-      if (task.first?.includes(name.name)) setGroup(name, 'Start here')
-      else if (name.kindOf(ReflectionKind.Interface | ReflectionKind.TypeAlias)) setGroup(name, 'Types')
     }
     // `removeReflection` would also remove the names that were moved.
     project.removeChild(module)
   }
+  return sections
 }
+
+/** The subtopics of a short topic. */
+const byKind = { Functions: / [a-z]\w*$/, Types: /./ }
+
+/** Returns the lists of a topic's page. */
+function groupsOf({ first = [], subtopics = byKind }, section) {
+  const names = section.children ?? []
+  const subtopicOf = name => Object.keys(subtopics).find(title => subtopics[title].test(originOf(name))) ?? 'Other'
+  const namesIn = title => names.filter(name => subtopicOf(name) === title)
+  const firstNames = first.flatMap(wanted => names.filter(({ name }) => name === wanted))
+  return [
+    groupOf(section, 'Start here', firstNames),
+    ...[...Object.keys(subtopics), 'Other'].map(title => groupOf(section, title, namesIn(title))),
+  ].filter(({ children }) => children.length > 0)
+}
+
+const groupOf = (owner, title, children) => Object.assign(new ReflectionGroup(title, owner), { children })
+
+const originOf = name => `${entryOf.get(name)} ${sourceOf(name)} ${name.name}`
 
 function addSection(project, { title, summary, guide }) {
   const section = new DeclarationReflection(title, ReflectionKind.Module, project)
@@ -61,8 +96,6 @@ function commentsOf(name) {
   const signatures = [...name.getNonIndexSignatures(), ...(name.type?.declaration?.signatures ?? [])]
   return [name, ...signatures].flatMap(({ comment }) => comment ?? [])
 }
-
-const setGroup = (name, text) => commentsOf(name)[0]?.blockTags.push(new CommentTag('@group', [{ kind: 'text', text }]))
 
 function missingOf(name) {
   const comments = commentsOf(name)

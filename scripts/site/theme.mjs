@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { posix, relative } from 'node:path'
 import { DefaultTheme, DefaultThemeRenderContext, JSX, KindRouter, ReflectionKind } from 'typedoc'
+import { optionList, optionsOf } from './options.mjs'
 import { entryOf } from './reference.mjs'
 
 export function siteTheme({ renderer }) {
@@ -46,7 +47,10 @@ class SiteTheme extends DefaultTheme {
         itemOf(guideOf(path), below.length > 0 ? below.map(child => itemOf(guideOf(child))) : undefined),
       ),
     }))
-    const reference = project.children.map(task => itemOf(task))
+    const reference = project.groups.map(({ title, children }) => ({
+      text: title,
+      children: children.map(topic => itemOf(topic)),
+    }))
     return [...sections, { text: 'API reference', path: this.router.getFullUrl(project), children: reference }]
   }
 }
@@ -72,7 +76,11 @@ function guideSections(paths) {
 class SiteContext extends DefaultThemeRenderContext {
   constructor(...parts) {
     super(...parts)
-    const { header } = this
+    const { header, typeDetailsIfUseful } = this
+    this.typeDetailsIfUseful = (owner, type) => {
+      const options = optionsOf(owner)
+      return options.length > 0 ? optionList(this, options) : typeDetailsIfUseful(owner, type)
+    }
     this.header = page => JSX.createElement(JSX.Fragment, null, this.titleOf(page) ?? header(page), this.importOf(page))
     this.navigation = () =>
       JSX.createElement(

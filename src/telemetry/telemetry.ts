@@ -22,7 +22,9 @@ import { counterOf, gaugeOf, histogramOf } from './instruments'
 
 /** The OpenTelemetry providers to write to. Default: the globally registered ones. */
 export interface TelemetryOptions {
+  /** Receives the metrics. Default: OpenTelemetry's global provider. */
   readonly meterProvider?: MeterProvider
+  /** Receives the spans. Default: OpenTelemetry's global provider. */
   readonly tracerProvider?: TracerProvider
 }
 

@@ -27,7 +27,9 @@ import type { Cluster, Scenario } from './scenario'
 
 /** A data type to simulate, with its edits. */
 export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions<T, Op>, 'apply' | 'plain'> {
+  /** The name of the scenario in reports. */
   readonly name: string
+  /** The data type to test. */
   readonly type: T
   /** A short list of JSON edits to pick from at random, or a function that generates the edit for an operation number. */
   readonly edits: readonly Op[] | ((random: Random, number: number) => Draw<Op>)
@@ -40,7 +42,9 @@ export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions
 export interface GossipScenarioOptions
   extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
     Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps'>> {
+  /** The number of concurrent clients. Default: 3. */
   readonly clients?: number
+  /** The number of requests during the faults. Two more follow after the faults stop. Default: 8. */
   readonly operations?: number
 }
 

@@ -11,6 +11,7 @@ import type { FaultKind } from './fault'
  * @see docs/simulate.md
  */
 export interface Scenario<State, Message = unknown, Request = unknown, Reply = unknown, Stored = unknown> {
+  /** The name of the scenario in reports. */
   readonly name: string
   readonly protocol: Protocol<State, Message, Request, Reply, Stored>
   /** The number of initial nodes, from 1 to 16, named `n1`, `n2` and so on. Nodes that join get the next numbers. Default: 3. */

@@ -20,6 +20,7 @@ import type { SyncMessage, SyncSession } from './sync-message'
  * @see docs/deltas-and-sync.md
  */
 export interface SyncOptions<T extends AnyCrdt> {
+  /** The data type of the replicas. */
   readonly type: T
   /** The order in which changes are merged: on `arrival`, or after the changes they depend on (`causal`). */
   readonly delivery: 'arrival' | 'causal'

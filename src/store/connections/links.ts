@@ -61,6 +61,7 @@ export interface LinksOptions {
    */
   readonly authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>
   readonly events: LinkEvents
+  /** Overrides the default limits and timeouts of connections. */
   readonly limits?: Partial<LinksLimits>
   readonly timers: LinkTimers
   /** Returns the credentials for a connection, in place of those of `self`. @internal */

@@ -35,10 +35,19 @@ import { type MovableListOf, movableList } from './movable-list'
  * @see docs/types/list.md
  */
 export function list<V = Json>(): List<V>
-export function list<Child extends AnyCrdt>(child: Child, options?: { readonly onConflict?: 'delete' }): ListOf<Child>
+export function list<Child extends AnyCrdt>(
+  child: Child,
+  options?: {
+    /** With `'delete'`, deleting an element wins over a concurrent edit of it. A list does this by default. */
+    readonly onConflict?: 'delete'
+  },
+): ListOf<Child>
 export function list<Child extends AnyCausalCrdt>(
   child: Child,
-  options: { readonly onConflict: 'keep' },
+  options: {
+    /** With `'keep'`, an element survives its deletion if another replica edited it concurrently. */
+    readonly onConflict: 'keep'
+  },
 ): MovableListOf<Child>
 export function list<Child extends AnyCausalCrdt>(
   child: Child,

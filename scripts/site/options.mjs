@@ -1,0 +1,88 @@
+// Lists the options of a function below its parameter. TypeDoc would only link the name of their interface.
+
+import { Converter, JSX, ReflectionKind } from 'typedoc'
+
+/** A TypeDoc plugin: names destructured parameters, and requires a text for each option. */
+export function documentOptions(app) {
+  app.converter.on(Converter.EVENT_END, ({ project }) => {
+    const problems = new Set()
+    for (const parameter of project.getReflectionsByKind(ReflectionKind.Parameter)) {
+      if (parameter.name === '__namedParameters') parameter.name = nameFor(parameter.type)
+      if (!parameter.parent.parent.kindOf(ReflectionKind.Function)) continue
+      const options = optionsOf(parameter)
+      if (parameter.name === 'options' && options.length === 0)
+        problems.add(`The options of ${parameter.parent.name} cannot be listed. See scripts/site/options.mjs.`)
+      for (const option of options.filter(option => (describedBy(option) ?? describedType(option)) === undefined))
+        problems.add(`The option ${option.name} of ${parameter.parent.name} has no comment.`)
+    }
+    for (const problem of problems) app.logger.warn(problem)
+  })
+}
+
+/** Returns a name for a destructured parameter. */
+const nameFor = ({ type, name }) =>
+  type === 'reference' && !/Options$|^(Pick|Omit|Partial)$/.test(name)
+    ? name[0].toLowerCase() + name.slice(1)
+    : 'options'
+
+/** Returns the properties that a caller sets in a parameter, required ones first. A replica or a handle has none. */
+export function optionsOf(parameter) {
+  if (!parameter.kindOf(ReflectionKind.Parameter)) return []
+  const properties = propertiesOf(parameter.type, parameter.name === 'options')
+  const distinct = properties.filter((one, index) => properties.findIndex(({ name }) => name === one.name) === index)
+  return distinct.sort((a, b) => a.flags.isOptional - b.flags.isOptional)
+}
+
+/** Types that callers write as object literals, whatever the parameter is called. */
+const literalTypes = /(Options|Props|Limits|Policy|Replacement|Subject|Scenario|Topology|Answers|Spec|ReadWrite|Fold)$/
+
+function propertiesOf(type, isOptions) {
+  switch (type?.type) {
+    case 'reflection':
+      return isOptions ? (type.declaration.children ?? []) : []
+    case 'union':
+    case 'intersection':
+      return type.types.flatMap(member => propertiesOf(member, isOptions))
+    case 'reference':
+      return propertiesOfNamed(type, isOptions)
+    default:
+      return []
+  }
+}
+
+function propertiesOfNamed({ name, reflection, typeArguments: [first, keys] = [] }, isOptions) {
+  if (reflection === undefined) {
+    if (!['Partial', 'Required', 'Readonly', 'NoInfer', 'Pick', 'Omit'].includes(name)) return []
+    const named = (keys?.types ?? [keys]).map(key => key?.value)
+    return propertiesOf(first, isOptions).filter(property => named.includes(property.name) === (name === 'Pick'))
+  }
+  if (!isOptions && !literalTypes.test(name)) return []
+  return reflection.children ?? propertiesOf(reflection.type, true)
+}
+
+/** Returns the reflection that has the option's comment. For a function, that may be its signature. */
+const describedBy = option =>
+  [option, ...(option.signatures ?? option.type?.declaration?.signatures ?? [])].find(({ comment }) => comment)
+
+/** Returns the named type of an option, such as `OperationId`. Its summary stands in for a missing comment. */
+const describedType = ({ type }) => (type?.reflection?.kindOf(ReflectionKind.SomeExport) ? type.reflection : undefined)
+
+/** Renders each option with its type and text. */
+export function optionList(context, options) {
+  const element = JSX.createElement
+  const items = options.map(option => {
+    const name = element('span', { class: 'tsd-kind-property' }, option.name)
+    const type = option.type
+      ? context.type(option.type)
+      : context.memberSignatureTitle(option.signatures[0], { hideName: true })
+    const described = describedBy(option)
+    const text = described
+      ? [context.commentSummary(described), context.commentTags(described)]
+      : describedType(option) && context.commentShortSummary(describedType(option))
+    return [
+      element('dt', null, name, option.flags.isOptional && '?', option.type && ': ', type),
+      element('dd', null, text),
+    ]
+  })
+  return element('dl', { class: 'options' }, items)
+}
