@@ -1,4 +1,4 @@
-// Measures the wire size per entry for the table in docs/types/README.md.
+// Measures the wire sizes for the tables in docs/types/README.md.
 
 import {
   type AnyCrdt,
@@ -21,6 +21,7 @@ import {
   orMap,
   pnCounter,
   presence,
+  type Replica,
   removeWinsSet,
   replica,
   resettableCounter,
@@ -116,17 +117,34 @@ bytesPerEntry(Rows, fill, 1) // => 15
 bytesPerEntry(Rows, fill, 3) // => 18
 
 const Likes = pnCounter()
-const bytesOf = (writers: number): number => {
-  let all = replica(Likes, 'reader')
-  for (let w = 100; w < 100 + writers; w++) {
-    const [one] = change(Likes, replica(Likes, `w${w}`), likes => likes.increment(), { now: 1_760_000_000_000 })
-    all = merge(Likes, all, one)
-  }
-  return encode(Likes, all).length
-}
-Math.round((bytesOf(101) - bytesOf(1)) / 100) // => 29
+const increment = (likes: Replica<typeof Likes>) =>
+  change(Likes, likes, edit => edit.increment(), { now: 1_760_000_000_000 })
 
-const [, delta] = change(Likes, change(Likes, replica(Likes, 'alice'), likes => likes.increment())[0], likes =>
-  likes.increment(),
-)
-encode(Likes, delta).length < 64 // => true
+/** Returns a different replica id of `length` characters for each number. */
+const idOf = (number: number, length: number): string => String(number).padStart(length, 'w')
+
+function bytesPerWriter(idLength: number): number {
+  const bytesOf = (writers: number): number => {
+    let all = replica(Likes, 'reader')
+    for (let w = 0; w < writers; w++) all = merge(Likes, all, increment(replica(Likes, idOf(w, idLength)))[0])
+    return encode(Likes, all).length
+  }
+  return Math.round((bytesOf(101) - bytesOf(1)) / 100)
+}
+
+function bytesPerIncrement(idLength: number): number {
+  const [likes] = increment(replica(Likes, idOf(0, idLength)))
+  const [, delta] = increment(likes)
+  return encode(Likes, delta).length
+}
+
+bytesPerWriter(4) // => 29
+bytesPerIncrement(4) // => 50
+
+// A store's default id is a random name and the time of its start.
+bytesPerWriter(30) // => 55
+bytesPerIncrement(30) // => 76
+
+// The length of a UUID.
+bytesPerWriter(36) // => 61
+bytesPerIncrement(36) // => 82
