@@ -1,11 +1,14 @@
 // The first part of `npm run check:package`: packs what would be published into .reports/package.tgz, where publint and
 // arethetypeswrong look at it afterwards, unpacks it as an installed package, loads each of its entry points with both module
-// systems, as a user's program would, and follows the links of its pages.
+// systems, as a user's program would, and follows the links of its pages. Then it checks the examples: those that the
+// pages name, those in hover texts, and the starter.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { typeErrorsOf } from './check-hover-examples.mjs'
 import { checkNames } from './check-names.mjs'
+import { exampleProblems, tryStarter } from './check-packed-examples.mjs'
 import { root } from './ensure-install.mjs'
 import { onlyEs } from './entries.mjs'
 import { packInto } from './pack.mjs'
@@ -48,13 +51,22 @@ const broken = pages.flatMap(page =>
     .filter(link => !existsSync(join(installed, dirname(page), decodeURI(link).split('#')[0])))
     .map(link => `${page} links to ${link}, which the package does not have.`),
 )
-if (broken.length > 0) {
-  console.error(
-    `${broken.join('\n')}\ncheck:package: add the files to \`files\` in package.json, or name them without a link.`,
-  )
+failOn(broken, 'add the files to `files` in package.json, or name them without a link.')
+console.log(`The links of ${pages.length} pages lead to files of the package.`)
+
+failOn(exampleProblems(installed, pages), 'correct the paths, or add the files to `files` in package.json.')
+await tryStarter(installed, folder)
+console.log('The package has the examples that its pages name, and a copy of its starter runs.')
+
+const examples = (await importTs('test/support/docstrings.ts')).allDocExamples()
+failOn(typeErrorsOf(examples, folder), 'these hover examples must compile in strict TypeScript.')
+console.log(`${examples.length} hover examples compile in strict TypeScript.`)
+
+function failOn(problems, remedy) {
+  if (problems.length === 0) return
+  console.error(`${problems.join('\n')}\ncheck:package: ${remedy}`)
   process.exit(1)
 }
-console.log(`The links of ${pages.length} pages lead to files of the package.`)
 
 function run(what, args) {
   if (spawnSync(process.execPath, args, { cwd: folder, stdio: 'inherit' }).status === 0) return

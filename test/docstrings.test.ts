@@ -1,16 +1,17 @@
 // Every `@example` in src/ runs, and its `// => value` comments hold. Each one is written to a file of its own below
 // .generated/, where vitest treats it as any module: `meldkit` means src/, and support/claims.ts checks the comments.
+// `npm run check:package` checks their types.
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { docExamples } from './support/docstrings'
-import { root, source, sources } from './support/source'
+import { allDocExamples, docExamples } from './support/docstrings'
+import { root, source } from './support/source'
 
 const folder = `${root}.generated/docstrings`
 rmSync(folder, { recursive: true, force: true })
 mkdirSync(folder, { recursive: true })
 
-const examples = sources().flatMap(docExamples)
+const examples = allDocExamples()
 
 if (examples.length > 0) {
   test.each(examples.map(({ place, code }) => [place, code] as const))(

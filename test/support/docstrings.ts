@@ -1,13 +1,16 @@
 // Finds the ```ts fences below `@example` in the doc comments of a source.
 
 import ts from 'typescript'
-import { type Source, walk } from './source'
+import { type Source, sources, walk } from './source'
 
 export interface DocExample {
   /** `dot.ts:26`: where the code stands. */
   readonly place: string
   readonly code: string
 }
+
+/** Returns the examples of all files in src/. */
+export const allDocExamples = (): DocExample[] => sources().flatMap(docExamples)
 
 /** The examples of a source, each with the line where its code starts. */
 export function docExamples({ path, text, tree }: Source): DocExample[] {
