@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { ensureBuilt } from './build.mjs'
 import { root } from './ensure-install.mjs'
 import { pages } from './fences.mjs'
-import { findInHover, findInMessages, findInProse } from './wording.mjs'
+import { findInHover, findInMessages, findInProse, findReleases } from './wording.mjs'
 
 const prefixes = process.argv.slice(2)
 const isWanted = path => prefixes.length === 0 || prefixes.some(prefix => path.startsWith(prefix))
@@ -24,7 +24,10 @@ function report(path, text, found) {
   count += found.length
 }
 
-for (const page of pages(root).filter(isWanted)) report(page, read(page), findInProse(read(page)))
+for (const page of pages(root).filter(isWanted)) {
+  const text = read(page)
+  report(page, text, [...findInProse(text), ...findReleases(page, text)])
+}
 
 const sources = filesIn('src', '.ts').filter(isWanted)
 if (sources.length > 0) {

@@ -46,6 +46,23 @@ export function findInProse(markdown) {
   )
 }
 
+/** Seven or forty hexadecimal digits, with a letter and a number. */
+const commit = /(?<![\w#.-])(?=\d*[a-f])(?=[a-f]*\d)(?:[\da-f]{7}|[\da-f]{40})\b/g
+const earlierRelease = /\b(?:(?:earlier|older|previous|first)\s+releases?|(?:meldkit|release)\s+0\.\d+)\b/gi
+
+const findAll = (text, pattern) =>
+  [...text.matchAll(pattern)].map(({ 0: phrase, index }) => ({
+    index,
+    problem: `"${phrase}": move this to docs/upgrading.md`,
+  }))
+
+/** Returns the commits and earlier releases that a page names. Only a few pages may name them. */
+export function findReleases(page, markdown) {
+  if (/^(docs\/upgrading\.md|docs\/internals\/|CHANGELOG\.md)/.test(page)) return []
+  const text = markdown.replace(/```.*?```|\]\([^)]*\)/gs, blank)
+  return [...findAll(text, commit), ...findAll(text, earlierRelease)]
+}
+
 /** Returns the problems of a doc comment. It must also start with a verb or a noun. */
 export function findInHover(comment) {
   const text = comment.replace(/^\s*\/\*\*|^[ \t]*\*\/?/gm, marks => marks.replace(/\S/g, ' '))
@@ -53,6 +70,7 @@ export function findInHover(comment) {
   return [
     ...(opening ? [{ index: 0, problem: `"${opening} …": start with a verb or a noun` }] : []),
     ...findInProse(text),
+    ...findAll(proseOf(text), commit),
   ]
 }
 

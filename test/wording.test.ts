@@ -1,7 +1,7 @@
 // The search of `npm run check:wording` finds phrases in prose, and ignores names and code.
 
 import { expect, test } from 'vitest'
-import { type Finding, findInHover, findInMessages, findInProse } from '../scripts/wording.mjs'
+import { type Finding, findInHover, findInMessages, findInProse, findReleases } from '../scripts/wording.mjs'
 
 const phrasesOf = (found: Finding[]) => found.map(({ problem }) => problem.split('"')[1])
 
@@ -14,6 +14,19 @@ test('a hover text is searched across its lines, and starts with a verb or a nou
   expect(phrasesOf(findInHover('/**\n * What it has come\n * to. */'))).toContain('What …')
   expect(findInHover('/** It gives\n * back a value. */')).toHaveLength(1)
   expect(findInHover('/** Returns what was saved. */')).toEqual([])
+})
+
+test('only the upgrade guide, the changelog and the internals name commits and earlier releases', () => {
+  const page = 'Release 4cafbd4, `0ea9a66`, an earlier\nrelease and Meldkit 0.1. Release the lock, 1000000 defaced.'
+  expect(phrasesOf(findReleases('docs/undo.md', page))).toEqual([
+    '4cafbd4',
+    '0ea9a66',
+    'earlier\nrelease',
+    'Meldkit 0.1',
+  ])
+  for (const path of ['docs/upgrading.md', 'docs/internals/node.md', 'CHANGELOG.md'])
+    expect(findReleases(path, page)).toEqual([])
+  expect(phrasesOf(findInHover('/** Release 4cafbd4 cannot read it. */'))).toEqual(['4cafbd4'])
 })
 
 test('a message is a literal with a space, not a name or a comment', () => {

@@ -38,7 +38,7 @@ export interface ExportOptions {
   /**
    * Includes field and type names where needed, so that any schema version can import the export.
    *
-   * Default: true. Pass false to import into the first release of Meldkit.
+   * Default: true. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
    */
   readonly fieldNames?: boolean
 }

@@ -44,7 +44,7 @@ export interface Writer {
   offset?(): number
   /** Inserts `mark` at offset `from` if a later value contains a `Uint8Array` and is not marked yet. */
   markBytes?(from: number, mark: readonly number[]): void
-  /** Announces row marks. Release 4cafbd4 cannot read them, so they count as bytes do for `markBytes`. @internal */
+  /** Announces row marks. Meldkit 0.1 may not read them, so they count as bytes do for `markBytes`. @internal */
   extension?(): void
   /** Starts a list without a callback. Close it with `end`, like a tuple from `beginTuple`. */
   beginList(length: number): void
