@@ -8,7 +8,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { root } from './ensure-install.mjs'
 import { importTs } from './run-ts.mjs'
 
-/** These start servers with the project's scripts, so their pages tell readers to run them in a clone. */
+/** These use the project's scripts and sources, so their pages tell readers to run them in a clone. */
 const needsClone = /^examples\/(flights|redis)\//
 
 /** Returns the examples that `pages` name and the package lacks, and the imports of examples that leave the package. */
@@ -24,7 +24,7 @@ export function exampleProblems(installed, pages) {
     .map(path => `examples/${path.replaceAll('\\', '/')}`)
     .filter(path => /\.(tsx?|vue|svelte)$/.test(path) && !needsClone.test(path))
   const unresolved = sources.flatMap(source =>
-    [...read(source).matchAll(/\b(?:from |import[ (])'(\.[^']*)'/g)]
+    [...read(source).matchAll(/^(?:import |(?:import|export|\}) [^'\n]*from )'(\.[^']*)'$/gm)]
       .filter(([, path]) => !['', '.ts', '.tsx'].some(ending => has(join(dirname(source), path + ending))))
       .map(([, path]) => `${source} imports ${path}, which the package does not have.`),
   )

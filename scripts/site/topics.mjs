@@ -44,7 +44,7 @@ const primitives = [
     first: ['vectorClock', 'vectorClockTick', 'vectorClockReceive', 'compareVectorClocks', 'hlcTick'],
     pattern: /^meldkit\/clocks |src\/core\/clock\/|dotted-values/,
     subtopics: {
-      'Vector clocks': /vectorClock/i,
+      'Vector clocks': /vectorClock|VectorLike/i,
       'Dotted version vectors': /dotted/i,
       'Version vectors': /version-?vector/i,
       'Lamport clocks': /lamport/i,
@@ -80,7 +80,7 @@ const primitives = [
     title: 'Lazy views',
     summary: 'Derive memoized values from large maps, and recompute only the rows that changed.',
     guide: 'docs/views.md',
-    first: ['mapValues', 'filter', 'sortBy', 'groupBy', 'join', 'fold'],
+    first: ['query', 'mapValues', 'filter', 'sortBy', 'groupBy', 'join', 'fold'],
     pattern: /^meldkit src\/replica\/views\/(?!\S+ view$)/,
   },
   {
