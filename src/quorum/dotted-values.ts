@@ -103,9 +103,8 @@ export function joinDottedValues<Value>(a: DottedValues<Value>, b: DottedValues<
  * import { replicaId } from 'meldkit'
  * import { currentValues, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/quorum'
  *
- * const empty = emptyDottedValues<string>()
- * const milk = writeDotted(empty, dottedContext(empty), 'milk', replicaId('a'))
- * currentValues(writeDotted(milk, dottedContext(milk), 'eggs', replicaId('a'))) // => ['eggs']
+ * const write = (held, value) => writeDotted(held, dottedContext(held), value, replicaId('a'))
+ * currentValues(write(write(emptyDottedValues(), 'milk'), 'eggs')) // => ['eggs']
  * ```
  */
 export function dottedContext({ ids, values }: DottedValues<unknown>): VersionVector {
