@@ -6,6 +6,7 @@ import { authoredDots } from '../core/clock/initial-writer'
 import type { VersionVector } from '../core/clock/version-vector'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, marksWithin } from './chain'
+import { usable } from './copies'
 import { type Delta, makeDelta } from './replica'
 
 // O(n) for n spans. Any vector works, even one that no replica ever had. Elements whose parents it omits are hidden.
@@ -44,7 +45,7 @@ export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: Versio
       'history',
       `The type ${type.tag} keeps no history. Keep a reference to the old version instead.`,
     )
-  const state = type.at(version.state, seen, false) as State<T>
+  const state = type.at(usable(type, version).state, seen, false) as State<T>
   const chains = marksWithin(version.chains, version.chains, seen)
   return makeDelta<T>(false, seen, emptyContext(), chains, latestStamp(chains), state)
 }

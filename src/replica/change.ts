@@ -13,6 +13,7 @@ import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendChain, type Mark } from './chain'
+import { origin, usable } from './copies'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 import { seedingOf } from './seeding'
 
@@ -52,7 +53,8 @@ export function change<T extends AnyCrdt>(
   recipe: (edit: Edit<T>) => unknown,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  if (type.seeding) return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
+  if (type.seeding || replica.origin !== origin)
+    return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options.now === undefined ? 0 : options.now))
   try {
     return settle(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
@@ -76,7 +78,9 @@ export function changeInScope<T extends AnyCrdt>(
       scope.change.isOpen = false
     }
   }
-  return seedingOf(type)?.change(type, replica, make) ?? make(replica)
+  const base = usable(type, replica)
+  const [next, delta] = seedingOf(type)?.change(type, base, make) ?? make(base)
+  return [next === base ? replica : next, delta]
 }
 
 /**

@@ -17,6 +17,7 @@ import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, retain } from './chain'
+import { usable } from './copies'
 import { type Delta, makeDelta } from './replica'
 
 /**
@@ -40,7 +41,7 @@ export function encode<T extends AnyCrdt>(
   delta: Delta<T>,
   { history = true }: EncodeOptions = {},
 ): Uint8Array {
-  return encodeWith(byteWriter, type, history ? delta : withoutHistory(type, delta))
+  return encodeWith(byteWriter, type, history ? delta : withoutHistory(type, usable(type, delta)))
 }
 
 /** The same with little packing, where nothing else happens meanwhile. */
@@ -137,7 +138,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
       }),
     )
   })
-  type.write(writer, delta.state)
+  type.write(writer, usable(type, delta).state)
 }
 
 /** Reads what `writeDelta` writes. */

@@ -9,6 +9,7 @@ import { invariant, show } from '../core/base/error'
 import { contextLeq, subtractContexts } from '../core/clock/causal-context'
 import { authoredDots } from '../core/clock/initial-writer'
 import type { AnyCrdt, State } from '../types/contract'
+import { origin, rebuiltState, usable } from './copies'
 import type { Replica } from './replica'
 import { noneRestored, type RestoredDots } from './restored'
 
@@ -36,6 +37,8 @@ export interface UndoHistory<T extends AnyCrdt> {
   readonly redos: readonly UndoGroup<T>[]
   readonly groupsMax: number
   readonly restored: RestoredDots
+  /** Differs from the shared `origin` in a copy, see `copies.ts`. @internal */
+  readonly origin?: object
 }
 
 /** Options for {@link undoHistory}. */
@@ -106,7 +109,7 @@ export function undoHistory<T extends AnyCrdt>(
  * @see docs/undo.md
  */
 export function record<T extends AnyCrdt>(
-  _type: T,
+  type: T,
   history: UndoHistory<T>,
   before: Replica<T>,
   after: Replica<T>,
@@ -120,9 +123,9 @@ export function record<T extends AnyCrdt>(
       `record: expected one replica before and after a local change, got ${before.id} and ${after.id} with changes of ${show(ids)} between them. Record each change before you merge.`,
   )
   if (ids.length === 0) return history
-  const { undos, groupsMax, restored } = history
+  const { undos, groupsMax, restored } = usableHistory(type, history)
   const newest = history.redos.length === 0 ? undos.at(-1) : undefined
-  const step: UndoStep<T> = { before: before.state as State<T>, after: after.state as State<T> }
+  const step: UndoStep<T> = { before: usable(type, before).state, after: usable(type, after).state }
   const isSame =
     newest !== undefined &&
     newest.group === group &&
@@ -149,7 +152,21 @@ export function makeHistory<T extends AnyCrdt>(
   groupsMax: number,
   restored: RestoredDots,
 ): UndoHistory<T> {
-  return { undos, redos, groupsMax, restored }
+  return { undos, redos, groupsMax, restored, origin }
+}
+
+/** Returns the history itself, or a working history if it is a copy. Throws like `usable`. */
+export function usableHistory<T extends AnyCrdt>(type: T, history: UndoHistory<T>): UndoHistory<T> {
+  if (history.origin === origin) return history
+  const rebuilt = (state: unknown): State<T> => rebuiltState(type, state, history)
+  const rebuiltGroup = ({ steps, group, now }: UndoGroup<T>): UndoGroup<T> =>
+    makeGroup(
+      steps.map(({ before, after }) => ({ before: rebuilt(before), after: rebuilt(after) })),
+      group,
+      now,
+    )
+  const { undos, redos, groupsMax, restored } = history
+  return makeHistory(undos.map(rebuiltGroup), redos.map(rebuiltGroup), groupsMax, restored)
 }
 
 /** A change of the very state that the last one left goes on with it: what was in between need not come back. */

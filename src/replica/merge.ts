@@ -10,6 +10,7 @@ import {
 } from '../core/clock/causal-context'
 import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contract'
 import { joinChains } from './chain'
+import { usable } from './copies'
 import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './replica'
 
 // Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). Unlike the paper, we decide from `seen` alone
@@ -35,10 +36,12 @@ import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './repl
  */
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
-export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>, source: Delta<T>): Delta<T> {
+export function merge<T extends AnyCrdt>(type: T, into: Delta<T> | Replica<T>, from: Delta<T>): Delta<T> {
+  const target = usable(type, into)
+  const source = usable(type, from)
   const seen = joinContexts(target.seen, source.seen)
   const chains = joinChains(target.chains, source.chains, seen)
-  if (seen === target.seen) return target
+  if (seen === target.seen) return into
   const isNews = contextsDisjoint(target.seen, source.seen)
   const names = target.names && source.names
   const seenByTarget = names ? emptyContext() : seenFor(target, source, isNews)

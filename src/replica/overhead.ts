@@ -9,6 +9,7 @@ import { seal } from '../core/codec/envelope'
 import type { Writer } from '../core/codec/format'
 import type { AnyCrdt, State } from '../types/contract'
 import { allReasonsOf } from '../types/record-fields'
+import { usable } from './copies'
 import { writeDelta } from './encode'
 import type { Delta } from './replica'
 
@@ -48,7 +49,7 @@ export interface Overhead {
  * ```
  */
 export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhead {
-  return measure(type, type, version)
+  return measure(type, type, usable(type, version))
 }
 
 /** @param form the descriptor that writes the bytes. */

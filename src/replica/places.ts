@@ -10,6 +10,7 @@ import { emptyState, type SequenceState } from '../types/sequences/state'
 import type { TextState } from '../types/sequences/text/text'
 import { type TextChange, textChanges } from '../types/sequences/text/text-changes'
 import { isStruct } from '../types/shape'
+import { usable } from './copies'
 import type { Delta } from './replica'
 
 /** The field names and keys that lead to a nested value. An empty path refers to the whole value. */
@@ -123,7 +124,7 @@ export function indexOfCursor<T extends AnyCrdt>(
 }
 
 function sequenceIn<T extends AnyCrdt>(type: T, version: Delta<T>, path: Path, isText: boolean): SequenceState<string> {
-  let part: readonly [AnyCrdt, unknown] = [type, shownState(type, version.state)]
+  let part: readonly [AnyCrdt, unknown] = [type, shownState(type, usable(type, version).state)]
   for (const step of path) {
     const [parent, state]: readonly [AnyCrdt, unknown] = part
     const found: typeof part | undefined = reasonsOf(parent).part?.(state, step)

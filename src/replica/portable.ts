@@ -8,6 +8,7 @@ import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import { translatorOf } from '../types/versions/translator'
 import { schemasWith } from '../types/versions/version-reader'
+import { usable } from './copies'
 import { decode, encode } from './encode'
 import type { Delta } from './replica'
 
@@ -43,7 +44,7 @@ export function portableCodec<T extends AnyCrdt>(type: T, earlier: readonly AnyC
     once(() => translatorOf([type, ...earlier])),
   )
   return {
-    encode: delta => encode(namedForm(type), delta),
+    encode: delta => encode(namedForm(type), usable(type, delta)),
     decode: (bytes, limits) => decode(type, bytes, { ...limits, schemas }),
   }
 }

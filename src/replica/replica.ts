@@ -10,6 +10,7 @@ import { type CausalContext, emptyContext, highestOf, subtractContexts } from '.
 import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
+import { origin, usable } from './copies'
 
 /** A set of changes that can be merged into a replica: one change, several, or a full snapshot. */
 export interface Delta<T extends AnyCrdt> {
@@ -27,6 +28,8 @@ export interface Delta<T extends AnyCrdt> {
   readonly stamp: number
   /** The internal state. Read it with `view`. */
   readonly state: State<T>
+  /** Differs from the shared `origin` in a copy, see `copies.ts`. @internal */
+  readonly origin?: object
 }
 
 /** An immutable, independent copy of the data. Its changes are written under its `id`. */
@@ -45,7 +48,7 @@ export function makeDelta<T extends AnyCrdt>(
   stamp: number,
   state: State<T>,
 ): Delta<T> {
-  return { seen, ahead, chains, names, stamp, state }
+  return { seen, ahead, chains, names, stamp, state, origin }
 }
 
 /** Makes a replica; all are made here. */
@@ -58,7 +61,7 @@ export function makeReplica<T extends AnyCrdt>(
   state: State<T>,
   log: DeltaLog<Delta<T>>,
 ): Replica<T> {
-  return { seen, ahead, chains, names: false, stamp, state, id, log }
+  return { seen, ahead, chains, names: false, stamp, state, origin, id, log }
 }
 
 /** What a version holds, in the hands of a writer. */
@@ -127,8 +130,9 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
     'argument',
     () => `Replica ${writer} has already written to this data. Use a new incarnation: replicaId(name, incarnation).`,
   )
-  // What a change names of dots of its own is not kept in a state.
-  const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state
+  const held = usable(type, from).state
+  // A delta lists the removals of its own dots, and a replica does not keep those.
+  const state = from.names ? type.join(type.bottom, held, emptyContext(), namedSeen(from.seen), null) : held
   return replicaOf(
     writer,
     makeDelta<T>(false, from.seen, subtractContexts(from.ahead, from.seen), from.chains, from.stamp, state as State<T>),
@@ -153,7 +157,7 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
  * ```
  */
 export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string): Replica<T> {
-  return replicaOf(replica(type, id, from).id, from, from.log)
+  return replicaOf(replica(type, id, from).id, usable(type, from), from.log)
 }
 
 // The latest deltas that a replica made or merged, for `changesSince`: between 512 and 1,024 of them.

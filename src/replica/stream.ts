@@ -14,6 +14,7 @@ import { type Limits, sizeMaxDefault } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
+import { usable } from './copies'
 import { readDelta, refuseCarried, writeDelta } from './encode'
 import { type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'
 import type { Delta } from './replica'
@@ -80,13 +81,14 @@ export function encodeNext<T extends AnyCrdt>(
     writer.uint(streamVersion)
     writer.uint(fingerprintOf(type))
   }
-  const next = nextOf(type, stream, delta)
+  const own = usable(type, delta)
+  const next = nextOf(type, stream, own)
   if (next === undefined) {
     writer.uint(0)
-    writeDelta(type, writer, delta)
+    writeDelta(type, writer, own)
   } else {
     writer.uint(stream.ids.indexOf(next.id) + 1)
-    writeNextChange(type, writer, next, delta.state)
+    writeNextChange(type, writer, next, own.state)
   }
   refuseCarried(writer)
   return [writer.copy(), after(stream, writer.ids(), delta, writer.buffer())]

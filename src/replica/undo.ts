@@ -9,7 +9,8 @@ import { shownState } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { showsSame } from '../types/looks-same'
 import { type ChangeOptions, changeInScope } from './change'
-import { makeGroup, makeHistory, type UndoGroup, type UndoHistory } from './history'
+import { usable } from './copies'
+import { makeGroup, makeHistory, type UndoGroup, type UndoHistory, usableHistory } from './history'
 import { type Delta, emptyDelta, type Replica } from './replica'
 import { type Direction, noteRestored, restoredAs } from './restored'
 
@@ -93,8 +94,10 @@ function cross<T extends AnyCrdt>(
   options: ChangeOptions,
 ): Undone<T> {
   const isUndo = direction === 'undo'
-  const groups = isUndo ? history.undos : history.redos
-  const others = isUndo ? history.redos : history.undos
+  const { state } = usable(type, replica)
+  const { undos, redos } = usableHistory(type, history)
+  const groups = isUndo ? undos : redos
+  const others = isUndo ? redos : undos
   const facets = facetsOf(type)
   let dots = history.restored
   const restored: Restored = {
@@ -114,7 +117,7 @@ function cross<T extends AnyCrdt>(
   }
   const [next, delta] = changeInScope(type, replica, revert, options)
   const changed = next !== replica
-  const step = { before: replica.state, after: next.state }
+  const step = { before: state, after: next.state }
   const more = changed ? [...others, makeGroup<T>([step], undefined, undefined)] : others
   const after = makeHistory(isUndo ? left : more, isUndo ? more : left, history.groupsMax, dots)
   return { replica: next, delta, history: after, changed }

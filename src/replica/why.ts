@@ -5,6 +5,7 @@ import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Explanation } from '../types/contract'
 import { shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
+import { usable } from './copies'
 import type { Delta } from './replica'
 
 /**
@@ -27,7 +28,7 @@ import type { Delta } from './replica'
  * ```
  */
 export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {
-  let at: readonly [type: AnyCrdt, state: unknown] = [type, shownState(type, version.state)]
+  let at: readonly [type: AnyCrdt, state: unknown] = [type, shownState(type, usable(type, version).state)]
   path.forEach((step, i) => {
     const [parent, state] = at
     at = reasonsOf(parent).part?.(state as never, step) ?? lost(parent, path, i)

@@ -243,7 +243,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
   if (named !== undefined && length > 1) reader.refuse('nothing after the named form', length)
   if ((reader.takeBytes?.(start) ?? false) !== isMarked)
     reader.refuse('a marker only if values contain bytes', isMarked, 'non-canonical')
-  return named ?? (length === 0 || carried.length > 0 ? withCarried(record, state, carried) : state)
+  return named ?? withCarried(record, state, carried)
 }
 
 /** The number that stands for a child's type: 28 bits, which take 4 bytes. */

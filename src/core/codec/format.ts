@@ -13,6 +13,8 @@ import type { DecodeCode } from './decode-error'
 export interface Writer {
   /** True if maps may be written in hash order, which is also canonical, instead of sorted by key. */
   readonly anyOrder?: boolean
+  /** True if the state is a copy, whose shared parts have lost their identity (`replica/copies.ts`). @internal */
+  readonly isCopy?: true
   /** The fields written so far, while records are written by name (`types/named-fields.ts`). @internal */
   fieldIndex?: Map<string, number> | undefined
   /** Set if the output cannot be read back. Returns the descriptor to write it again with. @internal */

@@ -1,12 +1,13 @@
 /**
  * The sync machine with all extensions imported statically.
  */
+import { usable } from '../../replica/copies'
 import type { AnyCrdt } from '../../types/contract'
 import { broadcast } from './broadcast'
 import type { SyncExtensions } from './extensions'
 import { fragments } from './fragments/fragments'
 import { ranges } from './ranges/ranges'
-import type { SyncMachine, SyncOptions, SyncView } from './sync'
+import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { syncMachine } from './sync-machine'
 
 /** Extensions that are always loaded. */
@@ -43,5 +44,12 @@ export const allExtensions: SyncExtensions = {
  * @see docs/deltas-and-sync.md
  */
 export function sync<T extends AnyCrdt>(options: SyncOptions<T>): SyncMachine<T, SyncView<T>> {
-  return syncMachine(options, allExtensions)
+  const { type } = options
+  const machine = syncMachine(options, allExtensions)
+  const repaired = (event: SyncEvent<T>): SyncEvent<T> => {
+    if (event.kind === 'start') return { ...event, replica: usable(type, event.replica) }
+    if (event.kind !== 'made') return event
+    return { ...event, replica: usable(type, event.replica), delta: usable(type, event.delta) }
+  }
+  return { ...machine, step: (state, event) => machine.step(state, repaired(event)) }
 }

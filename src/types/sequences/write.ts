@@ -15,6 +15,7 @@ import { writeReplicaMap } from '../../core/codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { writeDeletions } from './deletion-columns'
+import { relinked } from './relink'
 import { writeRevivals } from './revival-codec'
 import { withoutRevivedContent } from './revive'
 import { type Run, right, rootRun } from './run'
@@ -71,10 +72,11 @@ export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 /** Writes a state; `writePatch` writes what is known of an element that is not placed. */
 export function writeSequence<C extends Content>(
   writer: Writer,
-  state: SequenceState<C>,
+  given: SequenceState<C>,
   kind: ContentKind<C>,
   writePatch: (writer: Writer, delta: unknown) => void,
 ): void {
+  const state = writer.isCopy ? relinked(given) : given
   const { root, writerLogs, pending, floor, revivals } = state
   const { pieces, lost, dropped, patches } = pending
   // All writers are gone through here anyway.
