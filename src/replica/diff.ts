@@ -1,7 +1,7 @@
 /**
  * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has seen.
  */
-import { InvariantError } from '../core/base/error'
+import { InvariantError, invariant, show } from '../core/base/error'
 import {
   type CausalContext,
   contextLeq,
@@ -10,12 +10,15 @@ import {
   subtractContexts,
   subtractRuns,
 } from '../core/clock/causal-context'
+import { isCounter } from '../core/clock/dot'
 import { countReplicas, mapDifferentReplicas } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
+import { isUsable, usable } from './copies'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
+import { storedChanges } from './stored-changes'
 
 // Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV, join
 // decompositions.
@@ -39,11 +42,12 @@ import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica 
  * @see docs/deltas-and-sync.md
  */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
+  const [ours, theirs] = [usable(type, newer).state, usable(type, older).state]
   const claimed = claim(newer.seen, older.seen)
   if (countReplicas(claimed) === 0) return emptyDelta(type)
   const resend = !contextsDisjoint(claimed, older.seen)
   const gap = { claimed, resend, seenByNewer: newer.seen, seenByOlder: older.seen }
-  const state = type.since(newer.state, older.state, gap) as State<T>
+  const state = type.since(ours, theirs, gap) as State<T>
   const chains = marksWithin(newer.chains, older.chains, claimed)
   const writer = hashWriter(0)
   type.write(writer, state)
@@ -59,7 +63,11 @@ export interface Changes<T extends AnyCrdt> {
 /**
  * Returns the changes that a peer is missing, based on the peer's `seen`.
  *
- * Returns a full snapshot if the log of recent deltas does not reach back far enough. Merge the `delta` in either case.
+ * Returns a full snapshot if neither the recent deltas nor the state show what is missing. Merge the `delta` in
+ * either case.
+ *
+ * @param recent Deltas that you saved with the data. They extend the log, which is empty after loading.
+ * @throws InvariantError `argument` if `seen` is not the `seen` of a replica or delta.
  *
  * @example
  * ```ts
@@ -73,16 +81,56 @@ export interface Changes<T extends AnyCrdt> {
  *
  * @see docs/deltas-and-sync.md
  */
-export function changesSince<T extends AnyCrdt>(type: T, replica: Replica<T>, seen: CausalContext): Changes<T> {
+export function changesSince<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  seen: CausalContext,
+  recent: Iterable<Delta<T>> = [],
+): Changes<T> {
+  invariant(
+    isContext(seen),
+    'argument',
+    () => `changesSince: expected the \`seen\` of a replica, such as \`peer.seen\`, got ${show(seen)}.`,
+  )
+  const version = usable(type, replica)
+  const missing = subtractContexts(version.seen, seen)
+  if (countReplicas(missing) === 0) return { kind: 'delta', delta: emptyDelta(type) }
+  // The log of a copy may hold deltas that cannot be repaired. The answer does not depend on them.
+  const logged = [...loggedDeltas(version.log)].filter(
+    entry => !contextsDisjoint(entry.seen, missing) && isUsable(type, entry),
+  )
+  const saved = [...recent].filter(entry => contextLeq(entry.seen, version.seen))
+  const changes = loggedChanges(type, version, seen, [...logged, ...saved])
+  const delta = changes.kind === 'state' ? storedChanges(type, version, missing) : undefined
+  return delta === undefined ? changes : { kind: 'delta', delta }
+}
+
+/** The part of `changesSince` that uses the log or the type's history. Stores have other ways to avoid a snapshot. */
+export function loggedChanges<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  seen: CausalContext,
+  log: Iterable<Delta<T>> = loggedDeltas(replica.log),
+): Changes<T> {
   const missing = subtractContexts(replica.seen, seen)
   let delta = emptyDelta(type)
   if (countReplicas(missing) === 0) return { kind: 'delta', delta }
-  for (const entry of loggedDeltas(replica.log))
-    if (!contextsDisjoint(entry.seen, missing)) delta = merge(type, delta, entry)
+  for (const entry of log) if (!contextsDisjoint(entry.seen, missing)) delta = merge(type, delta, entry)
   if (contextLeq(missing, delta.seen)) return { kind: 'delta', delta }
   const older = versionAt(type, replica, subtractContexts(replica.seen, missing))
   if (older !== undefined) return { kind: 'delta', delta: diff(type, replica, older) }
   return { kind: 'state', delta: deltaOf(replica) }
+}
+
+/** True if a value from a peer has the form of a causal context: ascending ids, each with ascending runs. */
+function isContext(value: CausalContext | undefined): boolean {
+  const { ids, values } = value ?? {}
+  if (!Array.isArray(ids) || !Array.isArray(values) || ids.length !== values.length) return false
+  const isRuns = (runs: readonly number[]): boolean =>
+    Array.isArray(runs) &&
+    runs.length % 2 === 0 &&
+    runs.every((end, i) => isCounter(end) && end >= (runs[i - 1] ?? 0) + (i % 2 === 0 ? 1 : 0))
+  return ids.every((id, i) => typeof id === 'string' && id > (ids[i - 1] ?? '') && isRuns(values[i]))
 }
 
 /**

@@ -10,7 +10,7 @@ import { invariant, show } from '../core/base/error'
 import { countDots, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
 import type { NodeState } from '../node/node-state'
 import { namesHeld } from '../node/sync/leaf-fields'
-import { changesSince } from '../replica/diff'
+import { loggedChanges } from '../replica/diff'
 import type { StorageSession, WaitingForLock } from './adapter'
 import { StorageError } from './adapter'
 import { withCode } from './lazy'
@@ -319,7 +319,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     if (count === 0) continue
     writes += count
     isElsewhere &&= countDots(subtractContexts(missing, known)) === 0
-    const { delta } = changesSince(plan[of], replica, subtractContexts(replica.seen, missing))
+    const { delta } = loggedChanges(plan[of], replica, subtractContexts(replica.seen, missing))
     names.push(...namesHeld(plan[of], delta.state).map(field => show(labelOf(plan, field))))
   }
   if (writes === 0) return undefined

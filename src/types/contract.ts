@@ -325,6 +325,8 @@ export interface Gap {
   readonly claimed: CausalContext
   /** True if the receiver already has some claimed dots, after a gap. `since` must then also inspect equal parts. */
   readonly resend: boolean
+  /** True if both states are the same, and the caller wants the content under the claimed dots. @internal */
+  readonly selects?: boolean
   readonly seenByNewer: CausalContext
   readonly seenByOlder: CausalContext
 }

@@ -4,6 +4,7 @@
  * It keeps nothing of the others, so a write cannot be taken back to show what was there before: a lattice. It is for data
  * whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
  */
+import { hasSeen } from '../core/clock/causal-context'
 import { compareDots } from '../core/clock/dot'
 import { checkValue } from '../core/codec/check-value'
 import type { Json } from '../core/codec/value'
@@ -69,7 +70,8 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
     clear: () => bottom,
     alive: ([write]) => write !== undefined,
     compact: state => state,
-    since: (newer, older) => (wins(newer, older) ? newer : bottom),
+    since: (newer, older, { selects, claimed }) =>
+      (selects ? newer.some(write => hasSeen(claimed, write.id, write.counter)) : wins(newer, older)) ? newer : bottom,
     write: (writer, state) => writer.dots(state, true, ({ value }) => writer.value(value)),
     read(reader) {
       const state = readDotFun<T>(reader, true, () => reader.value() as T)

@@ -158,7 +158,7 @@ describe('changes since', () => {
     for (const count of [0, 50, 600, 1099]) {
       expect(hexOf(Tags, merge(Tags, versions[count]!, since(count).delta))).toBe(hexOf(Tags, version))
     }
-    // A replica that was loaded has no log.
+    // A replica that was loaded has no log, and its state does not say which change removed a write.
     expect(changesSince(Tags, replica(Tags, 'bob', version), versions[1099]!.seen).kind).toBe('state')
   })
 })

@@ -16,7 +16,7 @@ import {
 import type { ReplicaId } from '../../core/clock/replica-id'
 import type { DataClass } from '../../node/node-message'
 import type { SyncView } from '../../node/sync/sync'
-import { changesSince, diff } from '../../replica/diff'
+import { diff, loggedChanges } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDelta, type Replica } from '../../replica/replica'
 import type { Plan } from '../../store/plan'
@@ -64,7 +64,7 @@ export function engineStream(
 
   function lackingOf(of: DataClass): Delta<AnyCrdt> | undefined {
     if (!isLacking(of)) return undefined
-    const { kind, delta } = changesSince(plan[of], replica(of), held[of].seen)
+    const { kind, delta } = loggedChanges(plan[of], replica(of), held[of].seen)
     return kind === 'delta' ? delta : diff(plan[of], replica(of), held[of])
   }
 

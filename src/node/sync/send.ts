@@ -3,7 +3,7 @@
  */
 import { contextsDisjoint, joinContexts } from '../../core/clock/causal-context'
 import { countReplicas } from '../../core/clock/replica-map'
-import { changesSince, diff } from '../../replica/diff'
+import { diff, loggedChanges } from '../../replica/diff'
 import { encode } from '../../replica/encode'
 import { type Delta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -339,7 +339,7 @@ function catchUp<T extends AnyCrdt>(
     out.base < out.singlyUpTo &&
     !isLarge(type, begin.state, context.largeEntries)
   ) {
-    const { kind, delta } = changesSince(type, replicaOf(state.replica.id, begin, emptyDeltaLog()), peer.seen)
+    const { kind, delta } = loggedChanges(type, replicaOf(state.replica.id, begin, emptyDeltaLog()), peer.seen)
     const bytes = encode(type, delta)
     if (bytes.length <= context.windowBytes)
       return sendCatchUp(state, name, peer, out, kind === 'state', delta, bytes, nowMs, outboxFirst(state.outbox))
@@ -350,7 +350,7 @@ function catchUp<T extends AnyCrdt>(
     return startFragments(context, state, name, peer, out, nowMs)
   const { kind, delta } =
     transfer === undefined
-      ? changesSince(type, state.replica, peer.seen)
+      ? loggedChanges(type, state.replica, peer.seen)
       : { kind: 'delta', delta: diff(type, state.replica, transfer.theirs as Delta<T>) }
   const isMuch = kind === 'state' && isStateLarge
   const isTooLong = !isMuch && isLong(type, delta.state)

@@ -114,6 +114,7 @@ export function treeWith(
   }
   return {
     ...whole,
+    ...(rule && { rule }),
     tag: 'tree',
     version: 1,
     kind: 'causal',

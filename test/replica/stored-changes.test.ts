@@ -1,0 +1,241 @@
+// `changesSince` on a replica without a log: small where the state proves that this is complete, and always exact.
+
+import fc from 'fast-check'
+import {
+  type AnyCrdt,
+  addWinsSet,
+  type CausalContext,
+  change,
+  changesSince,
+  contextLeq,
+  contextsDisjoint,
+  countDots,
+  type Delta,
+  decode,
+  type Edit,
+  encode,
+  growOnlySet,
+  list,
+  lwwMap,
+  lwwRegister,
+  merge,
+  movableList,
+  mvMap,
+  orMap,
+  pnCounter,
+  type Replica,
+  record,
+  register,
+  removeWinsSet,
+  replica,
+  richText,
+  struct,
+  subtractContexts,
+  text,
+  toJson,
+  tree,
+  undo,
+  undoHistory,
+  view,
+} from 'meldkit'
+import { histories, interpret } from 'meldkit/laws'
+import { describe, expect, test } from 'vitest'
+import { fixtures } from '../arbitraries'
+import { setFixture } from '../arbitraries/add-wins-set'
+import type { Fixture } from '../arbitraries/model'
+import { byDepth } from '../support/depth'
+import { hexOf, line, runsOf, Tags, tagsOf } from './support'
+
+const loaded = <T extends AnyCrdt>(type: T, from: Delta<T>) => replica(type, 'server', decode(type, encode(type, from)))
+const overWire = <T extends AnyCrdt>(type: T, delta: Delta<T>) => decode(type, encode(type, delta))
+
+type Answer = (type: AnyCrdt, server: Replica<AnyCrdt>, seen: CausalContext) => Delta<AnyCrdt>
+
+/** The law: the answer brings the client up to date, and equals the join of the changes that it counts as seen. */
+function answersAreExact(fixture: Fixture<AnyCrdt, unknown>, answer: Answer, numRuns: number): void {
+  const { type } = fixture
+  const empty = replica(type, 'third')
+  const stateOf = (version: Delta<AnyCrdt>) => toJson(type, version).state
+  fc.assert(
+    fc.property(histories(fixture.edits), fixture.edits, (history, op) => {
+      const { versions, newest, changes } = interpret(fixture, history, { freeze: false })
+      // Histories have no undo, so one is added.
+      const before = newest[0]!.value
+      const [after, edit] = change(type, before, mutators => fixture.apply(mutators, op))
+      const undone = undo(type, after, record(type, undoHistory(type), before, after))
+      const deltas = [...changes.flatMap(({ delta }) => delta ?? []), edit, undone.delta]
+      const clients = new Set([...versions.map(({ value }) => value), after])
+      for (const value of new Set([...newest.map(({ value }) => value), after, undone.replica])) {
+        const server = loaded(type, value)
+        for (const client of clients) {
+          const delta = overWire(type, answer(type, server, client.seen))
+          expect(hexOf(type, merge(type, client, delta))).toBe(hexOf(type, merge(type, client, server)))
+          const claimed = deltas.filter(each => !contextsDisjoint(each.seen, delta.seen))
+          expect(claimed.every(each => contextLeq(each.seen, delta.seen))).toBe(true)
+          const joined = claimed.reduce((all, each) => merge(type, all, each), empty)
+          expect(stateOf(merge(type, empty, delta))).toEqual(stateOf(joined))
+        }
+      }
+    }),
+    { numRuns },
+  )
+}
+
+describe('the answer of a loaded replica is complete, and safe for any other replica', () => {
+  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
+    answersAreExact(fixture, (type, server, seen) => changesSince(type, server, seen).delta, byDepth(3, 60, 600))
+  })
+
+  test('an answer with only the live content of the missing changes breaks the law', () => {
+    const forgetful: Answer = (type, server, seen) => {
+      const { delta } = changesSince(type, server, seen)
+      const claimed = subtractContexts(server.seen, seen)
+      const gap = { claimed, resend: true, seenByNewer: server.seen, seenByOlder: server.seen }
+      if (server.seen.ids.length > 1 || claimed.values[0]?.length !== 2 || server.seen.values[0]?.length !== 2)
+        return delta
+      const chains = { ids: claimed.ids, values: [server.chains.values[0]!.slice(-1)] }
+      return { ...delta, seen: claimed, chains, state: type.since(server.state, server.state, gap) }
+    }
+    expect(() => answersAreExact(setFixture as never, forgetful, 500)).toThrow(/Property failed/)
+  })
+})
+
+interface Growing {
+  readonly name: string
+  readonly type: AnyCrdt
+  add(edit: never, i: number): void
+}
+
+const growing = <T extends AnyCrdt>(name: string, type: T, add: (edit: Edit<T>, i: number) => void): Growing => ({
+  name,
+  type,
+  add,
+})
+
+const Row = struct({ title: lwwRegister(''), likes: pnCounter() })
+const collections = [
+  growing('addWinsSet', addWinsSet<string>(), (set, i) => set.add(`item${i}`)),
+  growing('removeWinsSet', removeWinsSet<string>(), (set, i) => set.add(`item${i}`)),
+  growing('lwwMap', lwwMap<number>(), (map, i) => map.set(`item${i}`, i)),
+  growing('mvMap', mvMap<number>(), (map, i) => map.set(`item${i}`, i)),
+  growing('orMap of structs', orMap(Row), (map, i) => map.at(`item${i}`).title.set(`title ${i}`)),
+  growing('orMap with onConflict', orMap(Row, { onConflict: 'keep' }), (map, i) => {
+    map.at(`item${i}`).title.set(`title ${i}`)
+    map.at(`item${i}`).likes.increment()
+  }),
+  growing('list of structs', list(Row), (rows, i) => rows.push().title.set(`title ${i}`)),
+  growing('movableList', movableList<number>(), (items, i) => items.push(i)),
+  growing('movableList of structs', movableList(Row), (rows, i) => rows.push().title.set(`title ${i}`)),
+  growing('tree', tree(lwwRegister('')), (nodes, i) => nodes.at(nodes.create(null)).set(`title ${i}`)),
+  growing('richText', richText({ bold: {} }), (body, i) => body.insert(0, `${i * i},`)),
+  growing('struct', struct({ note: text(), tags: Tags, owner: register(''), likes: pnCounter() }), (doc, i) => {
+    doc.note.insert(0, `${i}`)
+    doc.tags.add(`item${i}`)
+    if (i === 0) doc.owner.set('ann')
+    if (i === 300) doc.likes.increment()
+  }),
+]
+
+function filled({ type, add }: Growing): Replica<AnyCrdt> {
+  return change(type, replica(type, 'ann'), edit => {
+    for (let i = 0; i < 300; i++) add(edit as never, i)
+  })[0]
+}
+
+describe.each(collections.map(each => [each.name, each] as const))('%s', (_, collection) => {
+  const { type, add } = collection
+
+  test('a client that lacks additions of two writers receives only those', () => {
+    const client = filled(collection)
+    const [ann, first] = change(type, client, edit => add(edit as never, 300))
+    const [bob, second] = change(type, replica(type, 'bob', ann), edit => add(edit as never, 301))
+    const [ahead] = change(type, replica(type, 'eve', client), edit => add(edit as never, 302))
+    const { kind, delta } = changesSince(type, loaded(type, bob), ahead.seen)
+    const lacking = merge(type, first, second)
+    expect([kind, runsOf(delta.seen)]).toEqual(['delta', runsOf(lacking.seen)])
+    expect(encode(type, delta).length).toBeLessThanOrEqual(encode(type, lacking).length)
+    expect(hexOf(type, merge(type, ahead, delta))).toBe(hexOf(type, merge(type, ahead, bob)))
+  })
+})
+
+describe('a set of 1,000 items', () => {
+  const { version: client } = line(tags => {
+    for (let i = 0; i < 1000; i++) tags.add(`item${i}`)
+  })
+
+  test('sends the one item that a client lacks', () => {
+    const [server] = change(Tags, client, tags => tags.add('milk'))
+    expect(tagsOf(changesSince(Tags, loaded(Tags, server), client.seen).delta)).toEqual(['milk'])
+  })
+
+  test('sends no old item if the client lacks both a write and its removal', () => {
+    const [added] = change(Tags, client, tags => ['milk', 'tea'].map(tags.add))
+    const [server] = change(Tags, added, tags => tags.remove('milk'))
+    expect(tagsOf(changesSince(Tags, loaded(Tags, server), client.seen).delta)).toEqual(['tea'])
+  })
+
+  test("sends one item after earlier removals if it is a writer's first change", () => {
+    const [shorter] = change(Tags, client, tags => tags.remove('item5'))
+    const [server, added] = change(Tags, replica(Tags, 'request', shorter), tags => tags.add('milk'))
+    expect(hexOf(Tags, changesSince(Tags, loaded(Tags, server), shorter.seen).delta)).toBe(hexOf(Tags, added))
+  })
+
+  test('does not lose a removal that shares a change with an addition', () => {
+    const [server] = change(Tags, replica(Tags, 'request', client), tags => {
+      tags.remove('item5')
+      tags.add('milk')
+    })
+    const synced = merge(Tags, client, changesSince(Tags, loaded(Tags, server), client.seen).delta)
+    expect(tagsOf(synced)).toEqual(tagsOf(server))
+  })
+
+  test('sends only the changes since a removed write, not those before it', () => {
+    const [added] = change(Tags, replica(Tags, 'bob', client), tags => tags.add('milk'))
+    const [server] = change(Tags, replica(Tags, 'eve', added), tags => tags.remove('milk'))
+    const { delta } = changesSince(Tags, loaded(Tags, server), added.seen)
+    expect(runsOf(delta.seen)).toEqual({ bob: [1, 1], eve: [1, 1] })
+    expect(view(Tags, merge(Tags, added, delta)).has('milk')).toBe(false)
+  })
+
+  test('sends just the removal if it is among the saved deltas, and ignores deltas that the replica lacks', () => {
+    const [server, removal] = change(Tags, client, tags => tags.remove('item5'))
+    const [, foreign] = change(Tags, replica(Tags, 'eve'), tags => tags.add('jam'))
+    const recent = [overWire(Tags, removal), merge(Tags, removal, foreign)]
+    expect(hexOf(Tags, changesSince(Tags, loaded(Tags, server), client.seen, recent).delta)).toBe(hexOf(Tags, removal))
+  })
+})
+
+test('a counter sends only the rows that changed', () => {
+  const Likes = pnCounter()
+  const twice = (from: Delta<typeof Likes>, id: string) =>
+    change(Likes, replica(Likes, id, from), likes => [1, 2].map(by => likes.increment(by)))[0]
+  let client = replica(Likes, 'first')
+  for (let i = 0; i < 50; i++) client = twice(client, `writer${i}`)
+  const [server] = change(Likes, client, likes => likes.increment())
+  const { delta } = changesSince(Likes, loaded(Likes, server), client.seen)
+  expect([delta.state.ids, countDots(delta.seen)]).toEqual([['writer49'], 1])
+})
+
+test('a set without dots needs saved deltas', () => {
+  const Ids = growOnlySet<number>()
+  const [client] = change(Ids, replica(Ids, 'ann'), ids => ids.add(1))
+  const [server, added] = change(Ids, client, ids => ids.add(2))
+  expect(changesSince(Ids, loaded(Ids, server), client.seen).kind).toBe('state')
+  expect([...view(Ids, changesSince(Ids, loaded(Ids, server), client.seen, [added]).delta)]).toEqual([2])
+})
+
+test.each([
+  undefined,
+  null,
+  { ann: 1 },
+  { ids: ['ann'], values: [] },
+  { ids: ['ann'], values: [1] },
+  { ids: ['ann'], values: [[1]] },
+  { ids: ['ann'], values: [[2, 1]] },
+  { ids: ['ann'], values: [[0, 1]] },
+  { ids: ['ann'], values: [['1', '2']] },
+  { ids: ['ann'], values: [[1, 3, 3, 4]] },
+  { ids: ['bob', 'ann'], values: [[1, 1], [1, 1]] }, // biome-ignore format: one line
+])('the context %j is refused', seen => {
+  expect(() => changesSince(Tags, replica(Tags, 'ann'), seen as never)).toThrow(/expected the `seen` of a replica/)
+})
