@@ -15,6 +15,7 @@ import { shownState, shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
 import { changeInScope } from './change'
+import { usable } from './copies'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
 import { type CollectionChange, compareCollections } from './draft-changes'
 import type { ReconcileHints } from './reconcile'
@@ -69,9 +70,9 @@ export function draft<T extends AnyCrdt>(
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
   let done: readonly [Replica<T>, Delta<T>] = [replica, emptyDelta(type)]
-  draftView(type, type.view(shownState(type, replica.state)), recipe, (next, hints) => {
+  draftView(type, type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) => {
     done = changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options)
-    return type.view(shownState(type, done[0].state))
+    return type.view(shownState(type, usable(type, done[0]).state))
   })
   return done
 }

@@ -3,6 +3,7 @@
 import { memoByIdentity } from '../../core/base/memo'
 import type { AnyCrdt, Value } from '../../types/contract'
 import { shownState } from '../../types/contract'
+import { usable } from '../copies'
 import type { Delta } from '../replica'
 
 /**
@@ -22,7 +23,7 @@ import type { Delta } from '../replica'
  * @see docs/verbs.md
  */
 export function view<T extends AnyCrdt>(type: T, version: Delta<T>): Value<T> {
-  return type.view(shownState(type, version.state)) as Value<T>
+  return type.view(shownState(type, usable(type, version).state)) as Value<T>
 }
 
 /**
