@@ -188,7 +188,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/clocks.ts': toClock,
   'entries/collections.ts': ['core/collections'],
   'entries/planner.ts': [...toDeclarations, 'planner'],
-  'entries/quorum.ts': ['core/base', 'quorum'],
+  'entries/quorum.ts': ['core/base', 'core/clock/dotted-values', 'quorum'],
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(

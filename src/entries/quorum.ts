@@ -17,6 +17,16 @@ export {
   randomShuffle,
   randomSplit,
 } from '../core/base/random'
+export {
+  currentValues,
+  type DottedRow,
+  type DottedValues,
+  discardSeen,
+  dottedContext,
+  emptyDottedValues,
+  joinDottedValues,
+  writeDotted,
+} from '../core/clock/dotted-values'
 export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/abd'
 export type { AbdOptions, AbdState } from '../quorum/abd-operation'
 export {
@@ -55,16 +65,6 @@ export {
   standingOf,
 } from '../quorum/configuration'
 export { counts, type MajorityOptions, majorities, majorityOf, type ReadWrite } from '../quorum/counts'
-export {
-  currentValues,
-  type DottedRow,
-  type DottedValues,
-  discardSeen,
-  dottedContext,
-  emptyDottedValues,
-  joinDottedValues,
-  writeDotted,
-} from '../quorum/dotted-values'
 export { type FencedAnswer, type FencedAsk, type FencedState, fencedOperation, fencedReplica } from '../quorum/fenced'
 export { grid } from '../quorum/grid'
 export {

@@ -5,11 +5,11 @@
  * gives the value a dot of its own. So two clients that write through one replica make siblings: neither hides the other, and
  * they do not multiply. Left out: values without a dot, which the paper calls anonymous; here each is written through a replica.
  */
-import { invariant, show } from '../core/base/error'
-import { isCounter } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { emptyReplicaMap, getOf, joinReplicaMaps, type ReplicaMap, setOf } from '../core/clock/replica-map'
-import type { VersionVector } from '../core/clock/version-vector'
+import { invariant, show } from '../base/error'
+import { isCounter } from './dot'
+import type { ReplicaId } from './replica-id'
+import { emptyReplicaMap, getOf, joinReplicaMaps, type ReplicaMap, setOf } from './replica-map'
+import type { VersionVector } from './version-vector'
 
 /** The writes that went through one replica. */
 export interface DottedRow<Value> {
