@@ -103,14 +103,24 @@ async function bundleDeclarations() {
   const chunkFileNames = ({ name }) => `shared/${name.replace(/\.d$/, '')}.d.cts`
   const { output: files } = await bundle.write({ dir: output, entryFileNames: '[name].d.cts', chunkFileNames })
   await bundle.close()
-  appendFileSync(join(output, 'index.d.cts'), moved.map(entry => deprecatedExports(entry, files)).join(''))
+  appendFileSync(join(output, 'index.d.cts'), deprecatedExports(files))
 }
 
-/** Re-exports all names of an entry point. TypeScript ignores a mark on a whole statement, so each name gets one. */
-function deprecatedExports(entry, files) {
-  const { exports } = files.find(({ fileName }) => fileName === `${distName(entry)}.d.cts`)
-  const lines = exports.map(name => `  /** @deprecated Import it from \`${entry}\`. */\n  ${name},\n`)
-  return `export {\n${lines.join('')}} from './${distName(entry)}.cjs';\n`
+/**
+ * Re-exports the names of all moved entry points. TypeScript ignores a mark on a statement, so each name gets one.
+ * A name that several entry points export is re-exported from the first, and its mark names them all.
+ */
+function deprecatedExports(files) {
+  const namesOf = entry => files.find(({ fileName }) => fileName === `${distName(entry)}.d.cts`).exports
+  const statements = moved.map(entry => {
+    const lines = namesOf(entry).flatMap(name => {
+      const homes = moved.filter(other => namesOf(other).includes(name))
+      const mark = `@deprecated Import it from ${homes.map(home => `\`${home}\``).join(' or ')}.`
+      return homes[0] === entry ? [`  /** ${mark} */\n  ${name},\n`] : []
+    })
+    return `export {\n${lines.join('')}} from './${distName(entry)}.cjs';\n`
+  })
+  return statements.join('')
 }
 
 function writeOtherFormats() {

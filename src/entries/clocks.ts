@@ -1,27 +1,43 @@
 /**
- * Logical clocks: dots, version vectors, causal contexts, and Lamport, hybrid, vector, matrix and interval tree clocks.
+ * Logical clocks: vector, Lamport, hybrid, matrix and interval tree clocks, version vectors, dots, causal contexts and
+ * dotted version vectors. Each converts to and from JSON.
  *
  * @packageDocumentation
  */
 
-export type { Runs } from '../core/clock/causal-context'
+export { type CausalContext, emptyContext, type Runs } from '../core/clock/causal-context'
 export {
   addRange,
-  type CausalContext,
   contextLeq,
   contextOf,
   contextsDisjoint,
   countDots,
-  emptyContext,
   hasSeen,
   highestOf,
   joinContexts,
   prefixOf,
   rangeContext,
   subtractContexts,
-} from '../core/clock/causal-context'
-export { compareDots, counterMax, type Dot, dot, dotText } from '../core/clock/dot'
-export { hlcAhead, hlcParts, hlcReceive, hlcTick, type Stamp, stamp, stampMax } from '../core/clock/hlc'
+} from '../core/clock/checked/causal-context'
+export { compareDots, dotText } from '../core/clock/checked/dot'
+export { hlcAhead, hlcParts, hlcReceive, hlcTick } from '../core/clock/checked/hlc'
+export { isStable, joinMatrices, matrixUpdate, stableVector } from '../core/clock/checked/matrix-clock'
+export { replicaIdParts } from '../core/clock/checked/replica-id'
+export { getOf, joinReplicaMaps, mapReplicas, replicaMapOf, setOf } from '../core/clock/checked/replica-map'
+export { compareVersions, counterOf, joinVersions, versionLeq } from '../core/clock/checked/version-vector'
+export { counterMax, type Dot, dot } from '../core/clock/dot'
+export {
+  currentValues,
+  type DottedRow,
+  type DottedValues,
+  discardSeen,
+  dottedContext,
+  emptyDottedValues,
+  joinDottedValues,
+  writeDotted,
+} from '../core/clock/dotted-values'
+export { type Stamp, stamp, stampMax } from '../core/clock/hlc'
+export type { VectorLike } from '../core/clock/input/vectors'
 export type { IntervalEvent, IntervalId } from '../core/clock/interval-tree'
 export {
   type ItcStamp,
@@ -36,26 +52,29 @@ export {
   itcSend,
 } from '../core/clock/interval-tree-clock'
 export { itcText, parseItc } from '../core/clock/interval-tree-text'
+export {
+  causalContextFromJson,
+  causalContextToJson,
+  dotFromJson,
+  dotToJson,
+  dottedValuesFromJson,
+  dottedValuesToJson,
+  itcStampFromJson,
+  itcStampToJson,
+  lamportTimeFromJson,
+  lamportTimeToJson,
+  matrixClockFromJson,
+  matrixClockToJson,
+  stampFromJson,
+  stampToJson,
+  vectorClockFromJson,
+  vectorClockToJson,
+  versionVectorFromJson,
+  versionVectorToJson,
+} from '../core/clock/json'
 export { type LamportTime, lamportReceive, lamportTick, lamportTime } from '../core/clock/lamport'
-export {
-  isStable,
-  joinMatrices,
-  type MatrixClock,
-  type Membership,
-  matrixClock,
-  matrixUpdate,
-  stableVector,
-} from '../core/clock/matrix-clock'
-export { replicaIdParts } from '../core/clock/replica-id'
-export {
-  emptyReplicaMap,
-  getOf,
-  joinReplicaMaps,
-  mapReplicas,
-  type ReplicaMap,
-  replicaMapOf,
-  setOf,
-} from '../core/clock/replica-map'
+export { type MatrixClock, type Membership, matrixClock } from '../core/clock/matrix-clock'
+export { emptyReplicaMap, type ReplicaMap } from '../core/clock/replica-map'
 export {
   compareVectorClocks,
   type VectorClock,
@@ -63,11 +82,4 @@ export {
   vectorClockReceive,
   vectorClockTick,
 } from '../core/clock/vector-clock'
-export {
-  compareVersions,
-  counterOf,
-  joinVersions,
-  type Order,
-  versionLeq,
-  versionVector,
-} from '../core/clock/version-vector'
+export { type Order, versionVector } from '../core/clock/version-vector'

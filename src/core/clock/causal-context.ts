@@ -45,34 +45,12 @@ export function emptyContext(): CausalContext {
   return emptyReplicaMap()
 }
 
-/**
- * Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { rangeContext } from 'meldkit/clocks'
- *
- * rangeContext(replicaId('alice'), 2, 4) // => { ids: ['alice'], values: [[2, 4]] }
- * ```
- */
+/** Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive. */
 export function rangeContext(id: ReplicaId, from: number, to: number): CausalContext {
   return { ids: [id], values: [[from, to]] }
 }
 
-// O(log w) for w writers, plus the runs of one writer.
-/**
- * Returns true if the context contains the dot.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { hasSeen, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * hasSeen(rangeContext(alice, 2, 4), alice, 3) // => true
- * ```
- */
+/** Returns true if the context contains the dot. O(log w) for w writers, plus the runs of one writer. */
 export function hasSeen(context: CausalContext, id: ReplicaId, counter: number): boolean {
   const runs = getOf(context, id)
   return runs !== undefined && inRuns(runs, counter)
@@ -84,52 +62,22 @@ export function hasSeenAll(context: CausalContext, id: ReplicaId, from: number, 
   return runs !== undefined && hasRange(runs, from, to)
 }
 
-// O(log w).
-/**
- * Adds the dots `from` to `to` of one replica. Returns the same context if it already contains them.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { addRange, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * addRange(rangeContext(alice, 1, 2), alice, 3, 5).values // => [[1, 5]]
- * ```
- */
+/** Adds the dots `from` to `to` of one replica. Returns the same context if it already contains them. O(log w). */
 export function addRange(context: CausalContext, id: ReplicaId, from: number, to: number): CausalContext {
   return joinContexts(context, rangeContext(id, from, to))
 }
 
-// O(w + runs), and O(log w) for the dots of one writer.
 /**
- * Returns the union of two contexts, or `a` itself if `b` adds nothing.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { joinContexts, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * joinContexts(rangeContext(alice, 1, 2), rangeContext(alice, 5, 6)).values // => [[1, 2, 5, 6]]
- * ```
+ * Returns the union of two contexts, or `a` itself if `b` adds nothing. O(w + runs), and O(log w) for the dots of one
+ * writer.
  */
 export function joinContexts(a: CausalContext, b: CausalContext): CausalContext {
   return joinReplicaMaps(a, b, uniteRuns)
 }
 
-// O(w + runs), and O(log w) for the dots of one writer or for versions that differ only in those.
 /**
- * Returns true if every dot of `a` is in `b`.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { contextLeq, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * contextLeq(rangeContext(alice, 2, 3), rangeContext(alice, 1, 5)) // => true
- * ```
+ * Returns true if every dot of `a` is in `b`. O(w + runs), and O(log w) for the dots of one writer or for versions
+ * that differ only in those.
  */
 export function contextLeq(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
@@ -154,36 +102,15 @@ export function sharedContext(context: CausalContext, other: CausalContext): Cau
   return sameContexts(context, other) ? other : context
 }
 
-// O(w log w + runs) for the w writers of the smaller context.
-/**
- * Returns true if two contexts have no dot in common.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { contextsDisjoint, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * contextsDisjoint(rangeContext(alice, 1, 2), rangeContext(alice, 3, 4)) // => true
- * ```
- */
+/** Returns true if two contexts have no dot in common. O(w log w + runs) for the w writers of the smaller context. */
 export function contextsDisjoint(a: CausalContext, b: CausalContext): boolean {
   if (countReplicas(a) > countReplicas(b)) return contextsDisjoint(b, a)
   return everyReplica(a, (runs, id) => disjointRuns(runs, getOf(b, id) ?? []))
 }
 
-// O(w + runs), and O(log w) for versions that differ in few writers.
 /**
- * Returns the dots of `a` that are not in `b`, or `a` itself if they have none in common.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { rangeContext, subtractContexts } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * subtractContexts(rangeContext(alice, 1, 5), rangeContext(alice, 1, 3)).values // => [[4, 5]]
- * ```
+ * Returns the dots of `a` that are not in `b`, or `a` itself if they have none in common. O(w + runs), and O(log w)
+ * for versions that differ in few writers.
  */
 export function subtractContexts(a: CausalContext, b: CausalContext): CausalContext {
   const count = countReplicas(a)
@@ -202,37 +129,15 @@ export function subtractContexts(a: CausalContext, b: CausalContext): CausalCont
   return isSame && countReplicas(left) === count ? a : left
 }
 
-// O(log w).
 /**
- * Returns the counter up to which the context has all dots of a replica, or 0 if the first dot is missing.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { addRange, prefixOf, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * prefixOf(addRange(rangeContext(alice, 1, 2), alice, 5, 6), alice) // => 2
- * ```
+ * Returns the counter up to which the context has all dots of a replica, or 0 if the first dot is missing. O(log w).
  */
 export function prefixOf(context: CausalContext, id: ReplicaId): number {
   const runs = getOf(context, id)
   return runs !== undefined && runs[0] === 1 ? (runs[1] as number) : 0
 }
 
-// O(log w).
-/**
- * Returns the highest counter of a replica in the context, ignoring gaps, or 0 if there is none.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { highestOf, rangeContext } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * highestOf(rangeContext(alice, 5, 6), alice) // => 6
- * ```
- */
+/** Returns the highest counter of a replica in the context, ignoring gaps, or 0 if there is none. O(log w). */
 export function highestOf(context: CausalContext, id: ReplicaId): number {
   return getOf(context, id)?.at(-1) ?? 0
 }
@@ -257,16 +162,7 @@ export function versionOf(context: CausalContext): VersionVector {
 
 const toVersion = /* @__PURE__ */ mapReplicasOnce((runs: Runs) => (runs[0] === 1 ? runs[1] : undefined))
 
-/**
- * Returns the causal context of all dots that a version vector covers.
- *
- * @example
- * ```ts
- * import { contextOf, versionVector } from 'meldkit/clocks'
- *
- * contextOf(versionVector({ alice: 3 })) // => { ids: ['alice'], values: [[1, 3]] }
- * ```
- */
+/** Returns the causal context of all dots that a version vector covers. */
 export function contextOf(vector: VersionVector): CausalContext {
   return toContext(vector)
 }
@@ -280,16 +176,7 @@ export function eachDotRange(context: CausalContext, visit: (id: ReplicaId, from
   })
 }
 
-/**
- * Returns the number of dots in a context.
- *
- * @example
- * ```ts
- * import { contextOf, countDots, versionVector } from 'meldkit/clocks'
- *
- * countDots(contextOf(versionVector({ alice: 3, bob: 2 }))) // => 5
- * ```
- */
+/** Returns the number of dots in a context. */
 export function countDots(context: CausalContext): number {
   return count(context)
 }

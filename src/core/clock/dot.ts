@@ -53,30 +53,12 @@ export function isCounter(counter: number): boolean {
   return Number.isSafeInteger(counter) && counter >= 1 && counter <= counterMax
 }
 
-/**
- * Formats a dot as `counter@replica`.
- *
- * @example
- * ```ts
- * import { dot, dotText } from 'meldkit/clocks'
- *
- * dotText(dot('alice', 3)) // => '3@alice'
- * ```
- */
+/** Formats a dot as `counter@replica`. */
 export function dotText(of: Dot): string {
   return `${of.counter}@${of.id}`
 }
 
-/**
- * Compares two dots for sorting: by replica id (UTF-16 code units), then by counter. Encodings use this order.
- *
- * @example
- * ```ts
- * import { compareDots, dot } from 'meldkit/clocks'
- *
- * compareDots(dot('alice', 9), dot('bob', 1)) < 0 // => true
- * ```
- */
+/** Compares two dots for sorting: by replica id (UTF-16 code units), then by counter. Encodings use this order. */
 export function compareDots(a: Dot, b: Dot): number {
   return a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1
 }

@@ -16,7 +16,7 @@ import { invariant, show } from '../base/error'
 export type Stamp = Brand<number, 'Stamp'>
 
 /** How many stamps one millisecond has. */
-const perMs = 1024
+export const perMs = 1024
 
 // The wire format writes signed differences between stamps and counters in 53 bits.
 /**
@@ -50,24 +50,7 @@ export function stamp(value: number): Stamp {
   return value as Stamp
 }
 
-/**
- * Returns the stamp of the next local event, such as sending a message.
- *
- * If the wall clock moves backwards, stamps count up until it catches up.
- *
- * @param nowMs Whole milliseconds since 1970, or 0 for a plain Lamport clock.
- * @throws InvariantError `argument` if `nowMs` is not a whole number of at least 0.
- * @throws InvariantError `clock-exhausted` if the result would exceed `stampMax`.
- *
- * @example
- * ```ts
- * import { hlcParts, hlcTick, stamp } from 'meldkit/clocks'
- *
- * const first = hlcTick(stamp(0), 5)
- * hlcParts(hlcTick(first, 9)) // => { wallMs: 9, logical: 0 }
- * hlcTick(stamp(3), 0) // => 4
- * ```
- */
+/** Returns the stamp of the next local event, such as sending a message. */
 export function hlcTick(last: Stamp, nowMs: number): Stamp {
   requireMs(nowMs)
   const next = Math.max(last + 1, nowMs * perMs)
@@ -77,49 +60,17 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
   return next as Stamp
 }
 
-/**
- * Returns the stamp of the event that receives a message stamped `received`. Throws like `hlcTick`.
- *
- * @example
- * ```ts
- * import { hlcParts, hlcReceive, hlcTick, stamp } from 'meldkit/clocks'
- *
- * const sent = hlcTick(stamp(0), 8)
- * hlcParts(hlcReceive(stamp(0), sent, 5)) // => { wallMs: 8, logical: 1 }
- * ```
- */
+/** Returns the stamp of the event that receives a message stamped `received`. Throws like `hlcTick`. */
 export function hlcReceive(last: Stamp, received: Stamp, nowMs: number): Stamp {
   return hlcTick(received > last ? received : last, nowMs)
 }
 
-/**
- * Splits a stamp into its wall time in milliseconds and its logical counter, from 0 to 1023.
- *
- * @example
- * ```ts
- * import { hlcParts, stamp } from 'meldkit/clocks'
- *
- * hlcParts(stamp(5121)) // => { wallMs: 5, logical: 1 }
- * ```
- */
+/** Splits a stamp into its wall time in milliseconds and its logical counter, from 0 to 1023. */
 export function hlcParts(of: Stamp): { readonly wallMs: number; readonly logical: number } {
   return { wallMs: Math.floor(of / perMs), logical: of % perMs }
 }
 
-/**
- * Returns how many milliseconds a stamp is ahead of the wall clock, or 0 if it is not ahead.
- *
- * Use it to reject whole messages on arrival. A merge must never depend on the local clock.
- *
- * @throws InvariantError `argument` if `nowMs` is not a whole number of at least 0.
- *
- * @example
- * ```ts
- * import { hlcAhead, hlcTick, stamp } from 'meldkit/clocks'
- *
- * hlcAhead(hlcTick(stamp(0), 90000), 30000) // => 60000
- * ```
- */
+/** Returns how many milliseconds a stamp is ahead of the wall clock, or 0 if it is not ahead. */
 export function hlcAhead(of: Stamp, nowMs: number): number {
   requireMs(nowMs)
   return Math.max(0, Math.floor(of / perMs) - nowMs)

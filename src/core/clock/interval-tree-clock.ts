@@ -9,6 +9,7 @@
  * Source: Almeida, Baquero & Fonte, "Interval Tree Clocks" (OPODIS 2008). We differ in a bound on the depth of ids.
  */
 import { invariant, show } from '../base/error'
+import { readItc } from './input/interval-trees'
 import {
   depthOf,
   eventLeq,
@@ -58,11 +59,12 @@ export const itcSeed: ItcStamp = /* @__PURE__ */ Object.freeze({ id: 1, event: 0
  * ```
  */
 export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
-  invariant(depthOf(stamp.id) < itcDepthMax, 'clock-exhausted', () => {
+  const { id, event } = readItc(stamp)
+  invariant(depthOf(id) < itcDepthMax, 'clock-exhausted', () => {
     return `Interval tree clock: expected an id of fewer than ${itcDepthMax} levels to fork. Join retired replicas first.`
   })
-  const [left, right] = split(stamp.id)
-  return [stampOf(left, stamp.event), stampOf(right, stamp.event)]
+  const [left, right] = split(id)
+  return [stampOf(left, event), stampOf(right, event)]
 }
 
 /**
@@ -79,7 +81,8 @@ export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
  * ```
  */
 export function itcJoin(a: ItcStamp, b: ItcStamp): ItcStamp {
-  return stampOf(unite(a.id, b.id), joinEvents(a.event, b.event))
+  const [first, second] = [readItc(a), readItc(b)]
+  return stampOf(unite(first.id, second.id), joinEvents(first.event, second.event))
 }
 
 /**
@@ -93,7 +96,7 @@ export function itcJoin(a: ItcStamp, b: ItcStamp): ItcStamp {
  * ```
  */
 export function itcPeek(stamp: ItcStamp): ItcStamp {
-  return stampOf(0, stamp.event)
+  return stampOf(0, readItc(stamp).event)
 }
 
 /**
@@ -110,17 +113,18 @@ export function itcPeek(stamp: ItcStamp): ItcStamp {
  * ```
  */
 export function itcEvent(stamp: ItcStamp): ItcStamp {
+  const { id, event } = readItc(stamp)
   invariant(
-    stamp.id !== 0,
+    id !== 0,
     'argument',
-    () => 'Interval tree clock: expected a stamp that owns a part, got a message stamp.',
+    () => 'Interval tree clock: expected a stamp that owns a part, got a message stamp. Get one from itcFork.',
   )
-  invariant(maxOf(stamp.event) < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
-    return `Interval tree clock: expected a height below 2^53 - 1, got ${show(maxOf(stamp.event))}.`
+  invariant(maxOf(event) < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
+    return `Interval tree clock: expected a height below 2^53 - 1, got ${show(maxOf(event))}.`
   })
-  const filled = fill(stamp.id, stamp.event)
+  const filled = fill(id, event)
   // Filling only raises; when it raised nothing, the tree has to grow.
-  return stampOf(stamp.id, eventLeq(filled, stamp.event) ? grow(stamp.id, stamp.event).event : filled)
+  return stampOf(id, eventLeq(filled, event) ? grow(id, event).event : filled)
 }
 
 /**
@@ -165,7 +169,7 @@ export function itcReceive(own: ItcStamp, message: ItcStamp): ItcStamp {
  * ```
  */
 export function itcLeq(a: ItcStamp, b: ItcStamp): boolean {
-  return eventLeq(a.event, b.event)
+  return eventLeq(readItc(a).event, readItc(b).event)
 }
 
 /**

@@ -5,6 +5,7 @@
  * paper's bit encoding, which saves bytes that no part of the library sends.
  */
 import { invariant, show } from '../base/error'
+import { readItc } from './input/interval-trees'
 import { eventOf, type IntervalEvent, type IntervalId, idOf, itcDepthMax, maxOf } from './interval-tree'
 import { type ItcStamp, stampOf } from './interval-tree-clock'
 
@@ -22,7 +23,8 @@ export const itcTextLengthMax = 65_536
  * ```
  */
 export function itcText(stamp: ItcStamp): string {
-  return `${idText(stamp.id)};${eventText(stamp.event)}`
+  const { id, event } = readItc(stamp)
+  return `${idText(id)};${eventText(event)}`
 }
 
 /**

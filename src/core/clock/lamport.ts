@@ -8,6 +8,7 @@
  */
 import type { Brand } from '../base/brand'
 import { invariant, show } from '../base/error'
+import { readInteger } from './input/scalars'
 
 /** A Lamport timestamp: a safe integer of at least 0. 0 is before every event. */
 export type LamportTime = Brand<number, 'LamportTime'>
@@ -44,10 +45,12 @@ export function lamportTime(value: number): LamportTime {
  * ```
  */
 export function lamportTick(last: LamportTime): LamportTime {
-  invariant(last < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
-    return `Lamport time: expected a time before 2^53 - 1, got ${show(last)}. A replica sent a time far in the future. Reject such times on arrival.`
+  const time = readLamportTime(last)
+  invariant(time < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
+    const remedy = 'A replica sent a time far in the future. Reject such times on arrival.'
+    return `Lamport time: expected a time before 2^53 - 1, got ${show(last)}. ${remedy}`
   })
-  return (last + 1) as LamportTime
+  return (time + 1) as LamportTime
 }
 
 /**
@@ -62,5 +65,10 @@ export function lamportTick(last: LamportTime): LamportTime {
  * ```
  */
 export function lamportReceive(last: LamportTime, received: LamportTime): LamportTime {
-  return lamportTick(received > last ? received : last)
+  return lamportTick(Math.max(readLamportTime(last), readLamportTime(received)) as LamportTime)
+}
+
+/** Reads a time from a number, a bigint or a string of digits. */
+export function readLamportTime(input: unknown): LamportTime {
+  return readInteger(input, 'Lamport clock', { part: 'a time' }) as LamportTime
 }

@@ -51,24 +51,7 @@ export function matrixClock(epoch: number): MatrixClock {
   return { epoch, rows: emptyReplicaMap() }
 }
 
-// O(w) for w columns.
-/**
- * Records that replica `id` acknowledged the version vector `seen` in `epoch`.
- *
- * Returns the same matrix if the acknowledgement is already known or from an older epoch. A newer epoch starts a new matrix.
- *
- * @throws InvariantError `argument` if the epoch is not a safe integer of at least 0.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { getOf, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * const matrix = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
- * getOf(matrix.rows, alice) // => { ids: ['alice'], values: [3] }
- * ```
- */
+/** Records that replica `id` acknowledged the version vector `seen` in `epoch`. O(w) for w columns. */
 export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, seen: VersionVector): MatrixClock {
   const current = epoch === matrix.epoch ? matrix : matrixClock(epoch)
   if (epoch < matrix.epoch) return matrix
@@ -77,41 +60,16 @@ export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, 
   return next === row ? matrix : { epoch, rows: setOf(current.rows, id, next) }
 }
 
-/**
- * Merges two matrix clocks. The newer epoch wins. Returns `a` itself if `b` adds nothing.
- *
- * @example
- * ```ts
- * import { joinMatrices, matrixClock } from 'meldkit/clocks'
- *
- * joinMatrices(matrixClock(1), matrixClock(2)).epoch // => 2
- * ```
- */
+/** Merges two matrix clocks. The newer epoch wins. Returns `a` itself if `b` adds nothing. */
 export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
   if (a.epoch !== b.epoch) return a.epoch > b.epoch ? a : b
   const rows = joinReplicaMaps(a.rows, b.rows, joinVersions)
   return rows === a.rows ? a : rows === b.rows ? b : { epoch: a.epoch, rows }
 }
 
-// O(m w log w) for m members and w columns.
 /**
- * Returns the version vector of the dots that every member has seen, including dots of former members.
- *
- * The result is empty if the epochs differ, a member has no row, or there are no members. To use it with `compact`, record a
- * member's row only after merging everything that the member had written by then.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { matrixClock, matrixUpdate, stableVector, versionVector } from 'meldkit/clocks'
- *
- * const [alice, bob] = [replicaId('alice'), replicaId('bob')]
- * const half = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
- * const full = matrixUpdate(half, 1, bob, versionVector({ alice: 2 }))
- * stableVector(full, { epoch: 1, members: [alice, bob] }) // => { ids: ['alice'], values: [2] }
- * ```
- *
- * @see docs/compaction.md
+ * Returns the version vector of the dots that every member has seen, including dots of former members. O(m w log w)
+ * for m members and w columns.
  */
 export function stableVector(matrix: MatrixClock, membership: Membership): VersionVector {
   const rows: VersionVector[] = []
@@ -128,20 +86,9 @@ export function stableVector(matrix: MatrixClock, membership: Membership): Versi
   })
 }
 
-// O(m log w) for m members.
 /**
- * Returns true if every member has acknowledged the dot, that is, if `stableVector` covers it.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { dot, isStable, matrixClock, matrixUpdate, versionVector } from 'meldkit/clocks'
- *
- * const alice = replicaId('alice')
- * const matrix = matrixUpdate(matrixClock(1), 1, alice, versionVector({ alice: 3 }))
- * isStable(matrix, { epoch: 1, members: [alice] }, dot('alice', 3)) // => true
- * isStable(matrix, { epoch: 1, members: [alice, replicaId('bob')] }, dot('alice', 3)) // => false
- * ```
+ * Returns true if every member has acknowledged the dot, that is, if `stableVector` covers it. O(m log w) for m
+ * members.
  */
 export function isStable(matrix: MatrixClock, membership: Membership, dot: Dot): boolean {
   if (matrix.epoch !== membership.epoch || membership.members.length === 0) return false

@@ -42,17 +42,7 @@ export function replicaId(name: string, incarnation = 0): ReplicaId {
   return text
 }
 
-/**
- * Splits a replica id into its name and incarnation.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { replicaIdParts } from 'meldkit/clocks'
- *
- * replicaIdParts(replicaId('till-1#7')) // => { name: 'till-1', incarnation: 7 }
- * ```
- */
+/** Splits a replica id into its name and incarnation. */
 export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly incarnation: number } {
   const at = id.indexOf('#')
   return at < 0 ? { name: id, incarnation: 0 } : { name: id.slice(0, at), incarnation: Number(id.slice(at + 1)) }

@@ -81,6 +81,11 @@ const valuesOfLarge = {
 
 const arraysOf = /* @__PURE__ */ memoByIdentity((node: Node<unknown>) => entriesOf([node]))
 
+/** Returns true for a map that keeps its entries in a tree. A copy of such a map is not one. */
+export function isLargeMap(input: unknown): input is ReplicaMap<unknown> {
+  return input instanceof LargeRecord && heapPart in input
+}
+
 /** The tree of a map; that of a small one is a leaf. */
 function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
   return (map as Large<Value>)[heapPart] ?? (map as Leaf<Value>)
@@ -174,18 +179,7 @@ export function mapDifferentReplicas<A, B, Next>(
   return sortedReplicaMap(ids, values)
 }
 
-// O(log w).
-/**
- * Returns the value for a replica id, or `undefined`.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { getOf, versionVector } from 'meldkit/clocks'
- *
- * getOf(versionVector({ alice: 3 }), replicaId('alice')) // => 3
- * ```
- */
+/** Returns the value for a replica id, or `undefined`. O(log w). */
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
   const root = (map as Large<Value>)[heapPart]
   if (root !== undefined) return getIn(root, id)
@@ -198,17 +192,8 @@ export function firstReplica(map: ReplicaMap<unknown>, id: ReplicaId): ReplicaId
   return firstIn(rootOf(map), id)
 }
 
-// O(log w). A small map copies its arrays.
 /**
- * Returns a map with `id` set to `value`, or the same map if nothing changes.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { emptyReplicaMap, setOf } from 'meldkit/clocks'
- *
- * setOf(emptyReplicaMap<number>(), replicaId('alice'), 3) // => { ids: ['alice'], values: [3] }
- * ```
+ * Returns a map with `id` set to `value`, or the same map if nothing changes. O(log w). A small map copies its arrays.
  */
 export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
   const root = (map as Large<Value>)[heapPart]
@@ -231,17 +216,7 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
   return sortedReplicaMap(ids.slice(), values.slice())
 }
 
-/**
- * Creates a `ReplicaMap` from entries in any order. If an id repeats, its last entry wins.
- *
- * @example
- * ```ts
- * import { replicaId } from 'meldkit'
- * import { replicaMapOf } from 'meldkit/clocks'
- *
- * replicaMapOf([[replicaId('bob'), 1], [replicaId('alice'), 2]]).ids // => ['alice', 'bob']
- * ```
- */
+/** Creates a `ReplicaMap` from entries in any order. If an id repeats, its last entry wins. */
 export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value]>): ReplicaMap<Value> {
   const byId = new Map(entries)
   const ids = [...byId.keys()].sort()
@@ -251,19 +226,9 @@ export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value
   )
 }
 
-// O(d log w) if one map has d entries or the two are versions with d differences, otherwise O(w).
 /**
  * Merges two maps entry by entry. Returns `a` itself if `b` adds nothing, and `b` itself if `a` adds nothing.
- *
- * @param join Merges two values of one id. It must return its first argument if the second adds nothing.
- *
- * @example
- * ```ts
- * import { joinReplicaMaps, versionVector } from 'meldkit/clocks'
- *
- * const [a, b] = [versionVector({ alice: 1 }), versionVector({ alice: 3, bob: 2 })]
- * joinReplicaMaps(a, b, (x, y) => Math.max(x, y)).values // => [3, 2]
- * ```
+ * O(d log w) if one map has d entries or the two are versions with d differences, otherwise O(w).
  */
 export function joinReplicaMaps<Value>(
   a: ReplicaMap<Value>,
@@ -351,17 +316,7 @@ function withChanges<Value>(
   return root === null ? nothing : mapOf(root)
 }
 
-// O(w).
-/**
- * Maps each value, and omits entries that become `undefined`. Returns the same map if nothing changes.
- *
- * @example
- * ```ts
- * import { mapReplicas, versionVector } from 'meldkit/clocks'
- *
- * mapReplicas(versionVector({ alice: 1, bob: 2 }), counter => counter * 10).values // => [10, 20]
- * ```
- */
+/** Maps each value, and omits entries that become `undefined`. Returns the same map if nothing changes. O(w). */
 export function mapReplicas<Value, Next>(
   map: ReplicaMap<Value>,
   change: (value: Value, id: ReplicaId) => Next | undefined,

@@ -9,7 +9,8 @@
  * "Virtual Time and Global States of Distributed Systems" (1989).
  */
 import { invariant, show } from '../base/error'
-import type { ReplicaId } from './replica-id'
+import { readId } from './input/scalars'
+import { type VectorLike, vectorClockInput } from './input/vectors'
 import { emptyReplicaMap, type ReplicaMap, setOf } from './replica-map'
 import { compareVersions, counterOf, joinVersions, type Order } from './version-vector'
 
@@ -17,18 +18,23 @@ import { compareVersions, counterOf, joinVersions, type Order } from './version-
 export type VectorClock = ReplicaMap<number>
 
 /**
- * Creates a vector clock that has seen no events.
+ * Creates a vector clock from counters by replica id, or one that has seen no events.
+ *
+ * @throws InvariantError `argument` if a counter is not an integer from 0 to 2^53 - 1.
+ * @throws InvariantError `replica-id` if a key is not a valid replica id.
  *
  * @example
  * ```ts
- * import { replicaId } from 'meldkit'
  * import { counterOf, vectorClock } from 'meldkit/clocks'
  *
- * counterOf(vectorClock(), replicaId('alice')) // => 0
+ * counterOf(vectorClock(), 'alice') // => 0
+ * counterOf(vectorClock({ alice: 2 }), 'alice') // => 2
  * ```
+ *
+ * @see docs/clocks.md
  */
-export function vectorClock(): VectorClock {
-  return emptyReplicaMap()
+export function vectorClock(counters?: VectorLike): VectorClock {
+  return counters === undefined ? emptyReplicaMap() : vectorClockInput.copy(counters)
 }
 
 // O(log w) for w replicas.
@@ -39,18 +45,19 @@ export function vectorClock(): VectorClock {
  *
  * @example
  * ```ts
- * import { replicaId } from 'meldkit'
  * import { vectorClock, vectorClockTick } from 'meldkit/clocks'
  *
- * vectorClockTick(vectorClock(), replicaId('alice')) // => { ids: ['alice'], values: [1] }
+ * vectorClockTick(vectorClock(), 'alice') // => { ids: ['alice'], values: [1] }
  * ```
  */
-export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock {
-  const counter = counterOf(clock, id)
+export function vectorClockTick(clock: VectorLike, id: string): VectorClock {
+  const before = vectorClockInput.read(clock)
+  const replica = readId(id, vectorClockInput.name)
+  const counter = counterOf(before, replica)
   invariant(counter < Number.MAX_SAFE_INTEGER, 'clock-exhausted', () => {
     return `Vector clock: expected fewer than 2^53 - 1 events of ${show(id)}. Use a new replica id.`
   })
-  return setOf(clock, id, counter + 1)
+  return setOf(before, replica, counter + 1)
 }
 
 /**
@@ -58,15 +65,14 @@ export function vectorClockTick(clock: VectorClock, id: ReplicaId): VectorClock 
  *
  * @example
  * ```ts
- * import { replicaId } from 'meldkit'
  * import { vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
  *
- * const sent = vectorClockTick(vectorClock(), replicaId('alice'))
- * vectorClockReceive(vectorClock(), replicaId('bob'), sent) // => { ids: ['alice', 'bob'], values: [1, 1] }
+ * const sent = vectorClockTick(vectorClock(), 'alice')
+ * vectorClockReceive(vectorClock(), 'bob', sent) // => { ids: ['alice', 'bob'], values: [1, 1] }
  * ```
  */
-export function vectorClockReceive(clock: VectorClock, id: ReplicaId, received: VectorClock): VectorClock {
-  return vectorClockTick(joinVersions(clock, received), id)
+export function vectorClockReceive(clock: VectorLike, id: string, received: VectorLike): VectorClock {
+  return vectorClockTick(joinVersions(vectorClockInput.read(clock), vectorClockInput.read(received)), id)
 }
 
 // O(w).
@@ -75,13 +81,12 @@ export function vectorClockReceive(clock: VectorClock, id: ReplicaId, received: 
  *
  * @example
  * ```ts
- * import { replicaId } from 'meldkit'
  * import { compareVectorClocks, vectorClock, vectorClockTick } from 'meldkit/clocks'
  *
- * const first = vectorClockTick(vectorClock(), replicaId('alice'))
- * compareVectorClocks(first, vectorClockTick(first, replicaId('bob'))) // => 'before'
+ * const first = vectorClockTick(vectorClock(), 'alice')
+ * compareVectorClocks(first, vectorClockTick(first, 'bob')) // => 'before'
  * ```
  */
-export function compareVectorClocks(a: VectorClock, b: VectorClock): Order {
-  return compareVersions(a, b)
+export function compareVectorClocks(a: VectorLike, b: VectorLike): Order {
+  return compareVersions(vectorClockInput.read(a), vectorClockInput.read(b))
 }
