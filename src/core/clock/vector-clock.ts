@@ -33,6 +33,19 @@ export type VectorClock = ReplicaMap<number>
  *
  * @see docs/clocks.md
  */
+export function vectorClock(counters?: VectorLike): VectorClock
+// This signature lets `Array.from({ length: 3 }, vectorClock)` compile.
+/**
+ * Creates a vector clock that has seen no events.
+ *
+ * @example
+ * ```ts
+ * import { vectorClock, vectorClockToJson } from 'meldkit/clocks'
+ *
+ * vectorClockToJson(vectorClock()) // => {}
+ * ```
+ */
+export function vectorClock(): VectorClock
 export function vectorClock(counters?: VectorLike): VectorClock {
   return counters === undefined ? emptyReplicaMap() : vectorClockInput.copy(counters)
 }

@@ -3,8 +3,12 @@
  */
 
 import type { Dot } from '../dot'
-import * as unchecked from '../dot'
+import * as core from '../dot'
 import { readDot } from '../input/dots'
+
+// The build does not let a public function call another function of the same name.
+const uncheckedDotText = core.dotText
+const uncheckedCompareDots = core.compareDots
 
 /**
  * Formats a dot as `counter@replica`.
@@ -17,7 +21,7 @@ import { readDot } from '../input/dots'
  * ```
  */
 export function dotText(of: Dot): string {
-  return unchecked.dotText(readDot(of))
+  return uncheckedDotText(readDot(of))
 }
 
 /**
@@ -31,5 +35,5 @@ export function dotText(of: Dot): string {
  * ```
  */
 export function compareDots(a: Dot, b: Dot): number {
-  return unchecked.compareDots(readDot(a), readDot(b))
+  return uncheckedCompareDots(readDot(a), readDot(b))
 }

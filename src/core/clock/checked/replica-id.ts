@@ -4,7 +4,10 @@
 
 import { readId } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
-import * as unchecked from '../replica-id'
+import * as core from '../replica-id'
+
+// The build does not let a public function call another function of the same name.
+const uncheckedReplicaIdParts = core.replicaIdParts
 
 /**
  * Splits a replica id into its name and incarnation.
@@ -18,5 +21,5 @@ import * as unchecked from '../replica-id'
  * ```
  */
 export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly incarnation: number } {
-  return unchecked.replicaIdParts(readId(id, 'replicaIdParts'))
+  return uncheckedReplicaIdParts(readId(id, 'replicaIdParts'))
 }

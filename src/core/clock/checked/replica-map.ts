@@ -6,7 +6,14 @@ import { mapReader, readPairs } from '../input/maps'
 import { checkTheSource, hasFields, readKey, refuseClock } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
 import type { ReplicaMap } from '../replica-map'
-import * as unchecked from '../replica-map'
+import * as core from '../replica-map'
+
+// The build does not let a public function call another function of the same name.
+const uncheckedGetOf = core.getOf
+const uncheckedSetOf = core.setOf
+const uncheckedReplicaMapOf = core.replicaMapOf
+const uncheckedJoinReplicaMaps = core.joinReplicaMaps
+const uncheckedMapReplicas = core.mapReplicas
 
 /**
  * Returns the value for a replica id, or `undefined`.
@@ -20,7 +27,7 @@ import * as unchecked from '../replica-map'
  * ```
  */
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
-  return unchecked.getOf(readMap(map), readKey(id, name))
+  return uncheckedGetOf(readMap(map), readKey(id, name))
 }
 
 /**
@@ -35,7 +42,7 @@ export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | und
  * ```
  */
 export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
-  return unchecked.setOf(readMap(map), readKey(id, name), value)
+  return uncheckedSetOf(readMap(map), readKey(id, name), value)
 }
 
 /**
@@ -51,7 +58,7 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
  */
 export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value]>): ReplicaMap<Value> {
   const isIterable = typeof entries === 'object' && entries !== null && Symbol.iterator in entries
-  return isIterable ? unchecked.replicaMapOf(readPairs<Value>(entries, name)) : readMap<Value>(entries)
+  return isIterable ? uncheckedReplicaMapOf(readPairs<Value>(entries, name)) : readMap<Value>(entries)
 }
 
 /**
@@ -73,7 +80,7 @@ export function joinReplicaMaps<Value>(
   join: (a: Value, b: Value, id: ReplicaId) => Value,
 ): ReplicaMap<Value> {
   requireFunction(join, 'Pass a function that merges two values.')
-  return unchecked.joinReplicaMaps(readMap(a), readMap(b), join)
+  return uncheckedJoinReplicaMaps(readMap(a), readMap(b), join)
 }
 
 /**
@@ -91,7 +98,7 @@ export function mapReplicas<Value, Next>(
   change: (value: Value, id: ReplicaId) => Next | undefined,
 ): ReplicaMap<Next> {
   requireFunction(change, 'Pass a function that returns the new value.')
-  return unchecked.mapReplicas(readMap(map), change)
+  return uncheckedMapReplicas(readMap(map), change)
 }
 
 const name = 'Replica map'
@@ -108,7 +115,7 @@ const anyMapInput = /* @__PURE__ */ mapReader<unknown>({
 function readMap<Value>(map: ReplicaMap<Value>): ReplicaMap<Value> {
   const input: unknown = map
   // A large map was sorted when it was built, and any values will do.
-  if (unchecked.isLargeMap(input) || anyMapInput.isValid(input)) return map
+  if (core.isLargeMap(input) || anyMapInput.isValid(input)) return map
   // Since any values will do, a damaged `{ ids, values }` would pass as a plain object with those two replicas.
   if (hasFields(input) && (Object.hasOwn(input, 'ids') || Object.hasOwn(input, 'values'))) {
     if (!Array.isArray(input.ids) || Array.isArray(input.ids[0]))

@@ -5,7 +5,13 @@
 import { readKey } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { Order, VersionVector } from '../version-vector'
-import * as unchecked from '../version-vector'
+import * as core from '../version-vector'
+
+// The build does not let a public function call another function of the same name.
+const uncheckedCounterOf = core.counterOf
+const uncheckedJoinVersions = core.joinVersions
+const uncheckedVersionLeq = core.versionLeq
+const uncheckedCompareVersions = core.compareVersions
 
 /**
  * Returns the counter of a replica, or 0 if the vector has none.
@@ -18,7 +24,7 @@ import * as unchecked from '../version-vector'
  * ```
  */
 export function counterOf(vector: VectorLike, id: string): number {
-  return unchecked.counterOf(vectorInput.read(vector), readKey(id, vectorInput.name))
+  return uncheckedCounterOf(vectorInput.read(vector), readKey(id, vectorInput.name))
 }
 
 /**
@@ -32,7 +38,7 @@ export function counterOf(vector: VectorLike, id: string): number {
  * ```
  */
 export function joinVersions(a: VectorLike, b: VectorLike): VersionVector {
-  return unchecked.joinVersions(vectorInput.read(a), vectorInput.read(b))
+  return uncheckedJoinVersions(vectorInput.read(a), vectorInput.read(b))
 }
 
 /**
@@ -46,7 +52,7 @@ export function joinVersions(a: VectorLike, b: VectorLike): VersionVector {
  * ```
  */
 export function versionLeq(a: VectorLike, b: VectorLike): boolean {
-  return unchecked.versionLeq(vectorInput.read(a), vectorInput.read(b))
+  return uncheckedVersionLeq(vectorInput.read(a), vectorInput.read(b))
 }
 
 /**
@@ -60,5 +66,5 @@ export function versionLeq(a: VectorLike, b: VectorLike): boolean {
  * ```
  */
 export function compareVersions(a: VectorLike, b: VectorLike): Order {
-  return unchecked.compareVersions(vectorInput.read(a), vectorInput.read(b))
+  return uncheckedCompareVersions(vectorInput.read(a), vectorInput.read(b))
 }
