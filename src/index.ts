@@ -18,7 +18,7 @@ export {
   type Unknown,
   unknown,
 } from './core/base/outcome'
-export { versionOf } from './core/clock/causal-context'
+export { versionOf } from './core/clock/checked/causal-context'
 export { type ReplicaId, replicaId } from './core/clock/replica-id'
 export type { VersionVector } from './core/clock/version-vector'
 export { type DecodeCode, DecodeError } from './core/codec/decode-error'

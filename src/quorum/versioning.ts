@@ -1,5 +1,5 @@
 /**
- * Versioned values and how to merge them. `dotted-values.ts` handles values with siblings.
+ * Versioned values and how to merge them. `core/clock/dotted-values.ts` handles values with siblings.
  *
  * Tags do not come from the wall clock, because last-write-wins is not linearizable.
  */

@@ -18,7 +18,7 @@ type Name = {
 }[keyof typeof functions]
 
 const parameters: Record<Name, readonly Kind[]> = {
-  addRange: ['context', 'id', 'from', 'to'],
+  addRange: ['context', 'key', 'from', 'to'],
   causalContextFromJson: ['context'],
   causalContextToJson: ['context'],
   compareDots: ['dot', 'dot'],
@@ -31,7 +31,7 @@ const parameters: Record<Name, readonly Kind[]> = {
   counterOf: ['vector', 'key'],
   currentValues: ['dotted'],
   discardSeen: ['dotted', 'vector'],
-  dot: ['id', 'number'],
+  dot: ['key', 'number'],
   dotFromJson: ['dot'],
   dotText: ['dot'],
   dotToJson: ['dot'],
@@ -74,10 +74,10 @@ const parameters: Record<Name, readonly Kind[]> = {
   matrixClock: ['number'],
   matrixClockFromJson: ['matrix'],
   matrixClockToJson: ['matrix'],
-  matrixUpdate: ['matrix', 'integer', 'id', 'vector'],
+  matrixUpdate: ['matrix', 'integer', 'key', 'vector'],
   parseItc: ['itcText'],
   prefixOf: ['context', 'key'],
-  rangeContext: ['id', 'from', 'to'],
+  rangeContext: ['key', 'from', 'to'],
   replicaIdParts: ['id'],
   replicaMapOf: ['entries'],
   setOf: ['map', 'key', 'value'],
@@ -88,15 +88,15 @@ const parameters: Record<Name, readonly Kind[]> = {
   subtractContexts: ['context', 'context'],
   vectorClock: ['optionalVector'],
   vectorClockFromJson: ['vector'],
-  vectorClockReceive: ['vector', 'id', 'vector'],
-  vectorClockTick: ['vector', 'id'],
+  vectorClockReceive: ['vector', 'key', 'vector'],
+  vectorClockTick: ['vector', 'key'],
   vectorClockToJson: ['vector'],
   versionLeq: ['vector', 'vector'],
   versionOf: ['context'],
   versionVector: ['exactVector'],
   versionVectorFromJson: ['vector'],
   versionVectorToJson: ['vector'],
-  writeDotted: ['dotted', 'vector', 'value', 'id'],
+  writeDotted: ['dotted', 'vector', 'value', 'key'],
 }
 
 /** Returns a call's result as JSON, or `refused`. */
@@ -207,6 +207,13 @@ describe('stored and hand-written clocks', () => {
     expect(() => clocks.rangeContext('a', 5, 2)).toThrow(InvariantError)
   })
 
+  test('calls that worked without the checks still do', () => {
+    expect(['a', 'b'].map(clocks.vectorClock)).toEqual([clocks.vectorClock(), clocks.vectorClock()])
+    expect(clocks.hasSeen(clocks.rangeContext('a', 1, Infinity), 'a', 99)).toBe(true)
+    const stored = clocks.vectorClockToJson(clocks.vectorClockTick({}, 'ann@example.com'))
+    expect(clocks.counterOf(clocks.vectorClockFromJson(stored), 'ann@example.com')).toBe(1)
+  })
+
   test('a counter beyond the largest dot fits only a vector clock', () => {
     const clock = clocks.vectorClockFromJson({ a: clocks.counterMax + 1 })
     expect(clocks.joinVersions(clock, { a: 1 })).toBe(clock)
@@ -222,7 +229,7 @@ describe('stored and hand-written clocks', () => {
     [() => clocks.counterOf({ ids: ['a', 'a'], values: [1, 2] } as never, 'a'), /each id once, got "a"\. Remove/],
     [() => clocks.counterOf(clocks.rangeContext('a', 1, 2) as never, 'a'), /Convert a causal context with versionOf/],
     [() => clocks.countDots(unsorted as never), /Convert a version vector with contextOf/],
-    [() => clocks.vectorClockTick({}, 'a@b'), /got "a@b"\. Use a well-formed name/],
+    [() => clocks.vectorClockTick({}, 7 as never), /expected a replica id, got 7\. Pass a string/],
     [() => clocks.vectorClockFromJson('{"a":'), /expected JSON text.*check that it is complete/],
   ])('an error names its cause and remedy: %#', (run, message) => {
     expect(run).toThrow(message)

@@ -161,9 +161,8 @@ test('a loaded clock does not change with its source', () => {
   expect(clocks.countDots(context)).toBe(2)
 })
 
-test('an invalid replica id is neither stored nor loaded', () => {
+test('a dot and a version vector require valid replica ids', () => {
   const invalid = expect.objectContaining({ code: 'replica-id' })
-  expect(() => clocks.vectorClockToJson({ 'a@b': 1 })).toThrow(invalid)
-  expect(() => clocks.matrixClockFromJson({ epoch: 1, rows: { a: { '': 1 } } })).toThrow(invalid)
+  expect(() => clocks.versionVector({ 'a@b': 1 })).toThrow(invalid)
   expect(() => clocks.dotFromJson('1@a@b')).toThrow(invalid)
 })

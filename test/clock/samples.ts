@@ -243,7 +243,7 @@ export const samples = {
   },
   integer: integers(0, 1, 9, 10),
   from: { ...integers(1, 2), malformed: [...badCounters, 0, 2 ** 50] },
-  to: { ...integers(2, 10), malformed: [...badCounters, 2 ** 50] },
+  to: { ...integers(2, 10), malformed: [...badCounters.filter(end => end !== Infinity), 2 ** 50] },
   /** A parameter that takes nothing but a number. */
   number: only([1, 5], [...badCounters, '1', 1n]),
   key: only(['a', 'b', 'r7', '__proto__', 'ids'], noStrings),

@@ -142,20 +142,7 @@ export function highestOf(context: CausalContext, id: ReplicaId): number {
   return getOf(context, id)?.at(-1) ?? 0
 }
 
-/**
- * Returns the version vector of a causal context: for each replica, the last counter before the first gap.
- *
- * @example
- * ```ts
- * import { change, pnCounter, replica, versionOf } from 'meldkit'
- *
- * const Likes = pnCounter()
- * const [after] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
- * versionOf(after.seen) // => { ids: ['alice'], values: [1] }
- * ```
- *
- * @see docs/deltas-and-sync.md
- */
+/** Returns each replica's last counter before its first gap. */
 export function versionOf(context: CausalContext): VersionVector {
   return toVersion(context)
 }

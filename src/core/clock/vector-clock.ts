@@ -34,7 +34,7 @@ export type VectorClock = ReplicaMap<number>
  * @see docs/clocks.md
  */
 export function vectorClock(counters?: VectorLike): VectorClock
-// This signature lets `Array.from({ length: 3 }, vectorClock)` compile.
+// This signature and `index` let `ids.map(vectorClock)` create empty clocks.
 /**
  * Creates a vector clock that has seen no events.
  *
@@ -46,8 +46,9 @@ export function vectorClock(counters?: VectorLike): VectorClock
  * ```
  */
 export function vectorClock(): VectorClock
-export function vectorClock(counters?: VectorLike): VectorClock {
-  return counters === undefined ? emptyReplicaMap() : vectorClockInput.copy(counters)
+export function vectorClock(counters?: VectorLike, index?: number): VectorClock {
+  const isMappedId = index !== undefined && typeof counters !== 'object'
+  return counters === undefined || isMappedId ? emptyReplicaMap() : vectorClockInput.copy(counters)
 }
 
 // O(log w) for w replicas.

@@ -7,7 +7,7 @@
 import { invariant, show, showKind } from '../base/error'
 import { isCounter } from './dot'
 import { type VectorLike, vectorReader } from './input/vectors'
-import type { ReplicaId } from './replica-id'
+import { type ReplicaId, replicaId } from './replica-id'
 import { everyDifferentReplica, getOf, joinReplicaMaps, type ReplicaMap } from './replica-map'
 
 /** A summary of the changes seen: for each replica, the counter up to which none is missing. An absent replica counts as 0. */
@@ -30,7 +30,9 @@ export type Order = 'before' | 'equal' | 'after' | 'concurrent'
  * ```
  */
 export function versionVector(counters: VectorLike): VersionVector {
-  return exactInput.copy(counters)
+  const vector = exactInput.copy(counters)
+  for (const id of vector.ids) replicaId(id)
+  return vector
 }
 
 const exactInput = /* @__PURE__ */ vectorReader('Version vector', 'versionVectorFromJson', (counter, id) => {

@@ -4,8 +4,9 @@
 
 import type { CausalContext } from '../causal-context'
 import * as core from '../causal-context'
+import { counterMax } from '../dot'
 import { contextInput, readRangeEnd, readRangeStart } from '../input/contexts'
-import { readId, readInteger, readKey } from '../input/scalars'
+import { readId, readInteger } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { VersionVector } from '../version-vector'
 
@@ -38,7 +39,7 @@ export function rangeContext(id: string, from: number, to: number): CausalContex
   const replica = readId(id, contextInput.name)
   const first = readRangeStart(from, replica)
   // A range that ends just before its start is empty, such as 1 to 0 for a replica without writes.
-  const last = readRangeEnd(to, replica, first - 1)
+  const last = readRangeEnd(to === Number.POSITIVE_INFINITY ? counterMax : to, replica, first - 1)
   return last < first ? core.emptyContext() : uncheckedRangeContext(replica, first, last)
 }
 
@@ -55,7 +56,7 @@ export function rangeContext(id: string, from: number, to: number): CausalContex
 export function hasSeen(context: CausalContext, id: string, counter: number): boolean {
   const { name } = contextInput
   const wanted = readInteger(counter, name, { part: 'a counter' })
-  return uncheckedHasSeen(contextInput.read(context), readKey(id, name), wanted)
+  return uncheckedHasSeen(contextInput.read(context), readId(id, name), wanted)
 }
 
 /**
@@ -139,7 +140,7 @@ export function subtractContexts(a: CausalContext, b: CausalContext): CausalCont
  * ```
  */
 export function prefixOf(context: CausalContext, id: string): number {
-  return uncheckedPrefixOf(contextInput.read(context), readKey(id, contextInput.name))
+  return uncheckedPrefixOf(contextInput.read(context), readId(id, contextInput.name))
 }
 
 /**
@@ -153,7 +154,7 @@ export function prefixOf(context: CausalContext, id: string): number {
  * ```
  */
 export function highestOf(context: CausalContext, id: string): number {
-  return uncheckedHighestOf(contextInput.read(context), readKey(id, contextInput.name))
+  return uncheckedHighestOf(contextInput.read(context), readId(id, contextInput.name))
 }
 
 /**

@@ -21,5 +21,5 @@ const uncheckedReplicaIdParts = core.replicaIdParts
  * ```
  */
 export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly incarnation: number } {
-  return uncheckedReplicaIdParts(readId(id, 'replicaIdParts'))
+  return uncheckedReplicaIdParts(core.replicaId(readId(id, 'replicaIdParts')))
 }

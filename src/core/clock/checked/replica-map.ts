@@ -3,7 +3,7 @@
  */
 
 import { mapReader, readPairs } from '../input/maps'
-import { checkTheSource, hasFields, readKey, refuseClock } from '../input/scalars'
+import { checkTheSource, hasFields, readId, refuseClock } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
 import type { ReplicaMap } from '../replica-map'
 import * as core from '../replica-map'
@@ -27,7 +27,7 @@ const uncheckedMapReplicas = core.mapReplicas
  * ```
  */
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
-  return uncheckedGetOf(readMap(map), readKey(id, name))
+  return uncheckedGetOf(readMap(map), readId(id, name))
 }
 
 /**
@@ -42,7 +42,7 @@ export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | und
  * ```
  */
 export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
-  return uncheckedSetOf(readMap(map), readKey(id, name), value)
+  return uncheckedSetOf(readMap(map), readId(id, name), value)
 }
 
 /**

@@ -2,7 +2,7 @@
  * The public functions on version vectors. Each checks its arguments, then calls `../version-vector.ts`.
  */
 
-import { readKey } from '../input/scalars'
+import { readId } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { Order, VersionVector } from '../version-vector'
 import * as core from '../version-vector'
@@ -24,7 +24,7 @@ const uncheckedCompareVersions = core.compareVersions
  * ```
  */
 export function counterOf(vector: VectorLike, id: string): number {
-  return uncheckedCounterOf(vectorInput.read(vector), readKey(id, vectorInput.name))
+  return uncheckedCounterOf(vectorInput.read(vector), readId(id, vectorInput.name))
 }
 
 /**

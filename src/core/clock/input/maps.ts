@@ -8,7 +8,7 @@ import { heapPart } from '../../base/heap-size'
 import { memoByIdentity } from '../../base/memo'
 import type { ReplicaId } from '../replica-id'
 import { eachReplica, foldReplicasOnce, isLargeMap, type ReplicaMap, replicaMapOf } from '../replica-map'
-import { checkOnce, checkTheSource, type Fields, hasFields, readId, readKey, refuseClock } from './scalars'
+import { checkOnce, checkTheSource, type Fields, hasFields, readId, refuseClock } from './scalars'
 
 /** Describes one kind of map and its values. */
 interface MapKind<Value> {
@@ -30,7 +30,7 @@ export interface MapReader<Value> {
   isValid(input: unknown): input is ReplicaMap<Value>
   /** Returns the input itself if it is valid, and otherwise converts it or throws. */
   read(input: unknown): ReplicaMap<Value>
-  /** Returns a new map, for storing or after loading. Unlike `read`, it requires valid replica ids. */
+  /** Returns a new map, for storing or after loading. */
   copy(input: unknown): ReplicaMap<Value>
 }
 
@@ -48,11 +48,11 @@ export function mapReader<Value>(kind: MapKind<Value>): MapReader<Value> {
     return areAscending(ids) && isValidArray(values)
   }
 
-  const convert = (input: unknown, readIdOf: typeof readId): ReplicaMap<Value> => {
+  const convert = (input: unknown): ReplicaMap<Value> => {
     const seen = new Set<ReplicaId>()
     const entries: [ReplicaId, Value][] = []
     for (const [key, raw] of entriesIn(input, kind)) {
-      const id = readIdOf(key, kind.name)
+      const id = readId(key, kind.name)
       if (seen.has(id)) refuseClock(kind.name, 'each id once', id, `Remove the duplicate. ${checkTheSource}`)
       seen.add(id)
       const value = kind.parse(raw, id)
@@ -67,8 +67,8 @@ export function mapReader<Value>(kind: MapKind<Value>): MapReader<Value> {
   return {
     name: kind.name,
     isValid,
-    read: input => (isValid(input) ? input : convert(input, readKey)),
-    copy: input => convert(input, readId),
+    read: input => (isValid(input) ? input : convert(input)),
+    copy: convert,
   }
 }
 
@@ -124,7 +124,7 @@ function entriesIn(input: unknown, kind: MapKind<unknown>): Iterable<readonly [u
 export function readPairs<Value>(input: object, clock: string): [ReplicaId, Value][] {
   return Array.from(input as Iterable<unknown>, pair => {
     if (!Array.isArray(pair) || pair.length < 2) refuseClock(clock, 'an entry', pair, 'Pass [id, value] pairs.')
-    return [readKey(pair[0], clock), pair[1] as Value]
+    return [readId(pair[0], clock), pair[1] as Value]
   })
 }
 

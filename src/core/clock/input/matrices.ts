@@ -6,7 +6,7 @@ import type { MatrixClock, Membership } from '../matrix-clock'
 import { mapReplicas } from '../replica-map'
 import type { VersionVector } from '../version-vector'
 import { mapReader } from './maps'
-import { type Fields, hasFields, readInteger, readKey, refuseClock } from './scalars'
+import { type Fields, hasFields, readId, readInteger, refuseClock } from './scalars'
 import { vectorInput } from './vectors'
 
 const name = 'Matrix clock'
@@ -30,7 +30,7 @@ export function readMatrix(input: unknown): MatrixClock {
   return matrix.epoch === input.epoch && matrix.rows === input.rows ? (input as Fields & MatrixClock) : matrix
 }
 
-/** Returns a new matrix clock, for storing or after loading. It requires valid replica ids. */
+/** Returns a new matrix clock, for storing or after loading. */
 export function copyMatrix(input: unknown): MatrixClock {
   const { epoch, rows } = readMatrix(input)
   return { epoch, rows: rowsInput.copy(mapReplicas(rows, row => vectorInput.copy(row))) }
@@ -43,5 +43,5 @@ export function readEpoch(input: unknown): number {
 export function readMembership(input: unknown): Membership {
   if (!hasFields(input) || !Array.isArray(input.members))
     refuseClock(name, 'a membership', input, 'Pass { epoch, members }, with an array of replica ids as members.')
-  return { epoch: readEpoch(input.epoch), members: Array.from(input.members, member => readKey(member, name)) }
+  return { epoch: readEpoch(input.epoch), members: Array.from(input.members, member => readId(member, name)) }
 }

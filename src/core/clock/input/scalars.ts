@@ -3,8 +3,8 @@
  *
  * Each `clock` parameter is the name that starts an error message, such as "Vector clock".
  */
-import { InvariantError, invariant, show, showKind } from '../../base/error'
-import { isReplicaId, type ReplicaId, replicaIdForm } from '../replica-id'
+import { InvariantError, show, showKind } from '../../base/error'
+import type { ReplicaId } from '../replica-id'
 
 export type Fields = Readonly<Record<string, unknown>>
 
@@ -52,19 +52,10 @@ interface IntegerOptions {
   readonly max?: number
 }
 
-/** Reads an id that is only looked up or compared. That works with any string. */
-export function readKey(input: unknown, clock: string): ReplicaId {
+/** Reads the id of a clock's entry. Clocks work with any string, unlike replicas. */
+export function readId(input: unknown, clock: string): ReplicaId {
   if (typeof input === 'string') return input as ReplicaId
   return refuseClock(clock, 'a replica id', input, 'Pass a string, such as "alice".')
-}
-
-/** Reads an id that is added to a clock or stored with it. */
-export function readId(input: unknown, clock: string): ReplicaId {
-  const id: string = readKey(input, clock)
-  invariant(isReplicaId(id), 'replica-id', () => {
-    return `${clock}: expected a replica id, got ${show(id)}. Use ${replicaIdForm}.`
-  })
-  return id
 }
 
 /** Parses JSON text. Returns anything but a string unchanged. */
