@@ -1,5 +1,5 @@
 /**
- * Property tests for replicated data types and engines. Requires the package fast-check.
+ * Property tests for application invariants, replicated data types and engines. Requires the package fast-check.
  *
  * @packageDocumentation
  */
@@ -28,6 +28,15 @@ export { type ExhaustiveOptions, type ExhaustiveReport, exhaustive } from './exh
 export type { History, Step } from './history'
 export { replicaNames } from './history'
 export { type Change, type Happening, type InterpretOptions, interpret, type Version, type World } from './interpret'
+// Invariants
+export { assertInvariant, checkInvariant, type InvariantReport } from './invariant'
+export type {
+  InvariantContext,
+  InvariantEdits,
+  InvariantOperation,
+  InvariantOptions,
+  InvariantValues,
+} from './invariant-rule'
 // Laws
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'

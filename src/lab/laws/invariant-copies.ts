@@ -1,0 +1,170 @@
+/** One replica's copies of all fields: reading them, running an operation on them, and merging writes into them. */
+
+import { InvariantError, invariant, show } from '../../core/base/error'
+import { checkValue } from '../../core/codec/check-value'
+import { frozenMap } from '../../core/codec/frozen-map'
+import type { Json } from '../../core/codec/value'
+import { changeInScope } from '../../replica/change'
+import { merge } from '../../replica/merge'
+import { type Delta, type Replica, replica } from '../../replica/replica'
+import { view } from '../../replica/views/view'
+import { refusePromise } from '../../store/context'
+import type { AnyCrdt, Scope } from '../../types/contract'
+import type { Field, Model } from './invariant-model'
+import type { ByField, InvariantContext, Operation } from './invariant-rule'
+
+/** The latest weak value of one writer. `content` is undefined after `leave` or expiry. */
+export interface Slot {
+  readonly writer: string
+  readonly stamp: number
+  readonly content: Json | undefined
+}
+
+/** A copy of one field: slots for a weak field, sorted by writer, and otherwise a replica. */
+export type Copy = Replica<AnyCrdt> | readonly Slot[]
+
+/** The edits of one operation in one field. */
+export interface Write {
+  /** The index of the field. */
+  readonly at: number
+  readonly delta: Delta<AnyCrdt> | Slot
+  /** The writer's copy after the edits. */
+  readonly after: Copy
+}
+
+/** One call of an operation. `id` identifies it in a history, and `now` is the time on its replica's clock. */
+export interface Call {
+  readonly id: number
+  readonly operation: Operation
+  readonly input: unknown
+  readonly now: number
+}
+
+/** The writes of a call in the order of their first edits, or the error with which it refused. */
+export interface Execution {
+  readonly writes: readonly Write[]
+  readonly refusal?: { readonly error: unknown }
+}
+
+/** Returns the empty copy of a field. A strong field has one writer, as in a store. */
+export function emptyCopy({ type, level }: Field, writer: string): Copy {
+  return level === 'weak' ? [] : replica(type, level === 'strong' ? 'strong' : writer)
+}
+
+/** Returns what an application reads from these copies. */
+export function valuesOf({ fields }: Model, copies: readonly Copy[]): ByField {
+  return Object.freeze(Object.fromEntries(fields.map((field, at) => [field.name, shown(field, copies[at] as Copy)])))
+}
+
+function shown({ type }: Field, copy: Copy): unknown {
+  if ('id' in copy) return view(type, copy)
+  const live = copy.filter(slot => slot.content !== undefined)
+  if (type.tag === 'presence') return frozenMap(live.map(slot => [slot.writer, slot.content]))
+  return live.length === 0 ? type.view(type.bottom) : live.reduce((a, b) => (b.stamp >= a.stamp ? b : a)).content
+}
+
+/** Merges a write into a copy of its field. */
+export function withWrite({ type }: Field, copy: Copy, { delta }: Pick<Write, 'delta'>): Copy {
+  if ('id' in copy) return merge(type, copy, delta as Delta<AnyCrdt>)
+  const slot = delta as Slot
+  if (copy.some(held => held.writer === slot.writer && held.stamp > slot.stamp)) return copy
+  return [...copy.filter(held => held.writer !== slot.writer), slot].sort((a, b) => (a.writer < b.writer ? -1 : 1))
+}
+
+/**
+ * Runs an operation on the copies of a replica.
+ *
+ * @throws InvariantError `argument` if the operation is async, or throws an error that only a bug causes.
+ */
+export function execute(
+  model: Model,
+  copies: readonly Copy[],
+  call: Call,
+  names: Omit<InvariantContext, 'newId'>,
+): Execution {
+  const { operation, input, now } = call
+  const edits: [name: string, edit: unknown][] = []
+  const edited = new Set<number>()
+  const writes = new Map<number, Write>()
+  let ids = 0
+  let result: unknown
+  const newId = (): string => (++ids === 1 ? `id-${call.id}` : `id-${call.id}-${ids}`)
+
+  // Each field has a change of its own, so the changes nest and the operation runs in the innermost one.
+  const openFrom = (at: number): void => {
+    const [field, copy] = [model.fields[at], copies[at]]
+    if (field === undefined || copy === undefined) {
+      result = operation.run(Object.fromEntries(edits), input, valuesOf(model, copies), { ...names, newId })
+    } else if ('id' in copy) {
+      const work = (scope: Scope<unknown>): void => {
+        const emit = (delta: unknown, next?: unknown): void => {
+          edited.add(at)
+          scope.emit(delta, next)
+        }
+        edits.push([field.name, editOf(field, { ...scope, emit })])
+        openFrom(at + 1)
+      }
+      const [after, delta] = changeInScope(field.type, copy, work, { now })
+      if (after !== copy) writes.set(at, { at, delta, after })
+    } else {
+      const put = (content: Json | undefined): void => {
+        const delta = { writer: names.replica, stamp: Math.max(now, ...copy.map(slot => slot.stamp + 1)), content }
+        edited.add(at)
+        writes.set(at, { at, delta, after: withWrite(field, copy, { delta }) })
+      }
+      edits.push([field.name, { set: (value: Json) => put(checkValue(value)), leave: () => put(undefined) }])
+      openFrom(at + 1)
+    }
+  }
+
+  try {
+    openFrom(0)
+  } catch (error) {
+    if (!(error instanceof TypeError || error instanceof ReferenceError)) return { writes: [], refusal: { error } }
+    const what = `the operation ${show(operation.name)} threw ${error.name} for the input ${show(input)}`
+    throw mistake(`${what}. Fix it, or throw a plain Error to refuse.`, error)
+  }
+  if (result !== undefined)
+    refusePromise(result, `checkInvariant: the operation ${show(operation.name)} must be synchronous. Remove async.`)
+  return { writes: [...edited].flatMap(at => writes.get(at) ?? []) }
+}
+
+/** A weak register that is tried with a stronger guarantee has no `leave`, so it returns to its initial value. */
+function editOf({ type, declared }: Field, scope: Scope<unknown>): unknown {
+  const edit = type.edit(scope)
+  return declared.guarantee === 'weak' ? { leave: () => edit.set(type.view(type.bottom)), ...edit } : edit
+}
+
+/** Values that break the invariant, with its error if it threw. */
+export interface Breach {
+  readonly values: ByField
+  readonly thrown?: { readonly error: unknown }
+}
+
+/** Evaluates the invariant on the copies of a replica. Returns undefined if it holds. */
+export function breachOf(model: Model, copies: readonly Copy[]): Breach | undefined {
+  const values = valuesOf(model, copies)
+  let result: unknown
+  try {
+    result = model.rule.invariant(values)
+  } catch (error) {
+    return { values, thrown: { error } }
+  }
+  if (result === true) return undefined
+  refusePromise(result, 'checkInvariant: the invariant must be synchronous. Remove async.')
+  invariant(result === false, 'argument', () => {
+    return `checkInvariant: the invariant must return true or false, got ${show(result)}.`
+  })
+  return { values }
+}
+
+/** Returns the error for a mistake in the caller's functions, with the error that revealed it. */
+export function mistake(message: string, cause: unknown): InvariantError {
+  const error = new InvariantError('argument', `checkInvariant: ${message} The error was ${errorText(cause)}`)
+  return Object.assign(error, { cause })
+}
+
+/** Returns a thrown value as text. */
+export function errorText(error: unknown): string {
+  return error instanceof Error ? `${error.name}: ${error.message}` : show(error)
+}

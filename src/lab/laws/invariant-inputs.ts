@@ -1,0 +1,140 @@
+/**
+ * Draws the inputs of operations.
+ *
+ * Independent samples of `fc.string()` are almost never equal, but most conflicts need equal keys. So the strings and
+ * numbers in a sample, its leaves, are replaced by earlier ones whenever the arbitrary could have generated the result.
+ */
+
+import fc from 'fast-check'
+import { randomFrom, randomInt } from '../../core/base/random'
+import { isBytes } from '../../core/codec/byte-values'
+import { isPlainObject } from '../../core/codec/value'
+import type { Operation, Rule } from './invariant-rule'
+
+export type Leaf = string | number
+
+/** A seeded source of random choices. */
+export interface Dice {
+  below(count: number): number
+  chance(percent: number): boolean
+  pick<Item>(items: readonly Item[]): Item
+}
+
+export function diceOf(seed: number): Dice {
+  let random = randomFrom(seed)
+  const below = (count: number): number => {
+    const [drawn, next] = randomInt(random, count)
+    random = next
+    return drawn
+  }
+  return { below, chance: percent => below(100) < percent, pick: items => items[below(items.length)] as never }
+}
+
+/** Samples of the input of each operation. */
+export type Samples = ReadonlyMap<Operation, readonly unknown[]>
+
+/** Samples with one seed for all operations, so that equal arbitraries have equal values at each index. */
+export function samplesOf({ operations, seed, prefixMax }: Rule): Samples {
+  const samples = ({ input }: Operation): readonly unknown[] =>
+    input === undefined ? [undefined] : [...new Set(fc.sample(input, { seed, numRuns: 100 + 2 * prefixMax }))]
+  return new Map(operations.map(operation => [operation, samples(operation)]))
+}
+
+/** The inputs of one prefix and of the histories that share it. */
+export interface InputPool {
+  /** Draws an input. `shown` returns the replica's values, and is given if an earlier input had no effect. */
+  draw(operation: Operation, shown?: () => unknown): unknown
+  /** Records that the last input drawn had an effect, so that later ones can repeat it. */
+  keep(operation: Operation, input: unknown): void
+}
+
+/** The source of a leaf: the sample, the same position in the operation's last input, or any earlier input. */
+type Source = 'sample' | 'same' | 'earlier'
+const sources: readonly Source[] = ['sample', 'same', 'earlier']
+const leavesMax = 8
+
+/**
+ * Creates a pool. Each position in an input keeps one habit, such as "always the same event, always a new guest".
+ *
+ * @param isDistinct True to repeat nothing, which fills a collection fastest.
+ */
+export function inputPool(samples: Samples, dice: Dice, isDistinct: boolean): InputPool {
+  const habits = new Map<Operation, readonly (Source | 'varied')[]>()
+  const lastLeaves = new Map<Operation, readonly Leaf[]>()
+  const leaves: Leaf[] = []
+  const indexes: number[] = []
+  let cursor = dice.below(1000)
+  let index = cursor
+  const recent = <Item>(items: readonly Item[]): Item | undefined =>
+    items.length === 0 ? undefined : dice.pick(dice.chance(60) ? items.slice(-3) : items)
+
+  function sourceAt(operation: Operation, position: number): Source {
+    const habit = habits.get(operation) ?? [0, 1, 2].map(() => dice.pick([...sources, 'sample', 'varied', 'varied']))
+    habits.set(operation, habit as never)
+    const source = isDistinct ? 'sample' : (habit[position % habit.length] as Source | 'varied')
+    return source === 'varied' ? dice.pick(sources) : source
+  }
+
+  function draw(operation: Operation, shown?: () => unknown): unknown {
+    const all = samples.get(operation) as readonly unknown[]
+    const isRetry = shown !== undefined && dice.chance(70)
+    index = cursor++
+    let input = all[index % all.length]
+    if (operation.input === undefined) return input
+    // Some arbitraries, such as those from `map`, cannot recognize their values. Only whole samples can repeat then.
+    if (!canGenerate(operation, input) || leavesOf(input, 1).length === 0) {
+      if (isRetry || sourceAt(operation, 0) !== 'sample') index = recent(indexes) ?? index
+      return all[index % all.length]
+    }
+    const known = isRetry && dice.chance(50) ? leavesOf(shown(), 64) : leaves
+    leavesOf(input, leavesMax).forEach((leaf, position) => {
+      const source = isRetry && dice.chance(70) ? 'earlier' : sourceAt(operation, position)
+      if (source === 'sample') return
+      const other =
+        source === 'same'
+          ? lastLeaves.get(operation)?.[position]
+          : recent(known.filter(each => typeof each === typeof leaf))
+      if (other === undefined || other === leaf) return
+      const next = mapLeaves(input, (each, at) => (at === position ? other : each))
+      if (canGenerate(operation, next)) input = next
+    })
+    return input
+  }
+
+  function keep(operation: Operation, input: unknown): void {
+    const own = leavesOf(input, leavesMax)
+    lastLeaves.set(operation, own)
+    leaves.push(...own)
+    indexes.push(index)
+  }
+
+  return { draw, keep }
+}
+
+/** True if the operation's arbitrary recognizes `input` as one of its values. */
+export function canGenerate(operation: Operation, input: unknown): boolean {
+  return operation.input?.canShrinkWithoutContext(input) === true
+}
+
+/** Returns the first strings and numbers in an input or a value. The keys of maps count, property names do not. */
+export function leavesOf(value: unknown, countMax: number, found: Leaf[] = []): readonly Leaf[] {
+  if (typeof value === 'string' || typeof value === 'number') found.push(value)
+  else if (typeof value === 'object' && value !== null && !isBytes(value))
+    for (const item of Symbol.iterator in value ? (value as Iterable<unknown>) : Object.values(value)) {
+      if (found.length >= countMax) break
+      leavesOf(item, countMax, found)
+    }
+  return found
+}
+
+/** Returns an input with other leaves. Only arrays and plain objects are copied. */
+export function mapLeaves(input: unknown, replace: (leaf: Leaf, position: number) => Leaf): unknown {
+  let position = 0
+  const visit = (value: unknown): unknown => {
+    if (typeof value === 'string' || typeof value === 'number') return replace(value, position++)
+    if (Array.isArray(value)) return value.map(visit)
+    if (!isPlainObject(value)) return value
+    return Object.fromEntries(Object.entries(value as object).map(([key, item]) => [key, visit(item)]))
+  }
+  return visit(input)
+}

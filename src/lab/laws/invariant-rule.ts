@@ -1,0 +1,145 @@
+/** The arguments of `checkInvariant`: their types, and the checks that reject bad ones. */
+
+import type { Arbitrary } from 'fast-check'
+import { invariant, show } from '../../core/base/error'
+import { type Guaranteed, guarantees } from '../../guarantees/catalog'
+import type { Schema } from '../../guarantees/schema'
+import type { Weak } from '../../guarantees/weak/declaration'
+import type { Said, WeakEdit, WeakValue } from '../../guarantees/weak/handle'
+import { containsType } from '../../store/plan'
+import type { Edit, Value } from '../../types/contract'
+
+/** The mutators of all fields of a schema, by name. */
+export type InvariantEdits<S extends Schema> = {
+  readonly [Name in keyof S]: S[Name] extends Weak<infer T> ? WeakEdit<Said<T>> : Edit<S[Name]['type']>
+}
+
+/** The values that one replica shows, by field name. */
+export type InvariantValues<S extends Schema> = {
+  readonly [Name in keyof S]: S[Name] extends Weak<infer T> ? WeakValue<T> : Value<S[Name]['type']>
+}
+
+/** The last argument of an operation's `run`. */
+export interface InvariantContext {
+  /** The id of the replica that runs the operation. */
+  readonly replica: string
+  /** The ids of all replicas, for example to transfer the rights of a `boundedCounter`. */
+  readonly replicas: readonly string[]
+  /** Returns an id that no other operation gets. Use it instead of `crypto.randomUUID()`. */
+  readonly newId: () => string
+}
+
+/** An action of your application, for {@link checkInvariant}. */
+export interface InvariantOperation<S extends Schema, Input = unknown> {
+  /** The fast-check arbitrary for the input. Different runs may get equal inputs. Default: no input. */
+  readonly input?: Arbitrary<Input>
+  /** Edits the fields synchronously. `values` is what the replica showed before. Throw an `Error` to refuse. */
+  run(edits: InvariantEdits<S>, input: Input, values: InvariantValues<S>, context: InvariantContext): unknown
+}
+
+/** Options of {@link checkInvariant} and {@link assertInvariant}. */
+export interface InvariantOptions<S extends Schema, Inputs = { readonly [name: string]: unknown }> {
+  /** The actions of your application, by name. */
+  readonly operations: { readonly [Name in keyof Inputs]: InvariantOperation<S, Inputs[Name]> }
+  /** Returns true if the values of a replica keep the rule. */
+  readonly invariant: (values: InvariantValues<S>) => boolean
+  /** The seed of the search, an integer of at least 0. Default: 1. */
+  readonly seed?: number
+  /** The number of histories to try for each choice of guarantees. Default: 600. */
+  readonly histories?: number
+  /** The maximum number of replicas in a history, from 1 to 26. Default: 5. */
+  readonly replicasMax?: number
+  /** The maximum number of operations that run in sequence before the concurrent ones. Default: 120. */
+  readonly prefixMax?: number
+}
+
+/** Edits or values by field name. */
+export interface ByField {
+  readonly [name: string]: unknown
+}
+
+/** An operation with its name. */
+export interface Operation {
+  readonly name: string
+  readonly input: Arbitrary<unknown> | undefined
+  readonly run: (edits: ByField, input: unknown, values: ByField, context: InvariantContext) => unknown
+}
+
+/** The checked arguments, with defaults. */
+export interface Rule {
+  readonly schema: Schema
+  readonly operations: readonly Operation[]
+  readonly invariant: (values: ByField) => unknown
+  readonly seed: number
+  readonly histories: number
+  readonly replicasMax: number
+  readonly prefixMax: number
+}
+
+/** Checks the arguments of `checkInvariant`. */
+export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule {
+  demand(isRecord(schema) && typeof schema.guarantee !== 'string' && typeof schema.view !== 'function', () => {
+    return `expected fields by name, such as { guests: eventual(addWinsSet()) }, got ${show(schema)}.`
+  })
+  for (const [name, field] of Object.entries(schema)) checkField(name, field)
+  demand(isRecord(options?.operations), () => {
+    return `expected operations by name, such as { book: { input, run } }, got ${show(options?.operations)}.`
+  })
+  demand(typeof options.invariant === 'function', () => {
+    return `expected invariant to be a function of the values, got ${show(options.invariant)}.`
+  })
+  const { seed = 1, histories = 600, replicasMax = 5, prefixMax = 120 } = options
+  return {
+    schema,
+    operations: Object.entries(options.operations).map(([name, operation]) => operationOf(name, operation)),
+    invariant: options.invariant,
+    seed: checkedInteger('seed', seed, 0),
+    histories: checkedInteger('histories', histories, 1),
+    replicasMax: checkedInteger('replicasMax', replicasMax, 1, 26),
+    prefixMax: checkedInteger('prefixMax', prefixMax, 0),
+  }
+}
+
+// Unlike `open`, this allows field names such as `members`, because no store has to hold them.
+function checkField(name: string, field: Guaranteed & { readonly slot?: { readonly sources?: unknown } }): void {
+  demand(Object.hasOwn(guarantees, field?.guarantee ?? '') && typeof field.type?.view === 'function', () => {
+    return `the field ${show(name)} needs a guarantee and a data type, such as eventual(addWinsSet()).`
+  })
+  demand(field.guarantee !== 'strong' || !containsType(field.type, 'presence'), () => {
+    return `the strong field ${show(name)} cannot contain presence(). Use strong(lwwMap()) with a key per store.`
+  })
+  demand(field.guarantee !== 'quorum' || !containsType(field.type, 'boundedCounter'), () => {
+    return `the quorum field ${show(name)} cannot contain a boundedCounter(). Use strong(register(0)).`
+  })
+  demand(field.slot?.sources === undefined, () => {
+    return `the field ${show(name)} has a derived default, which the search cannot compute. Declare it without evolve.`
+  })
+}
+
+function operationOf(name: string, operation: InvariantOperation<Schema>): Operation {
+  demand(typeof operation?.run === 'function', () => {
+    return `the operation ${show(name)} needs a function run: write { run: (edits, input, values) => … }.`
+  })
+  const { input } = operation
+  demand(input === undefined || typeof input?.generate === 'function', () => {
+    const got = typeof input === 'function' ? 'a function' : show(input)
+    return `the input of ${show(name)} must be a fast-check arbitrary, such as fc.string(), got ${got}.`
+  })
+  return { name, input, run: (...given) => operation.run(...given) }
+}
+
+function checkedInteger(name: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): number {
+  demand(Number.isSafeInteger(value) && value >= min && value <= max, () => {
+    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
+    return `${name} must be an integer ${range}, got ${show(value)}.`
+  })
+  return value
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && Object.keys(value).length > 0
+}
+
+function demand(fact: boolean, message: () => string): void {
+  invariant(fact, 'argument', () => `checkInvariant: ${message()}`)
+}

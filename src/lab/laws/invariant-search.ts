@@ -1,0 +1,193 @@
+/**
+ * Searches for a history that breaks the invariant.
+ *
+ * A round grows a prefix of operations that every replica receives. From points of that prefix it runs races: a few
+ * concurrent operations, with deliveries in random order. A prefix with one race counts as one history.
+ */
+
+import { valuesOf } from './invariant-copies'
+import { type Dice, diceOf, type InputPool, inputPool, type Samples } from './invariant-inputs'
+import type { Model } from './invariant-model'
+import type { Operation } from './invariant-rule'
+import {
+  applyStep,
+  attempt,
+  expiries,
+  pendingAt,
+  type RunStep,
+  settle,
+  siteOf,
+  start,
+  type World,
+  worldOf,
+} from './invariant-world'
+
+/** The size of a search. */
+export interface Limits {
+  readonly seed: number
+  readonly histories: number
+  readonly replicasMax: number
+  readonly prefixMax: number
+  /** The maximum number of operations in a whole history. */
+  readonly operationsMax?: number
+}
+
+/** The result of a search. */
+export interface Finding {
+  /** The world in which the invariant broke, if any. */
+  readonly world: World | undefined
+  readonly histories: number
+  /** The operations that changed something at least once. */
+  readonly effective: ReadonlySet<Operation>
+  /** The first error of each operation that threw. */
+  readonly errors: ReadonlyMap<Operation, unknown>
+}
+
+interface Search {
+  readonly model: Model
+  readonly limits: Limits
+  readonly samples: Samples
+  readonly dice: Dice
+  readonly effective: Set<Operation>
+  readonly errors: Map<Operation, unknown>
+  histories: number
+}
+
+interface Round {
+  readonly search: Search
+  readonly pool: InputPool
+  /** The operations of the prefix. One that is listed twice is twice as likely. */
+  readonly operations: readonly Operation[]
+  readonly length: number
+  readonly replicas: number
+  calls: number
+}
+
+/** Prefixes up to this length have a race at every point. */
+const shortPrefix = 12
+
+export function search(model: Model, samples: Samples, limits: Limits): Finding {
+  const dice = diceOf(limits.seed)
+  const state: Search = { model, limits, samples, dice, effective: new Set(), errors: new Map(), histories: 0 }
+  let world: World | undefined
+  for (let count = 0; world === undefined && state.histories < limits.histories; count++)
+    world = play(drawRound(state, count))
+  return { ...state, world }
+}
+
+/** Early rounds are short. Then each operation runs alone until it refuses, to find limits such as "100 guests". */
+function drawRound(search: Search, count: number): Round {
+  const { model, limits, samples, dice } = search
+  const alone = count % 2 === 0 ? model.rule.operations[count / 2 - 2] : undefined
+  const isLong = alone !== undefined || (count > 4 && dice.chance(6))
+  const length = isLong ? limits.prefixMax : dice.pick([0, 1, 2, 2, 3, 4, 6, count > 4 ? shortPrefix : 1])
+  const replicas = isLong ? 2 : dice.pick([2, 2, 3, 3, 3, 2 + dice.below(limits.replicasMax), limits.replicasMax])
+  return {
+    search,
+    pool: inputPool(samples, dice, alone !== undefined || dice.chance(10)),
+    operations: alone === undefined ? drawOperations(search) : [alone],
+    length: Math.min(length, limits.prefixMax, (limits.operationsMax ?? Infinity) - 1),
+    replicas: Math.min(replicas, limits.replicasMax),
+    calls: 0,
+  }
+}
+
+/** Leaves out some operations and favors one, because an even mix of adds and removes never fills anything. */
+function drawOperations({ model, dice }: Search): readonly Operation[] {
+  const all = model.rule.operations
+  const favorite = dice.pick(all)
+  if (dice.chance(30)) return all
+  return [...all.filter(() => dice.chance(60)), ...Array.from({ length: dice.pick([1, 1, 5]) }, () => favorite)]
+}
+
+function play(round: Round): World | undefined {
+  const { search, length, replicas } = round
+  const { dice, model, limits } = search
+  const isSpread = dice.chance(30)
+  let world = worldOf(model, replicas)
+  let before: World | undefined
+  for (let done = 0; ; done++) {
+    if (length <= shortPrefix || done === length || dice.chance(4)) {
+      const raced = race(round, world, done)
+      if (raced.broken !== undefined) return raced
+      // Later operations must also meet states with merged conflicts.
+      if (limits.operationsMax === undefined && dice.chance(10)) world = raced
+    }
+    if (done === length || search.histories >= limits.histories) return undefined
+    const replica = isSpread ? dice.below(replicas) : 0
+    const next = runAny(round, world, replica, round.operations, undefined, 4 * triesMax)
+    if (next === world) return before && raceAtLimit(round, before, done - 1)
+    before = world
+    world = settle(next)
+    if (world.broken !== undefined) return world
+  }
+}
+
+/** All operations of the prefix refuse now, so replicas compete for the last one that was allowed. */
+function raceAtLimit(round: Round, world: World, done: number): World | undefined {
+  for (let count = 0; count < 4; count++) {
+    const raced = race(round, world, done, round.operations)
+    if (raced.broken !== undefined) return raced
+  }
+  return undefined
+}
+
+/** Runs concurrent operations after a prefix of `done` operations, and then delivers everything. */
+function race(round: Round, from: World, done: number, given?: readonly Operation[]): World {
+  const { search, replicas } = round
+  const { dice, limits } = search
+  search.histories++
+  const operations = given ?? dice.pick([round.operations, search.model.rule.operations, drawOperations(search)])
+  const size = dice.chance(5) ? 8 + dice.below(16) : dice.pick([2, 2, 3, 3, 4, 5, 6])
+  const deliveries = given === undefined ? dice.pick([0, 0, 1, 3]) : 0
+  let replica = dice.below(replicas)
+  let world = from
+  for (let count = Math.min(size, (limits.operationsMax ?? Infinity) - done); count > 0; count--) {
+    const pause = dice.pick([0, 0, 0, 0, 1, 1, 2, undefined])
+    world = runAny(round, applyStep(world, { kind: 'resume', replica }), replica, operations, pause, triesMax)
+    for (let left = dice.below(deliveries + 1); left > 0; left--) world = deliverAny(dice, world)
+    if (dice.chance(75)) replica = (replica + 1) % replicas
+  }
+  for (let next = deliverAny(dice, world); next !== world; next = deliverAny(dice, world)) world = next
+  return world
+}
+
+/** Takes a random step that is pending, and sometimes lets a weak value expire. */
+function deliverAny(dice: Dice, world: World): World {
+  const expiring = dice.chance(20) ? expiries(world) : []
+  if (expiring.length > 0) return applyStep(world, dice.pick(expiring))
+  const busy = world.sites.flatMap((site, replica) => (site.inbox.length > 0 || site.running ? [replica] : []))
+  return busy.length === 0 ? world : applyStep(world, dice.pick(pendingAt(world, dice.pick(busy))))
+}
+
+const triesMax = 8
+
+/** Runs one operation that has an effect. Returns the same world if all tries were refused or changed nothing. */
+function runAny(
+  round: Round,
+  world: World,
+  replica: number,
+  operations: readonly Operation[],
+  pause: number | undefined,
+  tries: number,
+): World {
+  if (world.broken !== undefined) return world
+  const { search, pool } = round
+  const { dice, errors } = search
+  const shown = (): unknown => valuesOf(world.model, siteOf(world, replica).copies)
+  const id = ++round.calls
+  let operation = dice.pick(operations)
+  for (let count = 0; count < tries; count++) {
+    // An operation with a strict guard gets several inputs before another one has its turn.
+    if (count > 0 && (count % 4 === 0 || operation.input === undefined)) operation = dice.pick(operations)
+    const input = pool.draw(operation, count === 0 ? undefined : shown)
+    const step: RunStep = { kind: 'run', id, replica, operation, input, now: dice.below(1000), pause }
+    const execution = attempt(world, step)
+    if (execution.refusal !== undefined && !errors.has(operation)) errors.set(operation, execution.refusal.error)
+    if (execution.writes.length === 0) continue
+    search.effective.add(operation)
+    pool.keep(operation, input)
+    return start(world, step, execution)
+  }
+  return world
+}

@@ -1,0 +1,311 @@
+/**
+ * Runs the steps of a history on several replicas, and checks the invariant after every change of a replica.
+ *
+ * Worlds are immutable, so many histories can share a prefix. A step that cannot happen does nothing. So any part of a
+ * history is a history too, under any choice of guarantees.
+ */
+
+import {
+  type Breach,
+  breachOf,
+  type Call,
+  type Copy,
+  type Execution,
+  emptyCopy,
+  execute,
+  type Slot,
+  type Write,
+  withWrite,
+} from './invariant-copies'
+import { type Field, isAwaited, type Model } from './invariant-model'
+
+/** Starts an operation. With `pause`, it waits for a `resume` after that many stages of its awaited writes. */
+export interface RunStep extends Call {
+  readonly kind: 'run'
+  readonly replica: number
+  readonly pause?: number | undefined
+}
+
+/** A step of a history. Replicas and fields are indexes. */
+export type Step =
+  | RunStep
+  | { readonly kind: 'resume'; readonly replica: number }
+  | { readonly kind: 'receive'; readonly replica: number; readonly id: number; readonly fields: readonly number[] }
+  | { readonly kind: 'expire'; readonly replica: number; readonly field: number; readonly writer: string }
+
+/** The writes of one call in one lane. */
+interface Change {
+  readonly id: number
+  readonly lane: Pick<Field, 'lane' | 'level'>
+  readonly writes: readonly Write[]
+  /** The changes that its author had not received. All other earlier changes are its causes. */
+  readonly missed: readonly Change[]
+}
+
+/** An operation that has started and has writes left. */
+interface Running {
+  readonly step: RunStep
+  /** The copies that it has read. */
+  readonly copies: readonly Copy[]
+  readonly writes: readonly Write[]
+  readonly lanesDone: readonly string[]
+  /** A quorum write that some members have, but not yet enough. */
+  readonly unacknowledged?: Change | undefined
+}
+
+/** A replica. */
+interface Site {
+  readonly copies: readonly Copy[]
+  /** The changes that it has not received, oldest first. */
+  readonly inbox: readonly Change[]
+  /** The weak changes that it has received. After they expire, they can arrive again. */
+  readonly weak: readonly Change[]
+  readonly running?: Running | undefined
+}
+
+/** A step that had an effect, as a linked list from the latest one back. */
+export interface Entry {
+  readonly step: Step
+  /** The fields that the step has written. */
+  readonly written: readonly number[]
+  /** True if the step left its operation unfinished. */
+  readonly isWaiting: boolean
+  readonly previous: Entry | undefined
+}
+
+/** All replicas after some steps. */
+export interface World {
+  readonly model: Model
+  readonly names: readonly string[]
+  readonly sites: readonly Site[]
+  readonly last: Entry | undefined
+  /** The first violation. No step has an effect after it. */
+  readonly broken?: (Breach & { readonly replica: number }) | undefined
+}
+
+/** Returns a world of `count` empty replicas. */
+export function worldOf(model: Model, count: number): World {
+  const names = Object.freeze(Array.from({ length: count }, (_, i) => String.fromCharCode(65 + i)))
+  const sites = names.map(name => ({ copies: model.fields.map(field => emptyCopy(field, name)), inbox: [], weak: [] }))
+  return { model, names, sites, last: undefined }
+}
+
+/** Returns the steps that had an effect, in order. */
+export function entriesOf(world: World): readonly Entry[] {
+  const entries: Entry[] = []
+  for (let entry = world.last; entry !== undefined; entry = entry.previous) entries.push(entry)
+  return entries.reverse()
+}
+
+/** Returns the world after a step, or the same world if the step has no effect. */
+export function applyStep(world: World, step: Step): World {
+  if (world.broken !== undefined) return world
+  switch (step.kind) {
+    case 'run': {
+      const idle = applyStep(world, { kind: 'resume', replica: step.replica })
+      return idle.broken === undefined ? start(idle, step, attempt(idle, step)) : idle
+    }
+    case 'resume':
+      return siteOf(world, step.replica).running === undefined ? world : advance(world, step, Infinity)
+    case 'receive':
+      return siteOf(world, step.replica)
+        .inbox.filter(({ id, writes }) => id === step.id && writes.some(({ at }) => step.fields.includes(at)))
+        .reduce((next, change) => receive(next, step.replica, change), world)
+    case 'expire':
+      return expire(world, step)
+  }
+}
+
+/** Returns the possible steps other than new operations, at one replica. Expiry is separate. */
+export function pendingAt(world: World, replica: number): readonly Step[] {
+  const { inbox, running } = siteOf(world, replica)
+  const steps = inbox.map(change => receiveStep(replica, change))
+  return running === undefined ? steps : [{ kind: 'resume', replica }, ...steps]
+}
+
+/** Returns a step for each weak value that can expire. A writer keeps its own value while it repeats it. */
+export function expiries({ model, sites, names }: World): readonly Step[] {
+  return model.fields.flatMap(({ level, declared }, field) => {
+    if (level !== 'weak' || declared.guarantee !== 'weak') return []
+    return sites.flatMap(({ copies }, replica) =>
+      (copies[field] as readonly Slot[])
+        .filter(({ writer, content }) => content !== undefined && !(declared.isRepeated && writer === names[replica]))
+        .map(({ writer }): Step => ({ kind: 'expire', replica, field, writer })),
+    )
+  })
+}
+
+/** Finishes all operations, and delivers all changes in order to the given replicas. */
+export function settle(world: World, replicas: readonly number[] = world.sites.map((_, i) => i)): World {
+  let next = world.sites.reduce((all, _, replica) => applyStep(all, { kind: 'resume', replica }), world)
+  for (const replica of replicas)
+    for (const change of siteOf(next, replica).inbox) next = deliver(next, replica, change)
+  return next
+}
+
+/** Runs an operation on the current copies of its replica, without applying its writes. */
+export function attempt(world: World, step: RunStep, copies = siteOf(world, step.replica).copies): Execution {
+  return execute(world.model, copies, step, { replica: world.names[step.replica] as string, replicas: world.names })
+}
+
+/** Starts to apply the writes of `attempt`, on a replica without a running operation. */
+export function start(world: World, step: RunStep, { writes }: Execution): World {
+  if (writes.length === 0) return world
+  const running = { step, copies: siteOf(world, step.replica).copies, writes, lanesDone: [] }
+  const waits = world.model.fields.some(isAwaited)
+  return advance(withSite(world, step.replica, { running }), step, (waits ? step.pause : undefined) ?? Infinity)
+}
+
+/** Continues an operation for some stages. Awaited writes come first, one lane at a time, and local writes last. */
+function advance(world: World, step: Step, stages: number): World {
+  const { replica } = step
+  const written: number[] = []
+  let next = world
+  for (let count = 0; count < stages && next.broken === undefined; count++) {
+    const { running } = siteOf(next, replica)
+    if (running === undefined) break
+    const [after, writes] = stage(next, running)
+    written.push(...writes.map(({ at }) => at))
+    next = checked(after, next, replica)
+  }
+  const { running } = siteOf(next, replica)
+  return { ...next, last: { step, written, isWaiting: running !== undefined, previous: world.last } }
+}
+
+function stage(world: World, running: Running): readonly [World, readonly Write[]] {
+  const { model } = world
+  const { step, unacknowledged, lanesDone } = running
+  const fieldOf = ({ at }: Write): Field => model.fields[at] as Field
+  const isLeft = (write: Write, done: readonly string[]): boolean => !done.includes(fieldOf(write).lane)
+  const proceed = (next: World, rest: Running): World => {
+    const isOver = rest.unacknowledged === undefined && !rest.writes.some(write => isLeft(write, rest.lanesDone))
+    return withSite(next, step.replica, { running: isOver ? undefined : rest })
+  }
+
+  // 1. A quorum write is acknowledged, so every later read includes it.
+  if (unacknowledged !== undefined) {
+    const sites = world.sites.map(site => withChange(model, site, unacknowledged))
+    return [proceed({ ...world, sites }, { ...running, unacknowledged: undefined }), []]
+  }
+
+  // 2. Without awaited writes, all local ones apply at once. Each lane sends its own change.
+  const left = running.writes.filter(write => isLeft(write, lanesDone))
+  const awaited = left.map(fieldOf).find(isAwaited)
+  if (awaited === undefined) {
+    const lanes = new Map(left.map(fieldOf).map(field => [field.lane, field]))
+    const sent = [...lanes.values()].reduce((next, lane) => send(next, running, lane)[0], world)
+    return [withSite(sent, step.replica, { running: undefined }), left]
+  }
+
+  // 3. A quorum write rests on the values read at the start.
+  const done = [...lanesDone, awaited.lane]
+  if (awaited.level === 'quorum') {
+    const [sent, change] = send(world, running, awaited)
+    return [proceed(sent, { ...running, lanesDone: done, unacknowledged: change }), change.writes]
+  }
+
+  // 4. A strong change runs on the latest values of its lane. All other values stay as they were read.
+  const latest = siteOf(world, step.replica).copies
+  const copies = running.copies.map((copy, at) => (model.fields[at]?.lane === awaited.lane ? latest[at] : copy) as Copy)
+  const isCurrent = copies.every((copy, at) => copy === running.copies[at])
+  const { writes } = isCurrent ? running : attempt(world, step, copies)
+  const agreed = writes.filter(write => fieldOf(write).lane === awaited.lane)
+  const sites = world.sites.map(site => ({
+    ...site,
+    copies: agreed.reduce((all, { at, after }) => all.with(at, after), site.copies),
+  }))
+  return [proceed({ ...world, sites }, { step, copies, writes, lanesDone: done }), agreed]
+}
+
+/** Applies an operation's writes in one lane to its replica, and puts them into the inboxes of the other replicas. */
+function send(world: World, running: Running, lane: Field): readonly [World, Change] {
+  const { model } = world
+  const { replica, id } = running.step
+  const writes = running.writes.filter(({ at }) => model.fields[at]?.lane === lane.lane)
+  const change: Change = { id, lane, writes, missed: siteOf(world, replica).inbox }
+  const sites = world.sites.map((site, i) => {
+    if (i !== replica) return { ...site, inbox: [...site.inbox, change] }
+    const isCurrent = writes.every(({ at }) => site.copies[at] === running.copies[at])
+    const copies = isCurrent
+      ? writes.reduce((all, { at, after }) => all.with(at, after), site.copies)
+      : merged(model, site.copies, change)
+    return { ...site, copies }
+  })
+  return [{ ...world, sites }, change]
+}
+
+/** Delivers a change. In a causal lane, its missing causes arrive first. */
+function receive(world: World, replica: number, change: Change): World {
+  const { inbox } = siteOf(world, replica)
+  const { lane, level } = change.lane
+  const earlier = level === 'causal' ? inbox.slice(0, inbox.indexOf(change)) : []
+  const causes = earlier.filter(other => other.lane.lane === lane && !change.missed.includes(other))
+  return [...causes, change].reduce((next, each) => deliver(next, replica, each), world)
+}
+
+function deliver(world: World, replica: number, change: Change): World {
+  if (world.broken !== undefined) return world
+  const site = withChange(world.model, siteOf(world, replica), change)
+  return logged(world, replica, site, receiveStep(replica, change))
+}
+
+function expire(world: World, step: Extract<Step, { kind: 'expire' }>): World {
+  const { replica, field, writer } = step
+  const site = siteOf(world, replica)
+  const isSame = (other: Step): boolean =>
+    other.kind === 'expire' && other.replica === replica && other.field === field && other.writer === writer
+  if (!expiries(world).some(isSame)) return world
+  const slots = site.copies[field] as readonly Slot[]
+  const slot = slots.find(held => held.writer === writer) as Slot
+  const copies = site.copies.with(field, slots.with(slots.indexOf(slot), { ...slot, content: undefined }))
+  const { declared } = world.model.fields[field] as Field
+  const isRepeated = declared.guarantee === 'weak' && declared.isRepeated
+  const resent = site.weak.find(change => isRepeated && change.writes[0]?.delta === slot)
+  return logged(world, replica, { ...site, copies, inbox: resent ? [...site.inbox, resent] : site.inbox }, step)
+}
+
+function withChange(model: Model, site: Site, change: Change): Site {
+  if (!site.inbox.includes(change)) return site
+  return {
+    ...site,
+    copies: merged(model, site.copies, change),
+    inbox: site.inbox.filter(other => other !== change),
+    weak: change.lane.level === 'weak' ? [...site.weak, change] : site.weak,
+  }
+}
+
+function merged({ fields }: Model, copies: readonly Copy[], { writes }: Change): readonly Copy[] {
+  return writes.reduce(
+    (all, write) => all.with(write.at, withWrite(fields[write.at] as Field, all[write.at] as Copy, write)),
+    copies,
+  )
+}
+
+function logged(world: World, replica: number, site: Site, step: Step): World {
+  const last = { step, written: [], isWaiting: false, previous: world.last }
+  return checked({ ...world, sites: world.sites.with(replica, site), last }, world, replica)
+}
+
+/** Checks the invariant on each replica whose copies have changed, beginning with `first`. */
+function checked(world: World, before: World, first: number): World {
+  for (let i = 0; i < world.sites.length; i++) {
+    const replica = (first + i) % world.sites.length
+    const { copies } = siteOf(world, replica)
+    const breach = copies === siteOf(before, replica).copies ? undefined : breachOf(world.model, copies)
+    if (breach !== undefined) return { ...world, broken: { ...breach, replica } }
+  }
+  return world
+}
+
+function receiveStep(replica: number, { id, writes }: Change): Step {
+  return { kind: 'receive', replica, id, fields: writes.map(({ at }) => at) }
+}
+
+/** Returns a replica of a world. */
+export function siteOf(world: World, replica: number): Site {
+  return world.sites[replica] as Site
+}
+
+function withSite(world: World, replica: number, part: Partial<Site>): World {
+  return { ...world, sites: world.sites.with(replica, { ...siteOf(world, replica), ...part }) }
+}

@@ -1,0 +1,158 @@
+/** Tests a rule of an application against the guarantees of its schema. See docs/internals/laws.md for the design. */
+
+import { InvariantError } from '../../core/base/error'
+import { escapeControls } from '../../core/base/escape'
+import type { Schema } from '../../guarantees/schema'
+import { containsType } from '../../store/plan'
+import { breachOf, errorText, mistake } from './invariant-copies'
+import { type Samples, samplesOf } from './invariant-inputs'
+import { type Model, modelOf, withLevel } from './invariant-model'
+import { weakestModel } from './invariant-needs'
+import { type InvariantOptions, type Rule, ruleOf } from './invariant-rule'
+import { type Finding, search } from './invariant-search'
+import { shortest, stepsOf } from './invariant-shrink'
+import { adviceText, breachText, historyText, listText } from './invariant-story'
+import { applyStep, siteOf, type World, worldOf } from './invariant-world'
+
+/** The result of {@link checkInvariant}. */
+export interface InvariantReport<S extends Schema = Schema> {
+  /** The verdict. `holds` means that the search found no violation, which is evidence and not proof. */
+  readonly kind: 'holds' | 'violated'
+  /**
+   * The reason for a violation: the `initial` values, the `operations` even on a single replica, or `replication`.
+   * Guarantees help only against the last one.
+   */
+  readonly cause: 'initial' | 'operations' | 'replication' | undefined
+  /** The weakest change of guarantees under which the search finds nothing. Empty if none is needed, or none helps. */
+  readonly needs: { readonly [Name in keyof S]?: 'eventual' | 'causal' | 'strong' }
+  /** The strong fields that must also change atomically: as registers of one `group`, or in one `struct`. */
+  readonly together: readonly (keyof S & string)[]
+  /** The shortest history found and the remedy, as text. If the invariant holds, a summary of the search. */
+  readonly story: string
+  /** The operations that never changed anything, so `holds` does not cover them. Empty after a violation. */
+  readonly untested: readonly string[]
+  readonly seed: number
+}
+
+/**
+ * Searches for concurrent operations that break your rule, and reports the weakest guarantees that keep it.
+ *
+ * @throws InvariantError `argument` if an argument is invalid, a function is async or has a bug, or no operation ever
+ * changes anything.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { addWinsSet, eventual } from 'meldkit'
+ * import { checkInvariant } from 'meldkit/laws'
+ *
+ * const report = checkInvariant({ guests: eventual(addWinsSet<string>()) }, {
+ *   operations: { book: { input: fc.string(), run: ({ guests }, name) => guests.size < 2 && guests.add(name) } },
+ *   invariant: ({ guests }) => guests.size <= 2,
+ * })
+ * report.needs // => { guests: 'strong' }
+ * ```
+ *
+ * @see docs/invariants.md
+ */
+export function checkInvariant<S extends Schema, Inputs extends { readonly [name: string]: unknown }>(
+  schema: S,
+  options: InvariantOptions<S, Inputs>,
+): InvariantReport<S> {
+  const rule = ruleOf(schema, options as unknown as InvariantOptions<Schema>)
+  const blank = { kind: 'violated', cause: undefined, needs: {}, together: [], untested: [], seed: rule.seed }
+  return { ...blank, ...verdictOf(modelOf(rule)) } as InvariantReport<S>
+}
+
+/**
+ * Runs {@link checkInvariant} in a test, and throws unless the rule holds and every operation had an effect.
+ *
+ * @throws InvariantError `law` with the story in the message, and the report in `detail`.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { assertInvariant } from 'meldkit/laws'
+ *
+ * assertInvariant({ likes: eventual(pnCounter()) }, {
+ *   operations: { like: { run: ({ likes }) => likes.increment() } },
+ *   invariant: ({ likes }) => likes >= 0,
+ * })
+ * ```
+ *
+ * @see docs/invariants.md
+ */
+export function assertInvariant<S extends Schema, Inputs extends { readonly [name: string]: unknown }>(
+  schema: S,
+  options: InvariantOptions<S, Inputs>,
+): void {
+  const report = checkInvariant(schema, options)
+  if (report.kind === 'holds' && report.untested.length === 0) return
+  const problem = report.kind === 'holds' ? 'was not tested with every operation' : 'is violated'
+  throw new InvariantError('law', `The invariant ${problem} (seed ${report.seed}).\n\n${report.story}`, report)
+}
+
+type Verdict = Partial<InvariantReport> & Pick<InvariantReport, 'story'>
+
+function verdictOf(model: Model): Verdict {
+  const { rule } = model
+  const initial = breachOf(model, siteOf(worldOf(model, 1), 0).copies)
+  if (initial?.thrown !== undefined)
+    throw mistake('the invariant threw for the initial values. It must return true or false.', initial.thrown.error)
+  if (initial !== undefined) {
+    const remedy = 'No guarantee helps. Allow these values, or declare initial content, for example with withInitial.'
+    return { cause: 'initial', story: `${breachText('Before any operation, all replicas show', initial)}\n\n${remedy}` }
+  }
+  const samples = samplesOf(rule)
+  const finding = search(model, samples, rule)
+  return finding.world === undefined ? held(rule, finding) : violated(shortest(finding.world, samples, rule), samples)
+}
+
+function held({ operations }: Rule, { histories, effective, errors }: Finding): Verdict {
+  const untested = operations.filter(operation => !effective.has(operation))
+  const problem = `${listText(untested)} never changed anything. Check the inputs, the guards and the initial values.`
+  if (effective.size === 0) {
+    const [first] = errors
+    if (first !== undefined) throw mistake(`nothing was tested, because ${problem}`, first[1])
+    throw new InvariantError('argument', `checkInvariant: nothing was tested, because ${problem}`)
+  }
+  const lines = [`No violation was found in ${histories} histories. This is evidence, not proof.`]
+  if (untested.length > 0) lines.push(`But ${problem}`)
+  for (const operation of untested)
+    if (errors.has(operation))
+      lines.push(`${listText([operation])} threw ${escapeControls(errorText(errors.get(operation)))}`)
+  return { kind: 'holds', untested: untested.map(({ name }) => name), story: lines.join('\n') }
+}
+
+function violated(world: World, samples: Samples): Verdict {
+  const declared = world.model
+  const enough = weakestModel(world, samples)
+  if (enough === undefined) return beyondGuarantees(world, samples)
+  const raised = enough.fields.filter((field, at) => field.level !== declared.fields[at]?.level)
+  const together = enough.fields.filter(field => field.lane === 'strong')
+  // Fields that are strong already are named if grouping them is the whole remedy, so that `needs` is not empty.
+  const named = raised.length > 0 ? raised : together
+  return {
+    cause: 'replication',
+    needs: Object.fromEntries(named.map(({ name, level }) => [name, level])) as InvariantReport['needs'],
+    together: together.map(({ name }) => name),
+    story: `${historyText(world)}\n\n${adviceText(raised, together)}`,
+  }
+}
+
+/** Explains a violation that no choice of guarantees prevents. */
+function beyondGuarantees(world: World, samples: Samples): Verdict {
+  const atomic = withLevel(world.model, () => true, 'causal')
+  const limits = { ...atomic.rule, replicasMax: 1 }
+  const steps = stepsOf(world).map(step => ({ ...step, replica: 0 }))
+  const again = steps.reduce(applyStep, worldOf(atomic, 1))
+  const alone = again.broken === undefined ? search(atomic, samples, limits).world : again
+  if (alone !== undefined) {
+    const remedy = 'No guarantee helps: this happens even on a single replica. Fix the operations or the invariant.'
+    return { cause: 'operations', story: `${historyText(shortest(alone, samples, limits))}\n\n${remedy}` }
+  }
+  const hint = world.model.fields.some(({ type }) => containsType(type, 'presence'))
+    ? 'A presence field cannot be strong. Use strong(lwwMap()) with a key per store.'
+    : 'Fix the operations or the invariant.'
+  return { cause: 'replication', story: `${historyText(world)}\n\nNo guarantee helps. ${hint}` }
+}
