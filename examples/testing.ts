@@ -1,4 +1,4 @@
-// The code of docs/testing.md: testing an application's schema and functions with stores, then with the simulator.
+// The code of docs/testing.md: testing an application's schema and functions with stores, then with a search.
 
 // #region app
 import { type AddWinsSetEdit, addWinsSet, eventual } from 'meldkit'
@@ -43,37 +43,23 @@ await restarted.close()
 
 // #endregion
 
-// #region simulate
-import { view } from 'meldkit'
-import { assertScenario, gossipScenario, simulate } from 'meldkit/simulate'
+// #region invariant
+import fc from 'fast-check'
+import { assertInvariant } from 'meldkit/laws'
 
-const { type } = schema.guests
-const subject = { name: 'seats', type, edits: ['Ann', 'Ben', 'Cy'], apply: book }
-const base = gossipScenario(subject, { nodes: 2, durationMs: 100 })
-assertScenario(base, { seeds: 100 }) // passes: the replicas converge
-
-const scenario: typeof base = {
-  ...base,
-  always(nodes, node, atUs) {
-    if (view(type, nodes.get(node)!.replica).size > 2) return `${node} is overbooked`
-    return base.always?.(nodes, node, atUs)
-  },
+function testSeats() {
+  assertInvariant(schema, {
+    operations: { book: { input: fc.string(), run: ({ guests }, name) => book(guests, name) } },
+    invariant: ({ guests }) => guests.size <= 2,
+  })
 }
-const { failure } = simulate(scenario)
-failure?.problem.kind // => 'always'
+testSeats() // => throws InvariantError
 
 // #endregion
 
 import assert from 'node:assert/strict'
 import { lwwRegister } from 'meldkit'
 import type { Clock } from 'meldkit/store'
-
-// The failure that the page prints repeats from its seed.
-assert.throws(
-  () => assertScenario(scenario, { from: 10, seeds: 1 }),
-  /^InvariantError: seats, seed 10: n2 is overbooked/,
-)
-assert.equal(failure?.seed, 10)
 
 // A store with a fast clock wins, although it wrote first.
 const clock: Clock = {

@@ -2,35 +2,56 @@
 
 import fc from 'fast-check'
 import {
+  type AddWinsSet,
   addWinsSet,
+  bounded,
   boundedCounter,
+  causal,
   eventual,
+  type Guaranteed,
   list,
   lwwMap,
   lwwRegister,
   orMap,
   pnCounter,
+  presence,
+  quorum,
+  type Register,
+  register,
   removeWinsSet,
   type Schema,
+  session,
+  strong,
   struct,
+  weak,
   withInitial,
 } from 'meldkit'
 import { checkInvariant, type InvariantOptions, type InvariantReport } from 'meldkit/laws'
 
 export type Limits = Pick<InvariantOptions<Schema>, 'seed' | 'histories' | 'replicasMax' | 'prefixMax'>
 
+/** Runs `checkInvariant`, and keeps its arguments for tests of its parts. */
+interface Check {
+  (limits?: Limits): InvariantReport
+  readonly schema: Schema
+  readonly options: InvariantOptions<Schema>
+}
+
 export interface KnownRule {
-  readonly check: (limits?: Limits) => InvariantReport
+  readonly check: Check
   readonly needs: InvariantReport['needs']
   readonly together?: readonly string[]
   /** The number of operations in the shortest violation. */
   readonly operations?: number
 }
 
-const rule =
-  <S extends Schema, Inputs extends Record<string, unknown>>(schema: S, options: InvariantOptions<S, Inputs>) =>
-  (limits?: Limits) =>
-    checkInvariant(schema, { ...options, ...limits }) as InvariantReport
+function rule<S extends Schema, Inputs extends Record<string, unknown>>(
+  schema: S,
+  options: InvariantOptions<S, Inputs>,
+): Check {
+  const check = (limits?: Limits) => checkInvariant(schema, { ...options, ...limits }) as InvariantReport
+  return Object.assign(check, { schema, options: options as unknown as InvariantOptions<Schema> })
+}
 
 const names = () => eventual(addWinsSet<string>())
 const isDistinct = (items: readonly unknown[]) => new Set(items).size === items.length
@@ -149,7 +170,7 @@ export const bailis: Record<string, KnownRule> = {
     }),
     ...bothStrong,
   },
-  // Nested rows with `onConflict: 'delete'` are the paper's cascade. Causal order is needed as for inserts.
+  // Nested rows with `onConflict: 'delete'` are the paper's cascade.
   'a cascading delete of nested rows needs no coordination': {
     check: rule(
       {
@@ -169,7 +190,7 @@ export const bailis: Record<string, KnownRule> = {
         invariant: ({ departments }) => [...departments.values()].every(({ name }) => name !== ''),
       },
     ),
-    needs: { departments: 'causal' },
+    needs: {},
   },
   'a lower bound with increments holds': { check: bound(1, count => count > 0), needs: {} },
   'an upper bound with decrements holds': { check: bound(-1, count => count < 20), needs: {} },
@@ -243,7 +264,9 @@ const uniqueIn = <Input extends string | number>(input: fc.Arbitrary<Input>): Kn
   check: rule(
     { taken: eventual(list<Input>()) },
     {
-      operations: { take: { input, run: ({ taken }, item, values) => values.taken.includes(item) || taken.push(item) } },
+      operations: {
+        take: { input, run: ({ taken }, item, values) => values.taken.includes(item) || taken.push(item) },
+      },
       invariant: ({ taken }) => isDistinct([...taken]),
     },
   ),
@@ -313,6 +336,24 @@ export const hardToFind: Record<string, KnownRule> = {
     needs: { events: 'strong' },
     operations: 11,
   },
+  '10 guests for each event that was created before': {
+    check: rule(
+      { events: names(), guests: eventual(orMap(addWinsSet<string>())) },
+      {
+        operations: {
+          create: { run: ({ events }, _, __, { newId }) => events.add(newId()) },
+          join: {
+            input: fc.tuple(fc.string(), fc.string()),
+            run: ({ events, guests }, [guest, event]) =>
+              events.has(event) && guests.at(event).size < 10 && guests.at(event).add(guest),
+          },
+        },
+        invariant: ({ guests }) => [...guests.values()].every(each => each.size <= 10),
+      },
+    ),
+    needs: { guests: 'strong' },
+    operations: 12,
+  },
   'a reply without its message, in one field': {
     check: rule(
       { parents: eventual(lwwMap<string | null>()) },
@@ -334,7 +375,9 @@ export const hardToFind: Record<string, KnownRule> = {
     check: rule(
       { onCall: eventual(withInitial(addWinsSet<string>(), ['ann', 'ben', 'cy', 'dee'])) },
       {
-        operations: { leave: { input: fc.string(), run: ({ onCall }, name) => onCall.size > 1 && onCall.delete(name) } },
+        operations: {
+          leave: { input: fc.string(), run: ({ onCall }, name) => onCall.size > 1 && onCall.delete(name) },
+        },
         invariant: ({ onCall }) => onCall.size >= 1,
       },
     ),
@@ -343,5 +386,195 @@ export const hardToFind: Record<string, KnownRule> = {
   },
 }
 
-/** Counts the operations in a story. */
-export const operationsIn = ({ story }: InvariantReport): number => story.match(/ (runs|starts) /g)?.length ?? 0
+/** Declares a field of type `T` with some guarantee. */
+type Declared<T> = Guaranteed & { readonly type: T }
+type Names = Declared<AddWinsSet<string>>
+type Amount = Declared<Register<number>>
+
+const set = () => addWinsSet<string>()
+const staleness = '1s'
+
+const booking = (guests: Names) =>
+  rule(
+    { guests },
+    {
+      operations: { book: { input: fc.string(), run: ({ guests }, name) => guests.size < 2 && guests.add(name) } },
+      invariant: ({ guests }) => guests.size <= 2,
+    },
+  )
+
+const chat = (messages: Names, replies: Names) =>
+  rule(
+    { messages, replies, likes: eventual(pnCounter()) },
+    {
+      operations: {
+        post: { input: fc.string(), run: ({ messages }, id) => messages.add(id) },
+        reply: { input: fc.string(), run: ({ replies }, id, { messages }) => messages.has(id) && replies.add(id) },
+        like: { run: ({ likes }) => likes.increment() },
+      },
+      invariant: ({ messages, replies }) => [...replies].every(id => messages.has(id)),
+    },
+  )
+
+/** One operation writes both fields, and nothing else can go wrong. */
+const mirror = (left: Names, right: Names) =>
+  rule(
+    { left, right },
+    {
+      operations: {
+        add: {
+          input: fc.string(),
+          run({ left, right }, name) {
+            left.add(name)
+            right.add(name)
+          },
+        },
+      },
+      invariant: ({ left, right }) => left.size === right.size,
+    },
+  )
+
+/** Write skew: each operation reads both fields and writes one. */
+const skew = (a: Amount, b: Amount) =>
+  rule(
+    { a, b },
+    {
+      operations: {
+        take: {
+          input: fc.constantFrom('a', 'b'),
+          run: (edits, name, values) => values.a + values.b > 0 && edits[name].set(values[name] - 1),
+        },
+      },
+      invariant: ({ a, b }) => a + b >= 0,
+    },
+  )
+
+const bothCausal = { messages: 'causal', replies: 'causal' } as const
+
+/** What each of the seven guarantees does and does not keep. */
+export const guarantees: Record<string, KnownRule> = {
+  'causal does not keep a limit': { check: booking(causal(set())), needs: { guests: 'strong' }, operations: 3 },
+  'session does not keep a limit': { check: booking(session(set())), needs: { guests: 'strong' } },
+  'bounded does not keep a limit': { check: booking(bounded(set(), { staleness })), needs: { guests: 'strong' } },
+  'quorum does not keep a limit': { check: booking(quorum(set())), needs: { guests: 'strong' }, operations: 3 },
+  'strong keeps a limit': { check: booking(strong(set())), needs: {} },
+
+  'eventual shows a reply without its message': { check: chat(names(), names()), needs: bothCausal, operations: 2 },
+  'one causal field is not enough': { check: chat(causal(set()), names()), needs: { replies: 'causal' } },
+  'session and bounded over causal share the causal order': {
+    check: chat(session(set()), bounded(set(), { staleness, over: 'causal' })),
+    needs: {},
+  },
+  'bounded is eventual by default': {
+    check: chat(causal(set()), bounded(set(), { staleness })),
+    needs: { replies: 'causal' },
+  },
+  'a strong message is there before any reply': { check: chat(strong(set()), names()), needs: {} },
+  'a strong reply can overtake a causal message': {
+    check: chat(causal(set()), strong(set())),
+    needs: { messages: 'strong' },
+  },
+  'a quorum message can be read before it is acknowledged': {
+    check: chat(quorum(set()), names()),
+    needs: { messages: 'strong' },
+  },
+
+  'a transaction of eventual fields is atomic': { check: mirror(names(), bounded(set(), { staleness })), needs: {} },
+  'eventual and causal fields travel separately': {
+    check: mirror(names(), causal(set())),
+    needs: { left: 'causal' },
+    operations: 1,
+  },
+  'a strong and an eventual field do not change together': {
+    check: mirror(strong(set()), names()),
+    needs: { right: 'strong' },
+    together: ['left', 'right'],
+  },
+  'a group does not make strong sets atomic': {
+    check: mirror(strong(set(), { group: 'g' }), strong(set(), { group: 'g' })),
+    needs: { left: 'strong', right: 'strong' },
+    together: ['left', 'right'],
+  },
+  'separate strong registers allow write skew': {
+    check: skew(strong(register(1)), strong(register(1))),
+    needs: { a: 'strong', b: 'strong' },
+    together: ['a', 'b'],
+    operations: 3,
+  },
+  'a group of strong registers does not': {
+    check: skew(strong(register(1), { group: 'g' }), strong(register(1), { group: 'g' })),
+    needs: {},
+  },
+
+  'independent limits need no common group, and an unrelated transaction stays eventual': {
+    check: rule(
+      { guests: names(), cars: names(), plates: names(), notes: names() },
+      {
+        operations: {
+          book: { input: fc.string(), run: ({ guests }, name) => guests.size < 2 && guests.add(name) },
+          note: { input: fc.string(), run: ({ notes }, name) => notes.size < 1 && notes.add(name) },
+          park: {
+            input: fc.string(),
+            run({ cars, plates }, name) {
+              cars.add(name)
+              plates.add(name)
+            },
+          },
+        },
+        invariant: ({ guests, notes, cars, plates }) =>
+          guests.size <= 2 && notes.size <= 1 && cars.size === plates.size,
+      },
+    ),
+    needs: { guests: 'strong', notes: 'strong' },
+  },
+  'one field needs strong, and two need causal': {
+    check: rule(
+      { guests: names(), messages: names(), replies: names() },
+      {
+        operations: {
+          book: { input: fc.string(), run: ({ guests }, name) => guests.size < 2 && guests.add(name) },
+          post: { input: fc.string(), run: ({ messages }, id) => messages.add(id) },
+          reply: { input: fc.string(), run: ({ messages, replies }, id) => messages.has(id) && replies.add(id) },
+        },
+        invariant: ({ guests, messages, replies }) => guests.size <= 2 && [...replies].every(id => messages.has(id)),
+      },
+    ),
+    needs: { guests: 'strong', ...bothCausal },
+  },
+
+  'a weak value travels alone, and expires': {
+    check: rule(
+      { started: weak(lwwRegister(false)), moves: eventual(pnCounter()) },
+      {
+        operations: {
+          move: {
+            run({ started, moves }) {
+              started.set(true)
+              moves.increment()
+            },
+          },
+        },
+        invariant: ({ started, moves }) => moves === 0 || started,
+      },
+    ),
+    needs: { started: 'eventual' },
+    operations: 1,
+  },
+  'weak presence shows only values that were set': {
+    check: rule(
+      { cursors: weak(presence<number>()) },
+      {
+        operations: {
+          move: { input: fc.nat(), run: ({ cursors }, x) => cursors.set(x) },
+          leave: { run: ({ cursors }) => cursors.leave() },
+        },
+        invariant: ({ cursors }) => [...cursors.values()].every(x => x >= 0),
+      },
+    ),
+    needs: {},
+  },
+}
+
+/** Counts the operations in the first history of a story. */
+export const operationsIn = ({ story }: InvariantReport): number =>
+  story.split('\n\n')[0]?.match(/ (runs|starts) /g)?.length ?? 0

@@ -7,6 +7,7 @@ import type { Json } from '../../core/codec/value'
 import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import { type Delta, type Replica, replica } from '../../replica/replica'
+import { seedingOf } from '../../replica/seeding'
 import { view } from '../../replica/views/view'
 import { refusePromise } from '../../store/context'
 import type { AnyCrdt, Scope } from '../../types/contract'
@@ -46,9 +47,11 @@ export interface Execution {
   readonly refusal?: { readonly error: unknown }
 }
 
-/** Returns the empty copy of a field. A strong field has one writer, as in a store. */
-export function emptyCopy({ type, level }: Field, writer: string): Copy {
-  return level === 'weak' ? [] : replica(type, level === 'strong' ? 'strong' : writer)
+/** Returns a copy that has received only the initial content. A strong field has one writer, as in a store. */
+export function firstCopy({ type, level }: Field, writer: string): Copy {
+  if (level === 'weak') return []
+  const empty = replica(type, level === 'strong' ? 'strong' : writer)
+  return (seedingOf(type)?.seeds(type) ?? []).reduce((copy, seed) => merge(type, copy, seed.delta), empty)
 }
 
 /** Returns what an application reads from these copies. */

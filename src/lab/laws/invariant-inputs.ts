@@ -50,16 +50,24 @@ export interface InputPool {
 
 /** The source of a leaf: the sample, the same position in the operation's last input, or any earlier input. */
 type Source = 'sample' | 'same' | 'earlier'
+export type Habit = Source | 'varied'
 const sources: readonly Source[] = ['sample', 'same', 'earlier']
 const leavesMax = 8
+
+/** Returns habits for filling something up: every leaf is new, or all but one, which is the key of what fills up. */
+export function fillingHabits(samples: Samples, operation: Operation): readonly (readonly Habit[])[] {
+  const count = leavesOf(samples.get(operation)?.[0], 3).length
+  const keys = count < 2 ? [] : Array.from({ length: count }, (_, key) => key)
+  return [-1, ...keys].map(key => Array.from({ length: leavesMax }, (_, at) => (at === key ? 'same' : 'sample')))
+}
 
 /**
  * Creates a pool. Each position in an input keeps one habit, such as "always the same event, always a new guest".
  *
- * @param isDistinct True to repeat nothing, which fills a collection fastest.
+ * @param fixed The habits of all operations. Default: random ones.
  */
-export function inputPool(samples: Samples, dice: Dice, isDistinct: boolean): InputPool {
-  const habits = new Map<Operation, readonly (Source | 'varied')[]>()
+export function inputPool(samples: Samples, dice: Dice, fixed?: readonly Habit[]): InputPool {
+  const habits = new Map<Operation, readonly Habit[]>()
   const lastLeaves = new Map<Operation, readonly Leaf[]>()
   const leaves: Leaf[] = []
   const indexes: number[] = []
@@ -69,9 +77,10 @@ export function inputPool(samples: Samples, dice: Dice, isDistinct: boolean): In
     items.length === 0 ? undefined : dice.pick(dice.chance(60) ? items.slice(-3) : items)
 
   function sourceAt(operation: Operation, position: number): Source {
-    const habit = habits.get(operation) ?? [0, 1, 2].map(() => dice.pick([...sources, 'sample', 'varied', 'varied']))
-    habits.set(operation, habit as never)
-    const source = isDistinct ? 'sample' : (habit[position % habit.length] as Source | 'varied')
+    const drawHabit = (): Habit => dice.pick([...sources, 'sample', 'varied', 'varied'])
+    const habit = fixed ?? habits.get(operation) ?? [0, 1, 2].map(drawHabit)
+    habits.set(operation, habit)
+    const source = habit[position % habit.length] as Habit
     return source === 'varied' ? dice.pick(sources) : source
   }
 
@@ -88,7 +97,8 @@ export function inputPool(samples: Samples, dice: Dice, isDistinct: boolean): In
     }
     const known = isRetry && dice.chance(50) ? leavesOf(shown(), 64) : leaves
     leavesOf(input, leavesMax).forEach((leaf, position) => {
-      const source = isRetry && dice.chance(70) ? 'earlier' : sourceAt(operation, position)
+      const isKey = fixed?.[position] === 'same' && lastLeaves.has(operation)
+      const source = isRetry && !isKey && dice.chance(70) ? 'earlier' : sourceAt(operation, position)
       if (source === 'sample') return
       const other =
         source === 'same'

@@ -7,7 +7,7 @@ import { type AnyCrdt, shownType } from '../../types/contract'
 import type { Rule } from './invariant-rule'
 
 /** The kinds of delivery, from weakest to strongest. Session and bounded fields sync as causal or eventual ones. */
-export const levels = ['weak', 'eventual', 'causal', 'quorum', 'strong'] as const
+const levels = ['weak', 'eventual', 'causal', 'quorum', 'strong'] as const
 export type Level = (typeof levels)[number]
 
 /** A field with the delivery that the search assumes for it. */
@@ -50,6 +50,11 @@ export function isRegister(type: AnyCrdt): boolean {
 /** Returns the model with some fields at another level. By default they share one lane. */
 export function withLevel(model: Model, isMoved: (field: Field) => boolean, level: Level, lane: string = level): Model {
   return { ...model, fields: model.fields.map(field => (isMoved(field) ? { ...field, level, lane } : field)) }
+}
+
+/** Returns the model with all weaker fields raised to `level`. */
+export function atLeast(model: Model, level: Level): Model {
+  return withLevel(model, field => isBelow(field, level), level)
 }
 
 /** True if `field` has a weaker delivery than `level`. */

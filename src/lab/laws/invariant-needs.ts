@@ -7,23 +7,19 @@
 
 import { containsType } from '../../store/plan'
 import type { Samples } from './invariant-inputs'
-import { type Field, isBelow, keyOf, type Level, type Model, withLevel } from './invariant-model'
+import { atLeast, type Field, isBelow, keyOf, type Level, type Model, withLevel } from './invariant-model'
 import { search } from './invariant-search'
 import { replay, shrink } from './invariant-shrink'
 import { entriesOf, type World } from './invariant-world'
 
 /** Returns a world in which the invariant breaks under a model, or undefined. */
-type Refute = (model: Model) => World | undefined
+export type Refute = (model: Model) => World | undefined
 
 /** After this many failed choices for one level, fields are no longer raised one at a time. */
 const choicesMax = 500
 
-/** Returns the weakest model that keeps the rule, or undefined if there is none. `broken` is a known violation. */
-export function weakestModel(broken: World, samples: Samples): Model | undefined {
-  const declared = broken.model
-  const refute = refuter(broken, samples)
-  const atLeast = (model: Model, level: Level): Model => withLevel(model, field => isBelow(field, level), level)
-
+/** Returns the weakest model that keeps the rule, or undefined if there is none. */
+export function weakestModel(declared: Model, refute: Refute): Model | undefined {
   // 1. As few strong fields as possible, changed together, while all local fields are causal.
   const strong = fewestRaised(declared, 'strong', model => refute(atLeast(model, 'causal')))
   // 2. As few causal fields as possible, and then as few weak fields as possible that become eventual.
@@ -34,7 +30,7 @@ export function weakestModel(broken: World, samples: Samples): Model | undefined
 }
 
 /** Known violations refute most models, which takes far less time than a search. */
-function refuter(broken: World, samples: Samples): Refute {
+export function refuter(broken: World, samples: Samples): Refute {
   const known = [broken]
   const results = new Map<string, World | undefined>([[keyOf(broken.model), broken]])
   const refute: Refute = model => {

@@ -6,7 +6,15 @@
  */
 
 import { valuesOf } from './invariant-copies'
-import { type Dice, diceOf, type InputPool, inputPool, type Samples } from './invariant-inputs'
+import {
+  type Dice,
+  diceOf,
+  fillingHabits,
+  type Habit,
+  type InputPool,
+  inputPool,
+  type Samples,
+} from './invariant-inputs'
 import type { Model } from './invariant-model'
 import type { Operation } from './invariant-rule'
 import {
@@ -63,29 +71,37 @@ interface Round {
   calls: number
 }
 
+/** A round in which one operation runs until it refuses. It finds limits such as "100 guests". */
+interface Filling {
+  readonly operation: Operation
+  readonly habits: readonly Habit[]
+}
+
 /** Prefixes up to this length have a race at every point. */
 const shortPrefix = 12
 
 export function search(model: Model, samples: Samples, limits: Limits): Finding {
   const dice = diceOf(limits.seed)
   const state: Search = { model, limits, samples, dice, effective: new Set(), errors: new Map(), histories: 0 }
+  const fillings = model.rule.operations.flatMap(operation =>
+    fillingHabits(samples, operation).map((habits): Filling => ({ operation, habits })),
+  )
   let world: World | undefined
+  // The first four rounds are short. Then every second one is a filling, until each has had its turn.
   for (let count = 0; world === undefined && state.histories < limits.histories; count++)
-    world = play(drawRound(state, count))
+    world = play(drawRound(state, count < 4, fillings[count / 2 - 2]))
   return { ...state, world }
 }
 
-/** Early rounds are short. Then each operation runs alone until it refuses, to find limits such as "100 guests". */
-function drawRound(search: Search, count: number): Round {
-  const { model, limits, samples, dice } = search
-  const alone = count % 2 === 0 ? model.rule.operations[count / 2 - 2] : undefined
-  const isLong = alone !== undefined || (count > 4 && dice.chance(6))
-  const length = isLong ? limits.prefixMax : dice.pick([0, 1, 2, 2, 3, 4, 6, count > 4 ? shortPrefix : 1])
+function drawRound(search: Search, isShort: boolean, filling: Filling | undefined): Round {
+  const { limits, samples, dice } = search
+  const isLong = filling !== undefined || (!isShort && dice.chance(6))
+  const length = isLong ? limits.prefixMax : dice.pick([0, 1, 2, 2, 3, 4, 6, isShort ? 1 : shortPrefix])
   const replicas = isLong ? 2 : dice.pick([2, 2, 3, 3, 3, 2 + dice.below(limits.replicasMax), limits.replicasMax])
   return {
     search,
-    pool: inputPool(samples, dice, alone !== undefined || dice.chance(10)),
-    operations: alone === undefined ? drawOperations(search) : [alone],
+    pool: inputPool(samples, dice, filling?.habits),
+    operations: filling === undefined ? drawOperations(search) : [filling.operation],
     length: Math.min(length, limits.prefixMax, (limits.operationsMax ?? Infinity) - 1),
     replicas: Math.min(replicas, limits.replicasMax),
     calls: 0,
@@ -103,6 +119,7 @@ function drawOperations({ model, dice }: Search): readonly Operation[] {
 function play(round: Round): World | undefined {
   const { search, length, replicas } = round
   const { dice, model, limits } = search
+  const all = model.rule.operations
   const isSpread = dice.chance(30)
   let world = worldOf(model, replicas)
   let before: World | undefined
@@ -116,9 +133,12 @@ function play(round: Round): World | undefined {
     if (done === length || search.histories >= limits.histories) return undefined
     const replica = isSpread ? dice.below(replicas) : 0
     const next = runAny(round, world, replica, round.operations, undefined, 4 * triesMax)
-    if (next === world) return before && raceAtLimit(round, before, done - 1)
-    before = world
-    world = settle(next)
+    if (next === world && before !== undefined) return raceAtLimit(round, before, done - 1)
+    if (next !== world) before = world
+    // Operations that have never had an effect may need other ones first, as a reply needs a message.
+    const prepared = next === world && done < 6 ? runAny(round, world, replica, all, undefined, 4 * triesMax) : next
+    if (prepared === world) return undefined
+    world = settle(prepared)
     if (world.broken !== undefined) return world
   }
 }
@@ -139,13 +159,16 @@ function race(round: Round, from: World, done: number, given?: readonly Operatio
   search.histories++
   const operations = given ?? dice.pick([round.operations, search.model.rule.operations, drawOperations(search)])
   const size = dice.chance(5) ? 8 + dice.below(16) : dice.pick([2, 2, 3, 3, 4, 5, 6])
-  const deliveries = given === undefined ? dice.pick([0, 0, 1, 3]) : 0
+  // Without deliveries, all operations are concurrent. In a chain, each replica first receives all that was sent.
+  const style = given === undefined ? dice.pick(['apart', 'apart', 'mixed', 'chain']) : 'apart'
   let replica = dice.below(replicas)
   let world = from
   for (let count = Math.min(size, (limits.operationsMax ?? Infinity) - done); count > 0; count--) {
-    const pause = dice.pick([0, 0, 0, 0, 1, 1, 2, undefined])
-    world = runAny(round, applyStep(world, { kind: 'resume', replica }), replica, operations, pause, triesMax)
-    for (let left = dice.below(deliveries + 1); left > 0; left--) world = deliverAny(dice, world)
+    const pause = dice.pick(style === 'chain' ? [1, 1, 1, 2, 3, undefined] : [0, 0, 0, 0, 1, 1, 2, undefined])
+    world = applyStep(world, { kind: 'resume', replica })
+    if (style === 'chain') world = pendingAt(world, replica).reduce(applyStep, world)
+    world = runAny(round, world, replica, operations, pause, triesMax)
+    if (style === 'mixed') for (let left = dice.below(4); left > 0; left--) world = deliverAny(dice, world)
     if (dice.chance(75)) replica = (replica + 1) % replicas
   }
   for (let next = deliverAny(dice, world); next !== world; next = deliverAny(dice, world)) world = next

@@ -12,6 +12,10 @@ export function stepsOf(world: World): readonly Step[] {
   return entriesOf(world).map(({ step }) => step)
 }
 
+export function operationCount(world: World): number {
+  return stepsOf(world).filter(isRun).length
+}
+
 /** Runs steps from the start. If nothing breaks, the replica that was broken in `like` then receives everything. */
 export function replay(model: Model, like: World, steps: readonly Step[] = stepsOf(like)): World {
   return settle(steps.reduce(applyStep, worldOf(model, like.names.length)), [like.broken?.replica ?? 0])
@@ -21,7 +25,7 @@ export function replay(model: Model, like: World, steps: readonly Step[] = steps
 export function shortest(found: World, samples: Samples, limits: Limits): World {
   let best = shrink(found)
   for (let count = 1; count <= 4; count++) {
-    const operationsMax = stepsOf(best).filter(isRun).length - 1
+    const operationsMax = operationCount(best) - 1
     if (operationsMax === 0) break
     const histories = Math.ceil(limits.histories / 4)
     const prefixMax = Math.min(limits.prefixMax, 12)
@@ -49,7 +53,10 @@ export function shrink(found: World): World {
   }
   for (let before: World | undefined; before !== best; ) {
     before = best
-    // 1. Most deliveries do not matter.
+    // 1. Most deliveries do not matter. Often one replica does everything but the last operation.
+    const observer = best.broken?.replica ?? 0
+    const other = (observer + 1) % found.names.length
+    improves(steps.filter(isRun).map((run, i, all) => ({ ...run, replica: i === all.length - 1 ? other : observer })))
     improves(steps.filter(isRun))
     for (const replica of found.names.keys()) improves(steps.filter(step => isRun(step) || step.replica !== replica))
     // 2. Remove ever smaller ranges of steps.
@@ -69,12 +76,12 @@ export function shrink(found: World): World {
   return best
 }
 
-/** Orders histories by their operations, then by their steps, replicas and pauses. */
+/** Orders histories by their operations, then by their steps, changes of replica and pauses. */
 function compare(a: readonly Step[], b: readonly Step[]): number {
   const sizes = (steps: readonly Step[]): readonly number[] => [
     steps.filter(isRun).length,
     steps.length,
-    new Set(steps.map(step => step.replica)).size,
+    steps.filter(isRun).filter((run, i, all) => run.replica !== all[i - 1]?.replica).length,
     steps.filter(step => isRun(step) && step.pause !== undefined).length,
   ]
   const [ofA, ofB] = [sizes(a), sizes(b)]

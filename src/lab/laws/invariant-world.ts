@@ -11,8 +11,8 @@ import {
   type Call,
   type Copy,
   type Execution,
-  emptyCopy,
   execute,
+  firstCopy,
   type Slot,
   type Write,
   withWrite,
@@ -83,10 +83,10 @@ export interface World {
   readonly broken?: (Breach & { readonly replica: number }) | undefined
 }
 
-/** Returns a world of `count` empty replicas. */
+/** Returns a world of `count` new replicas. */
 export function worldOf(model: Model, count: number): World {
   const names = Object.freeze(Array.from({ length: count }, (_, i) => String.fromCharCode(65 + i)))
-  const sites = names.map(name => ({ copies: model.fields.map(field => emptyCopy(field, name)), inbox: [], weak: [] }))
+  const sites = names.map(name => ({ copies: model.fields.map(field => firstCopy(field, name)), inbox: [], weak: [] }))
   return { model, names, sites, last: undefined }
 }
 

@@ -6,11 +6,11 @@ import type { Schema } from '../../guarantees/schema'
 import { containsType } from '../../store/plan'
 import { breachOf, errorText, mistake } from './invariant-copies'
 import { type Samples, samplesOf } from './invariant-inputs'
-import { type Model, modelOf, withLevel } from './invariant-model'
-import { weakestModel } from './invariant-needs'
+import { atLeast, type Model, modelOf, withLevel } from './invariant-model'
+import { type Refute, refuter, weakestModel } from './invariant-needs'
 import { type InvariantOptions, type Rule, ruleOf } from './invariant-rule'
 import { type Finding, search } from './invariant-search'
-import { shortest, stepsOf } from './invariant-shrink'
+import { operationCount, replay, shortest, stepsOf } from './invariant-shrink'
 import { adviceText, breachText, historyText, listText } from './invariant-story'
 import { applyStep, siteOf, type World, worldOf } from './invariant-world'
 
@@ -126,7 +126,8 @@ function held({ operations }: Rule, { histories, effective, errors }: Finding): 
 
 function violated(world: World, samples: Samples): Verdict {
   const declared = world.model
-  const enough = weakestModel(world, samples)
+  const refute = refuter(world, samples)
+  const enough = weakestModel(declared, refute)
   if (enough === undefined) return beyondGuarantees(world, samples)
   const raised = enough.fields.filter((field, at) => field.level !== declared.fields[at]?.level)
   const together = enough.fields.filter(field => field.lane === 'strong')
@@ -136,8 +137,19 @@ function violated(world: World, samples: Samples): Verdict {
     cause: 'replication',
     needs: Object.fromEntries(named.map(({ name, level }) => [name, level])) as InvariantReport['needs'],
     together: together.map(({ name }) => name),
-    story: `${historyText(world)}\n\n${adviceText(raised, together)}`,
+    story: `${historiesText(world, refute, samples)}\n\n${adviceText(raised, together)}`,
   }
+}
+
+/** If causal order prevents the shortest history but is not the remedy, a second history shows why. */
+function historiesText(world: World, refute: Refute, samples: Samples): string {
+  const causal = atLeast(world.model, 'causal')
+  const found = replay(causal, world).broken === undefined ? refute(causal) : undefined
+  if (found === undefined) return historyText(world)
+  const race = shortest(found, samples, causal.rule)
+  const asDeclared = replay(world.model, race)
+  if (asDeclared.broken !== undefined && operationCount(race) <= operationCount(world)) return historyText(asDeclared)
+  return `${historyText(world)}\n\nCausal order is not enough:\n${historyText(race)}`
 }
 
 /** Explains a violation that no choice of guarantees prevents. */

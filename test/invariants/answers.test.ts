@@ -1,0 +1,27 @@
+// `checkInvariant` on rules whose answers are known.
+
+import { describe, expect, test } from 'vitest'
+import { byDepth } from '../support/depth'
+import { bailis, guarantees, hardToFind, type KnownRule, type Limits, operationsIn, seats } from './rules'
+
+function expectAnswer({ check, needs, together = [], operations }: KnownRule, limits: Limits): void {
+  const report = check(limits)
+  const kind = Object.keys(needs).length === 0 ? 'holds' : 'violated'
+  const { story, cause: _, ...answer } = report
+  expect(answer, story).toEqual({ kind, needs, together, untested: [], seed: limits.seed })
+  if (operations !== undefined) expect(operationsIn(report), story).toBe(operations)
+}
+
+const seeds = Array.from({ length: byDepth(1, 5, 200) }, (_, i) => i + 1)
+/** A smaller search finds less, so the quick run asks more of it. */
+const effort = byDepth<Limits>({ histories: 150 }, {}, {})
+
+describe.each(Object.entries({ 'Bailis et al.': bailis, guarantees, 'hard to find': hardToFind }))('%s', (_, rules) => {
+  test.each(Object.entries(rules))('%s', (_, rule) => {
+    for (const seed of seeds) expectAnswer(rule, { ...effort, seed })
+  })
+})
+
+test('the default search reaches a limit of 100', () => {
+  expectAnswer(seats(100), { seed: 1 })
+})

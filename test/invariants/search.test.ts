@@ -1,0 +1,17 @@
+// The search alone, over many seeds. It stops at the first violation, so this is cheap.
+
+import { expect, test } from 'vitest'
+import { samplesOf } from '../../src/lab/laws/invariant-inputs'
+import { modelOf } from '../../src/lab/laws/invariant-model'
+import { ruleOf } from '../../src/lab/laws/invariant-rule'
+import { search } from '../../src/lab/laws/invariant-search'
+import { byDepth } from '../support/depth'
+import { hardToFind } from './rules'
+
+test.each(Object.entries(hardToFind))('every seed finds the violation: %s', (_, { check }) => {
+  const missed = Array.from({ length: byDepth(8, 100, 2000) }, (_, i) => 100 + i).filter(seed => {
+    const rule = ruleOf(check.schema, { ...check.options, seed })
+    return search(modelOf(rule), samplesOf(rule), rule).world === undefined
+  })
+  expect(missed).toEqual([])
+})
