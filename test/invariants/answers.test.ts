@@ -14,7 +14,7 @@ function expectAnswer({ check, needs, together = [], operations }: KnownRule, li
 
 const seeds = Array.from({ length: byDepth(1, 5, 200) }, (_, i) => i + 1)
 /** A smaller search finds less, so the quick run asks more of it. */
-const effort = byDepth<Limits>({ histories: 150 }, {}, {})
+const effort = byDepth<Limits>({ histories: 200 }, {}, {})
 
 describe.each(Object.entries({ 'Bailis et al.': bailis, guarantees, 'hard to find': hardToFind }))('%s', (_, rules) => {
   test.each(Object.entries(rules))('%s', (_, rule) => {

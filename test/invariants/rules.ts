@@ -274,6 +274,11 @@ const uniqueIn = <Input extends string | number>(input: fc.Arbitrary<Input>): Kn
   operations: 2,
 })
 
+const tag = {
+  input: fc.string(),
+  run: ({ tags }: { tags: { add(name: string): void } }, name: string) => tags.add(name),
+}
+
 /** Violations that independent random inputs and short histories would miss. */
 export const hardToFind: Record<string, KnownRule> = {
   '2 seats': seats(2),
@@ -369,6 +374,21 @@ export const hardToFind: Record<string, KnownRule> = {
       },
     ),
     needs: { parents: 'causal' },
+    operations: 2,
+  },
+  'a reply without its message, among ten operations': {
+    check: rule(
+      { messages: names(), replies: names(), tags: names() },
+      {
+        operations: {
+          ...Object.fromEntries(Array.from({ length: 8 }, (_, i) => [`tag${i}`, tag])),
+          post: { input: fc.string(), run: ({ messages }, id) => messages.add(id) },
+          reply: { input: fc.string(), run: ({ messages, replies }, id) => messages.has(id) && replies.add(id) },
+        },
+        invariant: ({ messages, replies }) => [...replies].every(id => messages.has(id)),
+      },
+    ),
+    needs: { messages: 'causal', replies: 'causal' },
     operations: 2,
   },
   'the last two doctors go off call': {

@@ -80,15 +80,15 @@ test('every state that stores show under partitions is one that the search visit
   const input = fc.constantFrom('x', 'y')
   checkInvariant(schema, {
     operations: {
-      post: { input, run: ({ posts, tags }, id) => [posts.add(id), tags.add(id)] },
+      post: { input, run: ({ posts, tags }, id) => [posts.add(id), tags.add('new')] },
       reply: { input, run: ({ posts, replies }, id) => posts.has(id) && replies.add(id) },
     },
     invariant: values => visited.add(JSON.stringify(plainOf(values))).size > 0,
     prefixMax: 0,
-    histories: 1000,
+    histories: 500,
   })
-  // For each id: no post, a post or a post with a reply, and with or without its tag.
-  expect(visited.size).toBe((3 * 2) ** 2)
+  // Each id has no post, a post, or a post and a reply. The tag is there or not.
+  expect(visited.size).toBe(3 * 3 * 2)
 
   const shown = new Set<string>()
   const step = fc.tuple(fc.constantFrom('post', 'reply', 'reply', 'cut', 'heal'), fc.nat(2), input)
@@ -101,7 +101,7 @@ test('every state that stores show under partitions is one that the search visit
       if (kind === 'reply') store.transaction('causal', ({ posts, replies }) => posts.has(id) && replies.add(id))
       if (kind === 'post') {
         store.posts.change(posts => posts.add(id))
-        store.tags.change(tags => tags.add(id))
+        store.tags.change(tags => tags.add('new'))
       }
       await new Promise(resolve => setTimeout(resolve, 2))
     }

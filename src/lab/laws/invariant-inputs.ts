@@ -44,6 +44,8 @@ export function samplesOf({ operations, seed, prefixMax }: Rule): Samples {
 export interface InputPool {
   /** Draws an input. `shown` returns the replica's values, and is given if an earlier input had no effect. */
   draw(operation: Operation, shown?: () => unknown): unknown
+  /** Draws an input that shares leaves with the last one kept, as a reply names the latest message. */
+  drawLinked(operation: Operation): unknown
   /** Records that the last input drawn had an effect, so that later ones can repeat it. */
   keep(operation: Operation, input: unknown): void
 }
@@ -73,6 +75,7 @@ export function inputPool(samples: Samples, dice: Dice, fixed?: readonly Habit[]
   const indexes: number[] = []
   let cursor = dice.below(1000)
   let index = cursor
+  let latest: readonly Leaf[] = []
   const recent = <Item>(items: readonly Item[]): Item | undefined =>
     items.length === 0 ? undefined : dice.pick(dice.chance(60) ? items.slice(-3) : items)
 
@@ -111,14 +114,23 @@ export function inputPool(samples: Samples, dice: Dice, fixed?: readonly Habit[]
     return input
   }
 
+  function drawLinked(operation: Operation): unknown {
+    const all = samples.get(operation) as readonly unknown[]
+    const input = all[cursor++ % all.length]
+    const shared = latest.length === 0 ? undefined : dice.pick(latest)
+    const position = dice.below(leavesOf(input, leavesMax).length || 1)
+    const linked = mapLeaves(input, (leaf, at) => (at === position ? (shared ?? leaf) : leaf))
+    return canGenerate(operation, linked) ? linked : all[(indexes.at(-1) ?? index) % all.length]
+  }
+
   function keep(operation: Operation, input: unknown): void {
-    const own = leavesOf(input, leavesMax)
-    lastLeaves.set(operation, own)
-    leaves.push(...own)
+    latest = leavesOf(input, leavesMax)
+    lastLeaves.set(operation, latest)
+    leaves.push(...latest)
     indexes.push(index)
   }
 
-  return { draw, keep }
+  return { draw, drawLinked, keep }
 }
 
 /** True if the operation's arbitrary recognizes `input` as one of its values. */

@@ -45,7 +45,7 @@ export interface InvariantOptions<S extends Schema, Inputs = { readonly [name: s
   readonly invariant: (values: InvariantValues<S>) => boolean
   /** The seed of the search, an integer of at least 0. Default: 1. */
   readonly seed?: number
-  /** The number of histories to try for each choice of guarantees. Default: 150 per operation, at least 600. */
+  /** The number of histories to try for each choice of guarantees. Default: 250 per operation, at least 1,000. */
   readonly histories?: number
   /** The maximum number of replicas in a history, from 1 to 26. Default: 5. */
   readonly replicasMax?: number
@@ -89,7 +89,7 @@ export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule 
     return `expected invariant to be a function of the values, got ${show(options.invariant)}.`
   })
   const operations = Object.entries(options.operations).map(([name, operation]) => operationOf(name, operation))
-  const { seed = 1, histories = 150 * Math.max(4, operations.length), replicasMax = 5, prefixMax = 120 } = options
+  const { seed = 1, histories = 250 * Math.max(4, operations.length), replicasMax = 5, prefixMax = 120 } = options
   return {
     schema,
     operations,

@@ -59,6 +59,7 @@ interface Search {
   readonly effective: Set<Operation>
   readonly errors: Map<Operation, unknown>
   histories: number
+  pairs: number
 }
 
 interface Round {
@@ -82,7 +83,8 @@ const shortPrefix = 12
 
 export function search(model: Model, samples: Samples, limits: Limits): Finding {
   const dice = diceOf(limits.seed)
-  const state: Search = { model, limits, samples, dice, effective: new Set(), errors: new Map(), histories: 0 }
+  const counts = { histories: 0, pairs: 0 }
+  const state: Search = { model, limits, samples, dice, effective: new Set(), errors: new Map(), ...counts }
   const fillings = model.rule.operations.flatMap(operation =>
     fillingHabits(samples, operation).map((habits): Filling => ({ operation, habits })),
   )
@@ -108,12 +110,17 @@ function drawRound(search: Search, isShort: boolean, filling: Filling | undefine
   }
 }
 
-/** Leaves out some operations and favors one, because an even mix of adds and removes never fills anything. */
+/** Picks a few operations and favors one, because an even mix of adds and removes never fills anything. */
 function drawOperations({ model, dice }: Search): readonly Operation[] {
   const all = model.rule.operations
   const favorite = dice.pick(all)
-  if (dice.chance(30)) return all
-  return [...all.filter(() => dice.chance(60)), ...Array.from({ length: dice.pick([1, 1, 5]) }, () => favorite)]
+  if (dice.chance(20)) return all
+  const rest = all.filter(operation => operation !== favorite)
+  const count = rest.length === 0 ? 0 : dice.pick([0, 1, 1, 1, 2, 3])
+  return [
+    ...Array.from({ length: count }, () => dice.pick(rest)),
+    ...Array.from({ length: dice.pick([1, 1, 5]) }, () => favorite),
+  ]
 }
 
 function play(round: Round): World | undefined {
@@ -125,18 +132,19 @@ function play(round: Round): World | undefined {
   let before: World | undefined
   for (let done = 0; ; done++) {
     if (length <= shortPrefix || done === length || dice.chance(4)) {
-      const raced = race(round, world, done)
+      const paired = done + 2 <= (limits.operationsMax ?? Infinity) ? racePair(round, world) : world
+      const raced = paired.broken === undefined ? race(round, world, done) : paired
       if (raced.broken !== undefined) return raced
       // Later operations must also meet states with merged conflicts.
       if (limits.operationsMax === undefined && dice.chance(10)) world = raced
     }
     if (done === length || search.histories >= limits.histories) return undefined
     const replica = isSpread ? dice.below(replicas) : 0
-    const next = runAny(round, world, replica, round.operations, undefined, 4 * triesMax)
+    const next = runAny(round, world, replica, round.operations)
     if (next === world && before !== undefined) return raceAtLimit(round, before, done - 1)
     if (next !== world) before = world
     // Operations that have never had an effect may need other ones first, as a reply needs a message.
-    const prepared = next === world && done < 6 ? runAny(round, world, replica, all, undefined, 4 * triesMax) : next
+    const prepared = next === world && done < 6 ? runAny(round, world, replica, all) : next
     if (prepared === world) return undefined
     world = settle(prepared)
     if (world.broken !== undefined) return world
@@ -157,20 +165,50 @@ function race(round: Round, from: World, done: number, given?: readonly Operatio
   const { search, replicas } = round
   const { dice, limits } = search
   search.histories++
-  const operations = given ?? dice.pick([round.operations, search.model.rule.operations, drawOperations(search)])
+  const all = search.model.rule.operations
+  const operations = given ?? dice.pick([round.operations, all, drawOperations(search)])
   const size = dice.chance(5) ? 8 + dice.below(16) : dice.pick([2, 2, 3, 3, 4, 5, 6])
   // Without deliveries, all operations are concurrent. In a chain, each replica first receives all that was sent.
   const style = given === undefined ? dice.pick(['apart', 'apart', 'mixed', 'chain']) : 'apart'
   let replica = dice.below(replicas)
   let world = from
-  for (let count = Math.min(size, (limits.operationsMax ?? Infinity) - done); count > 0; count--) {
+  for (let count = 0; count < Math.min(size, (limits.operationsMax ?? Infinity) - done); count++) {
     const pause = dice.pick(style === 'chain' ? [1, 1, 1, 2, 3, undefined] : [0, 0, 0, 0, 1, 1, 2, undefined])
     world = applyStep(world, { kind: 'resume', replica })
     if (style === 'chain') world = pendingAt(world, replica).reduce(applyStep, world)
-    world = runAny(round, world, replica, operations, pause, triesMax)
+    world = runAny(round, world, replica, operations, { pause, tries: 8 })
     if (style === 'mixed') for (let left = dice.below(4); left > 0; left--) world = deliverAny(dice, world)
     if (dice.chance(75)) replica = (replica + 1) % replicas
   }
+  return finish(dice, world, dice.chance(30))
+}
+
+/** Runs the next pair of operations with linked inputs. The second is concurrent with the first, or follows it. */
+function racePair(round: Round, from: World): World {
+  const { search, replicas } = round
+  const { dice, model } = search
+  const all = model.rule.operations
+  const turn = search.pairs++
+  const [first, second] = [turn, Math.floor(turn / all.length)].map(at => all[at % all.length] as Operation)
+  const follows = dice.chance(60)
+  search.histories++
+  const pause = follows ? dice.pick([1, 1, 2, undefined]) : 0
+  const one = runAny(round, from, 0, [first as Operation], { pause, tries: 8 })
+  if (one === from) return from
+  // One replica must stay out, so that it can receive the second operation without the first.
+  const replica = follows && replicas < 3 ? 0 : 1 % replicas
+  const ready = follows ? pendingAt(one, replica).reduce(applyStep, one) : one
+  const idle = applyStep(ready, { kind: 'resume', replica })
+  return finish(dice, runAny(round, idle, replica, [second as Operation], { isLinked: true, tries: 8 }), follows)
+}
+
+/** Delivers everything. The newest change is the most likely one to lack its causes. */
+function finish(dice: Dice, from: World, isNewestFirst: boolean): World {
+  let world = from
+  for (const replica of isNewestFirst ? from.sites.keys() : [])
+    world = pendingAt(world, replica)
+      .filter(step => step.kind === 'receive')
+      .reduceRight(applyStep, world)
   for (let next = deliverAny(dice, world); next !== world; next = deliverAny(dice, world)) world = next
   return world
 }
@@ -183,16 +221,13 @@ function deliverAny(dice: Dice, world: World): World {
   return busy.length === 0 ? world : applyStep(world, dice.pick(pendingAt(world, dice.pick(busy))))
 }
 
-const triesMax = 8
-
 /** Runs one operation that has an effect. Returns the same world if all tries were refused or changed nothing. */
 function runAny(
   round: Round,
   world: World,
   replica: number,
   operations: readonly Operation[],
-  pause: number | undefined,
-  tries: number,
+  { pause, isLinked = false, tries = 32 }: { pause?: number | undefined; isLinked?: boolean; tries?: number } = {},
 ): World {
   if (world.broken !== undefined) return world
   const { search, pool } = round
@@ -203,7 +238,8 @@ function runAny(
   for (let count = 0; count < tries; count++) {
     // An operation with a strict guard gets several inputs before another one has its turn.
     if (count > 0 && (count % 4 === 0 || operation.input === undefined)) operation = dice.pick(operations)
-    const input = pool.draw(operation, count === 0 ? undefined : shown)
+    const first = isLinked ? pool.drawLinked : pool.draw
+    const input = count === 0 ? first(operation) : pool.draw(operation, shown)
     const step: RunStep = { kind: 'run', id, replica, operation, input, now: dice.below(1000), pause }
     const execution = attempt(world, step)
     if (execution.refusal !== undefined && !errors.has(operation)) errors.set(operation, execution.refusal.error)
