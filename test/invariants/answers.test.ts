@@ -16,7 +16,12 @@ const seeds = Array.from({ length: byDepth(1, 5, 200) }, (_, i) => i + 1)
 /** A smaller search finds less, so the quick run asks more of it. */
 const effort = byDepth<Limits>({ histories: 200 }, {}, {})
 
-describe.each(Object.entries({ 'Bailis et al.': bailis, guarantees, 'hard to find': hardToFind }))('%s', (_, rules) => {
+/** `search.test.ts` covers the hard rules in the quick run. */
+const more = { 'hard to find': hardToFind }
+
+describe.each(
+  Object.entries({ 'Bailis et al.': bailis, guarantees, ...byDepth<Partial<typeof more>>({}, more, more) }),
+)('%s', (_, rules) => {
   test.each(Object.entries(rules))('%s', (_, rule) => {
     for (const seed of seeds) expectAnswer(rule, { ...effort, seed })
   })

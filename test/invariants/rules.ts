@@ -500,6 +500,19 @@ export const guarantees: Record<string, KnownRule> = {
   },
 
   'a transaction of eventual fields is atomic': { check: mirror(names(), bounded(set(), { staleness })), needs: {} },
+  'a transaction has one timestamp, so it wins in all its fields or in none': {
+    check: rule(
+      { settings: eventual(lwwMap<number>()), copy: eventual(lwwRegister(0)) },
+      {
+        operations: {
+          both: { input: fc.nat(), run: ({ settings, copy }, value) => [settings.set('main', value), copy.set(value)] },
+          other: { run: ({ settings }) => settings.set('other', 1) },
+        },
+        invariant: ({ settings, copy }) => (settings.get('main') ?? 0) === copy,
+      },
+    ),
+    needs: {},
+  },
   'eventual and causal fields travel separately': {
     check: mirror(names(), causal(set())),
     needs: { left: 'causal' },

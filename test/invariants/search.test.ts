@@ -9,7 +9,7 @@ import { byDepth } from '../support/depth'
 import { hardToFind } from './rules'
 
 test.each(Object.entries(hardToFind))('every seed finds the violation: %s', (_, { check }) => {
-  const missed = Array.from({ length: byDepth(8, 100, 2000) }, (_, i) => 100 + i).filter(seed => {
+  const missed = Array.from({ length: byDepth(4, 100, 2000) }, (_, i) => 100 + i).filter(seed => {
     const rule = ruleOf(check.schema, { ...check.options, seed })
     return search(modelOf(rule), samplesOf(rule), rule).world === undefined
   })

@@ -85,7 +85,7 @@ test('every state that stores show under partitions is one that the search visit
     },
     invariant: values => visited.add(JSON.stringify(plainOf(values))).size > 0,
     prefixMax: 0,
-    histories: 500,
+    histories: 1000,
   })
   // Each id has no post, a post, or a post and a reply. The tag is there or not.
   expect(visited.size).toBe(3 * 3 * 2)

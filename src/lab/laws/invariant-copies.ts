@@ -89,6 +89,7 @@ export function execute(
   const edits: [name: string, edit: unknown][] = []
   const edited = new Set<number>()
   const writes = new Map<number, Write>()
+  const stamps = latestStamps(model, copies)
   let ids = 0
   let result: unknown
   const newId = (): string => (++ids === 1 ? `id-${call.id}` : `id-${call.id}-${ids}`)
@@ -107,8 +108,10 @@ export function execute(
         edits.push([field.name, editOf(field, { ...scope, emit })])
         openFrom(at + 1)
       }
-      const [after, delta] = changeInScope(field.type, copy, work, { now })
-      if (after !== copy) writes.set(at, { at, delta, after })
+      const stamp = stamps.get(field.lane) as number
+      const before = copy.stamp === stamp ? copy : { ...copy, stamp }
+      const [after, delta] = changeInScope(field.type, before, work, { now })
+      if (after !== before) writes.set(at, { at, delta, after })
     } else {
       const put = (content: Json | undefined): void => {
         const delta = { writer: names.replica, stamp: Math.max(now, ...copy.map(slot => slot.stamp + 1)), content }
@@ -130,6 +133,16 @@ export function execute(
   if (result !== undefined)
     refusePromise(result, `checkInvariant: the operation ${show(operation.name)} must be synchronous. Remove async.`)
   return { writes: [...edited].flatMap(at => writes.get(at) ?? []) }
+}
+
+/** The fields of a lane share a clock, as in a store. So a transaction wins in all its fields or in none. */
+function latestStamps({ fields }: Model, copies: readonly Copy[]): ReadonlyMap<string, number> {
+  const stamps = new Map<string, number>()
+  fields.forEach(({ lane }, at) => {
+    const copy = copies[at] as Copy
+    if ('id' in copy) stamps.set(lane, Math.max(stamps.get(lane) ?? 0, copy.stamp))
+  })
+  return stamps
 }
 
 /** A weak register that is tried with a stronger guarantee has no `leave`, so it returns to its initial value. */

@@ -204,11 +204,14 @@ function racePair(round: Round, from: World): World {
 
 /** Delivers everything. The newest change is the most likely one to lack its causes. */
 function finish(dice: Dice, from: World, isNewestFirst: boolean): World {
+  // Sometimes all changes of one field arrive before any other, as if the other lanes were stuck.
+  const field = dice.chance(25) ? dice.below(from.model.fields.length) : undefined
   let world = from
-  for (const replica of isNewestFirst ? from.sites.keys() : [])
-    world = pendingAt(world, replica)
-      .filter(step => step.kind === 'receive')
-      .reduceRight(applyStep, world)
+  for (const replica of from.sites.keys()) {
+    const steps = pendingAt(world, replica).filter(step => step.kind === 'receive')
+    if (isNewestFirst) world = steps.reduceRight(applyStep, world)
+    else world = steps.filter(({ fields }) => fields.some(at => at === field)).reduce(applyStep, world)
+  }
   for (let next = deliverAny(dice, world); next !== world; next = deliverAny(dice, world)) world = next
   return world
 }
