@@ -1,6 +1,7 @@
 /** One replica's copies of all fields: reading them, running an operation on them, and merging writes into them. */
 
 import { InvariantError, invariant, show } from '../../core/base/error'
+import { escapeControls } from '../../core/base/escape'
 import { checkValue } from '../../core/codec/check-value'
 import { frozenMap } from '../../core/codec/frozen-map'
 import type { Json } from '../../core/codec/value'
@@ -176,8 +177,8 @@ export function breachOf(model: Model, copies: readonly Copy[]): Breach | undefi
 
 /** Returns the error for a mistake in the caller's functions, with the error that revealed it. */
 export function mistake(message: string, cause: unknown): InvariantError {
-  const error = new InvariantError('argument', `checkInvariant: ${message} The error was ${errorText(cause)}`)
-  return Object.assign(error, { cause })
+  const text = escapeControls(`checkInvariant: ${message} The error was ${errorText(cause)}`)
+  return Object.assign(new InvariantError('argument', text), { cause })
 }
 
 /** Returns a thrown value as text. */
