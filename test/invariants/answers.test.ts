@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
-import { bailis, guarantees, hardToFind, type KnownRule, type Limits, operationsIn, seats } from './rules'
+import { guarantees } from './guarantee-rules'
+import { bailis, hardToFind, type KnownRule, type Limits, operationsIn, seats } from './rules'
 
 function expectAnswer({ check, needs, together = [], operations }: KnownRule, limits: Limits): void {
   const report = check(limits)

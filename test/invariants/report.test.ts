@@ -20,7 +20,8 @@ import { assertInvariant, checkInvariant, type InvariantOptions } from 'meldkit/
 import { added, evolve, renamed } from 'meldkit/schema'
 import { describe, expect, test } from 'vitest'
 import { root } from '../support/source'
-import { bailis, guarantees } from './rules'
+import { guarantees } from './guarantee-rules'
+import { bailis } from './rules'
 
 const schema = { guests: eventual(addWinsSet<string>()) }
 const seats: InvariantOptions<typeof schema, { book: string }> = {

@@ -7,7 +7,8 @@ import { open, type Store } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
-import { bailis, guarantees, type KnownRule } from './rules'
+import { guarantees } from './guarantee-rules'
+import { bailis, type KnownRule } from './rules'
 
 const members = ['a', 'b', 'c']
 const opened: { close(): Promise<void> }[] = []
