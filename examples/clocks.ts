@@ -5,13 +5,14 @@ import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick }
 
 const sent = vectorClockTick(vectorClock(), 'alice') // Alice sends a message.
 const edited = vectorClockTick(vectorClock(), 'bob') // Meanwhile, Bob makes an edit.
-compareVectorClocks(sent, edited) // => 'concurrent'
+console.log(compareVectorClocks(sent, edited)) // concurrent
 
 const received = vectorClockReceive(edited, 'bob', sent) // Bob receives the message.
 compareVectorClocks(sent, received) // => 'before'
 compareVectorClocks(received, { alice: 1, bob: 2 }) // => 'equal'
 
 // #endregion
+compareVectorClocks(sent, edited) // => 'concurrent'
 
 // #region hybrid
 import { hlcParts, hlcReceive, hlcTick, stamp } from 'meldkit/clocks'

@@ -37,7 +37,8 @@ const sold = await shop.stock.update(left => {
   if (left === 0) throw new Error('sold out') // rejects the sale
   return left - 1
 })
-sold.kind // => 'ok'
+console.log(sold.kind === 'ok' ? sold.value : sold.reason) // 9
+await shop.close()
 // #endregion
 
-await shop.close()
+sold.kind // => 'ok'

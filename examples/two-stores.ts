@@ -1,4 +1,4 @@
-// The first example of README.md: two stores that sync. It runs unchanged as .ts and as .mjs, so it has no types and no top-level await.
+// The store example of README.md. It runs unchanged as .ts and as .mjs, so it has no types and no top-level await.
 
 // #region two-stores
 import { addWinsSet, eventual, register, strong } from 'meldkit'

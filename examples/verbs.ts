@@ -8,8 +8,9 @@ import { addWinsSet, change, pnCounter, replica, struct, view } from 'meldkit'
 const Shop = struct({ cart: addWinsSet<string>(), visits: pnCounter() })
 const empty = replica(Shop, 'alice')
 const [alice, delta] = change(Shop, empty, shop => shop.cart.add('milk'))
-view(Shop, alice) // => { cart: ['milk'], visits: 0 }
+console.log(view(Shop, alice)) // { cart: Set(1) { 'milk' }, visits: 0 }
 // #endregion
+view(Shop, alice) // => { cart: ['milk'], visits: 0 }
 view(Shop, empty).cart.size // => 0
 view(Shop, delta) // => { cart: ['milk'], visits: 0 }
 change(Shop, alice, () => undefined)[0] === alice // => true

@@ -1,5 +1,6 @@
-// `npm run check:install`: installs the package as users do, outside of the checkout, and runs the first program of README.md
-// there, as the README says: as an ES module, as CommonJS, and as TypeScript, whose types are checked too.
+// `npm run check:install`: installs the package as users do, outside of the checkout, and runs the programs of README.md
+// there: as an ES module, as CommonJS, and as TypeScript, whose types are checked too. It also follows each link in the
+// README's table of primitives, and runs the first example of that guide.
 //
 // The git URL installs the last commit. The others install the files as they are. `--tarballs` leaves out the git URL,
 // which installs all development packages and builds again.
@@ -26,19 +27,12 @@ try {
 }
 
 async function check() {
-  const program = /^```ts\n(.*?)^```$/ms.exec(readFileSync(join(root, 'README.md'), 'utf8'))?.[1]
-  if (program === undefined) throw new Error('README.md has no ts block.')
-  const { code } = await transform(program, {
-    loader: 'ts',
-    format: 'cjs',
-    sourcefile: 'the first program of README.md',
-  })
-  const files = { 'demo.mjs': program, 'demo.cjs': code, 'demo.ts': program, 'demo.mts': program }
   const pnpm = programOf('pnpm', '12.30.1', 'bin/pnpm.mjs')
   const tsx = programOf('tsx', '4.23.16', 'dist/cli.mjs')
 
   const packed = packInto(join(folder, 'packed'))
   console.log(`The package has ${checkSize(packed)}.`)
+  const files = await examplesIn(packed.installed)
   const clone = join(folder, 'clone')
   run('git clone', 'git', ['clone', '--quiet', root, clone])
 
@@ -61,20 +55,38 @@ async function check() {
     console.log(`${way}: installed and used, ${((performance.now() - started) / 1000).toFixed(1)} s`)
     projects.push(project)
   }
-  checkTypes(projects)
+  checkTypes(projects, files)
 }
 
-/** Runs the program in the project in each way. */
+/** Returns the programs that a reader of the installed README would save, by file name. */
+async function examplesIn(installed) {
+  const read = page => readFileSync(join(installed, page), 'utf8')
+  const programsOf = page => Array.from(read(page).matchAll(/^```ts\n(.*?)^```$/gms), match => match[1])
+  const files = {}
+  const programs = programsOf('README.md')
+  if (programs.length === 0) throw new Error('README.md has no ts block.')
+  for (const [i, program] of programs.entries()) {
+    for (const ending of ['mjs', 'ts', 'mts']) files[`demo-${i}.${ending}`] = program
+    files[`demo-${i}.cjs`] = (await transform(program, { loader: 'ts', format: 'cjs' })).code
+  }
+  const section = /^## Primitives\n(.*?)^## /ms.exec(read('README.md'))?.[1] ?? ''
+  const guides = Array.from(section.matchAll(/^\| \[.*?\]\((.*?)\)/gm), match => match[1])
+  if (guides.length !== 5) throw new Error(`README.md must link five primitives, and links ${guides.length}.`)
+  for (const guide of guides) files[`${guide.replaceAll(/\W/g, '-')}.mts`] = programsOf(guide)[0]
+  return files
+}
+
+/** Runs each program in the project. */
 function use(way, project, files, tsx) {
   for (const [file, text] of Object.entries(files)) writeFileSync(join(project, file), text)
-  for (const args of [['demo.mjs'], ['demo.cjs'], [tsx, 'demo.ts']]) {
-    const printed = run(`${way}: ${args.at(-1)}`, process.execPath, args, project)
-    if (printed.trim() === '') throw new Error(`${way}: ${args.at(-1)} printed nothing.`)
+  for (const file of Object.keys(files)) {
+    const printed = run(`${way}: ${file}`, process.execPath, file.endsWith('ts') ? [tsx, file] : [file], project)
+    if (printed.trim() === '') throw new Error(`${way}: ${file} printed nothing.`)
   }
 }
 
-/** Checks the types of the program in all projects at once, as those of an ES module and of CommonJS. */
-function checkTypes(projects) {
+/** Checks the types of the programs in all projects at once, as ES modules and as CommonJS. */
+function checkTypes(projects, programs) {
   const compilerOptions = {
     strict: true,
     module: 'nodenext',
@@ -83,7 +95,8 @@ function checkTypes(projects) {
     types: ['node'],
     typeRoots: [join(root, 'node_modules', '@types')],
   }
-  const files = projects.flatMap(project => [join(project, 'demo.ts'), join(project, 'demo.mts')])
+  const typed = Object.keys(programs).filter(file => file.endsWith('ts'))
+  const files = projects.flatMap(project => typed.map(file => join(project, file)))
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }))
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   run('The types of the program', process.execPath, [compiler, '-p', folder])

@@ -1,5 +1,6 @@
 // What an application ships for what it imports: minified and gzipped, with everything unused shaken away.
 
+import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { afterAll, expect, test } from 'vitest'
@@ -70,7 +71,8 @@ const rows: readonly Row[] = [
     budget: 58_450,
     goal: 21_500 + 10 * 1024,
   },
-  { what: 'one counter, essential verbs and live views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
+  { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 12_900 },
+  { what: 'a query with all views', names: ['query'], budget: 8000 },
   { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 18_850 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
@@ -99,6 +101,19 @@ test.each(rows.map(row => [row.what, row] as const))('%s: within its budget', as
   const bytes = await sizeOf(names)
   table[what] = { bytes, budget, goal }
   expect(bytes).toBeLessThanOrEqual(budget)
+})
+
+const primitives = readFileSync(`${root}README.md`, 'utf8').matchAll(/^\| \[(.+?)\].*? `(.+?)` \| `meldkit.*?` \| (\d+) KB/gm)
+
+test('README.md has the size of the line that it shows for each primitive', async () => {
+  const [stated, measured] = [new Map<string, number>(), new Map<string, number>()]
+  for (const [, name = '', line = '', kilobytes] of primitives) {
+    const called = Array.from(line.matchAll(/(\w+)\(/g), match => match[1]!)
+    stated.set(name, Number(kilobytes))
+    measured.set(name, Math.round((await sizeOf(called)) / 1000))
+  }
+  expect(stated.size).toBe(5)
+  expect(stated).toEqual(measured)
 })
 
 /** Bytes of a bundle that exports the names from the main entry. */

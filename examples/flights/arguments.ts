@@ -23,7 +23,7 @@ export const help = `Seven consistency guarantees on real records: three replica
                  date as "YYYY/MM/DD HH:MM", delay in minutes, distance in miles
   --seed N       changes which process is killed, and when
   --engines      keeps the data in etcd, NATS, memcached, Redis and PostgreSQL, and starts and stops them; uses fewer flights
-  --explore      a tour of drafts, undo, conflicts, live views and compaction on the first 2,000 records
+  --explore      a tour of drafts, undo, conflicts, lazy views and compaction on the first 2,000 records
   --help         prints this text
 
 "npm start --" accepts the same options as "npm run flights --".

@@ -155,7 +155,7 @@ export function lookStep(scene: Scene): Step {
   const plain = [...airports].sort(([a, x], [b, y]) => y.departures - x.departures || (a < b ? -1 : 1))
   const line = [...then.slice(0, 5)].map(([code, { departures }]) => `${code} ${departures}`).join(', ')
   return {
-    title: 'Live views: the busiest airports, and all departures',
+    title: 'Lazy views: the busiest airports, and all departures',
     code: ['sortBy(airport => airport.departures, { descending: true })', 'sum(airport => airport.departures)'],
     shown: [
       `${line}; ${number(total(airports))} in all`,

@@ -202,7 +202,7 @@ describe('a map', () => {
     expect(() => why(type, deletes(bob), ['milk'])).toThrow('It has no such entry')
   })
 
-  test('keeps rows through drafts, and live views follow', () => {
+  test('keeps rows through drafts, and lazy views follow', () => {
     const Items = orMap(Row, keep)
     const start = (id: string) => replica(Items, id, decode(Items, encode(type, alice)))
     const [gone] = draft(Items, start('a'), rows => void rows.delete('milk'))

@@ -105,7 +105,7 @@ export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): 
  * assertScenario(likes, { seeds: 10 }).schedules // => 10
  * ```
  *
- * @see docs/testing.md
+ * @see docs/simulate.md
  */
 export function assertScenario(scenario: AnyScenario, options: SimulateOptions = {}): SimulationReport {
   const report = simulate(scenario, options)
