@@ -6,6 +6,7 @@ import { checkValue } from '../core/codec/check-value'
 import { valuesEqual } from '../core/codec/value'
 import { type AnyCrdt, emitClear } from '../types/contract'
 import { refuse } from '../types/plain'
+import { restoreBytes } from '../types/plain-bytes'
 import { impossible, lensType, memoByState, orElse, withSurface } from './lens'
 import type { Slot, TypedState } from './record'
 
@@ -58,8 +59,10 @@ function registerFrom(type: AnyCrdt): (initial: unknown) => AnyCrdt {
       facetsFrom: facetsOf => ({
         ...facetsOf(type),
         reconcile(scope, next) {
+          const now = view(scope.peek())
+          const wanted = restoreBytes(next, now)
           if (next === undefined && initial === undefined) emitClear(scope, type)
-          else if (!valuesEqual(view(scope.peek()), next)) type.edit(scope).set(next)
+          else if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted)
         },
       }),
     }

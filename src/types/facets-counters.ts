@@ -6,7 +6,8 @@ import { invariant, show } from '../core/base/error'
 import type { Dot } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { everyDifferentReplica, everyReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { type BoundedCounter, type BoundedCounterState, type BoundedCounterValue, rightsHeld } from './bounded-counter'
+import { isPlainObject } from '../core/codec/value'
+import { type BoundedCounter, type BoundedCounterState, rightsHeld } from './bounded-counter'
 import type { Restored, Scope } from './contract'
 import {
   addCount,
@@ -21,7 +22,7 @@ import {
 } from './counter-rows'
 import { keepingNames } from './facets-rows'
 import type { EditFacets } from './facets-shared'
-import { refuse } from './plain'
+import { readStruct, refuse } from './plain'
 
 /** The facets of `pnCounter`, and of all counters that go down as well. */
 export function pnCounterFacets(): EditFacets<CounterState> {
@@ -52,8 +53,9 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
   const shown = (state: BoundedCounterState) => type.view(state).value
   return {
     reconcile(scope, next) {
-      const wanted = typeof next === 'number' ? next : (next as BoundedCounterValue).value
-      const by = wanted - shown(scope.peek())
+      const wanted = isPlainObject(next) ? readStruct(next, new Set(['value', 'rights'])).value : next
+      if (!Number.isSafeInteger(wanted)) refuse('a safe integer, or an object with one as "value"', next)
+      const by = (wanted as number) - shown(scope.peek())
       if (by > 0) return type.edit(scope).increment(by)
       const spent = type.edit(scope).decrement(-by)
       invariant(spent.kind === 'ok', 'value', () => {

@@ -22,6 +22,7 @@ import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
 import { changedElements, changedKeys, readMap, readSet, reconcilePart } from './plain'
+import { restoreBytes } from './plain-bytes'
 import { isStruct } from './shape'
 
 /** The type under each key of a set or map that is made of `dotMapParts`. */
@@ -86,9 +87,9 @@ export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> 
       const { set, delete: remove } = type.edit(scope)
       for (const key of changedKeys(now, wanted, keyOf))
         reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) remove(key)
-          else if (!now.has(checkKey(key)) || !valuesEqual(now.get(key), wanted.get(key)))
-            set(key, wanted.get(key) as Json)
+          if (!wanted.has(key)) return remove(key)
+          const value = restoreBytes(wanted.get(key), now.get(checkKey(key)))
+          if (!now.has(key) || !valuesEqual(now.get(key), value)) set(key, value as Json)
         })
     },
   }

@@ -10,6 +10,7 @@ import type { Scalar } from '../core/collections/key'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf, Restored, Scope, State } from './contract'
 import { type DotFun, dotEntry, joinDotFuns, liveEntries, removeLive } from './dot-fun'
 import { type DotMap, keyScope } from './dot-map'
+import { restoreBytes } from './plain-bytes'
 import { type ProductState, partScope } from './product'
 import { dotFunReasons, dotMapReasons, productReasons } from './reasons'
 
@@ -45,7 +46,8 @@ export function dotFunFacets<Payload, Value, Edit>(
     reconcile(scope, next) {
       // Nothing changes a dot fun in place, so that a look at it may be remembered.
       const now = type.view(scope.peek())
-      if (!valuesEqual(now, next)) assign(type.edit(scope), next, now)
+      const wanted = restoreBytes(next, now)
+      if (!valuesEqual(now, wanted)) assign(type.edit(scope), wanted, now)
     },
     inverse: restore,
     ...dotFunReasons(winners),

@@ -14,6 +14,7 @@ import type { MinRegister, MinRegisterState } from './min-register'
 import type { MvRegister, MvRegisterState } from './mv-register'
 import type { OrderedRegisterState } from './ordered-register'
 import { changedKeys, readMap, refuse } from './plain'
+import { restoreBytes } from './plain-bytes'
 import { ownSlot, type Presence, type PresenceState, slotOf } from './presence'
 import { emitWrite, type Register, type RegisterState } from './register'
 
@@ -78,7 +79,9 @@ export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterStat
 export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {
   return {
     reconcile(scope, next) {
-      if (!valuesEqual(type.view(scope.peek()), next)) type.edit(scope).set(next as Json)
+      const now = type.view(scope.peek())
+      const wanted = restoreBytes(next, now)
+      if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted as Json)
     },
     inverse(scope, before, after, restored) {
       const [wrote] = after
@@ -102,7 +105,8 @@ export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<J
       const wanted = readMap(next, keyOf)
       const now = type.view(scope.read()) as ReadonlyMap<string, unknown>
       if (next === now) return
-      const differing = [...changedKeys(now, wanted, keyOf)].filter(id => !valuesEqual(now.get(id), wanted.get(id)))
+      const wantedAt = (id: string): unknown => restoreBytes(wanted.get(id), now.get(id))
+      const differing = [...changedKeys(now, wanted, keyOf)].filter(id => !valuesEqual(now.get(id), wantedAt(id)))
       const foreign = differing.find(id => id !== writer)
       if (foreign !== undefined)
         throw new InvariantError(
@@ -111,7 +115,7 @@ export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<J
         )
       if (differing.length === 0) return
       const { set, leave } = type.edit(scope)
-      if (wanted.has(writer)) set(wanted.get(writer) as Json)
+      if (wanted.has(writer)) set(wantedAt(writer) as Json)
       else leave()
     },
     // Slots of others that the change evicted do not come back: only their owners can fill them.

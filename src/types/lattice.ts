@@ -12,6 +12,7 @@ import { type Json, recordOf } from '../core/codec/value'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse } from './plain'
+import { restoreBytes } from './plain-bytes'
 
 /**
  * A merge rule for JSON values that only grow: a join-semilattice with a least value, `bottom`.
@@ -238,7 +239,7 @@ export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeReg
     },
     facets: {
       reconcile(scope, next) {
-        const checked = check(next)
+        const checked = check(restoreBytes(next, scope.read()))
         if (!leq(scope.read(), checked))
           refuse(`a state that is not below ${show(scope.read())}, as lattices only grow`, next)
         raise(scope, checked)

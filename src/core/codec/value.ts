@@ -11,12 +11,16 @@ export const valueDepthMax = 64
 /** How many arrays and records a value may have in all; a part that stands in several places counts in each. */
 export const valueSizeMax = 0x100000
 
+/** Stored objects that look like the JSON of bytes or of a `Buffer`. `reconcile` keeps them as objects. */
+export const bytesLookalikes: WeakSet<object> = /* @__PURE__ */ new WeakSet()
+
 /** A frozen plain object; `__proto__` and the like become own properties, as in JSON.parse. */
 export function recordOf(keys: readonly string[], values: readonly unknown[]): object {
   const record = {}
   keys.forEach((key, i) => {
     Object.defineProperty(record, key, { value: values[i], enumerable: true, configurable: true, writable: true })
   })
+  if (keys[0] === '$bytes' || values[1] === 'Buffer') bytesLookalikes.add(record)
   return Object.freeze(record)
 }
 

@@ -6,6 +6,7 @@ import { checkValue } from '../../../core/codec/check-value'
 import { valuesEqual } from '../../../core/codec/value'
 import type { Crdt, KeyOf, Scope } from '../../contract'
 import { checkItem, refuse } from '../../plain'
+import { restoreBytes } from '../../plain-bytes'
 import { valueContent } from '../content'
 import { listCutting } from '../cut'
 import { replacements } from '../myers'
@@ -108,11 +109,16 @@ function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): 
   const view = viewValues(scope.read().root)
   if (view === next) return
   const [now, wanted] = [[...view], [...(next as Items)]]
-  const found = replacements(now.length, wanted.length, (i, j) => valuesEqual(now[i], wanted[j]))
+  const restored = wanted.map((value, i) => restoreBytes(value, now[i]))
+  const found = replacements(
+    now.length,
+    wanted.length,
+    (i, j) => valuesEqual(now[i], wanted[j]) || valuesEqual(now[i], restored[j]),
+  )
   // What it refuses it refuses before it edits. From the end, so that indices stay.
   const edits = found.map(({ from, to, ...place }) => ({
     ...place,
-    values: wanted.slice(from, to).map((value, i) => checkItem(value, from + i, keyOf)),
+    values: restored.slice(from, to).map((value, i) => checkItem(value, from + i, keyOf)),
   }))
   for (const { at, removed, values } of edits.reverse()) {
     deleteItems(scope, at, removed)

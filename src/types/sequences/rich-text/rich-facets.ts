@@ -2,12 +2,14 @@
  * Plain next values and reasons of rich texts; undo stands in `rich-undo.ts`.
  */
 
+import { show } from '../../../core/base/error'
 import type { Dot } from '../../../core/clock/dot'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
-import type { Contribution, Facets, Scope } from '../../contract'
+import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
 import { contribution, type DotEntry } from '../../dot-fun'
-import { refuse } from '../../plain'
+import { readStruct, reconcilePart, refuse } from '../../plain'
+import { restoreBytes } from '../../plain-bytes'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
 import { type Marks, valueIn } from './mark-lookup'
@@ -27,43 +29,45 @@ type Range = readonly [from: number, to: number]
 export function reconcileRich(
   scope: Scope<RichTextState>,
   next: unknown,
+  keyOf: KeyOf,
   kind: RichKind,
   view: (state: RichTextState) => RichValue,
 ): void {
   const now = view(scope.read())
   if (next === now) return
   const isValue = isPlainObject(next)
-  const { text, spans } = (isValue ? next : {}) as Partial<RichValue>
+  const { text, spans } = (isValue ? readStruct(next, new Set(['text', 'spans'])) : {}) as Partial<RichValue>
   const plain = typeof next === 'string' ? next : isValue && (spans === undefined || spans === now.spans) ? text : null
   if (typeof plain === 'string') {
     reconcileText(textScope(scope, kind), plain)
     return
   }
-  const wanted = readSpans(isValue ? spans : next, kind)
-  reconcileText(textScope(scope, kind), wanted.map(span => span.text).join(''))
+  const given = isValue ? spans : next
+  if (!Array.isArray(given)) refuse('a string, an array of spans { text, marks }, or a rich text value', given)
+  const wanted: RichSpan[] = []
+  for (const [i, span] of given.entries()) reconcilePart(keyOf, i, () => void wanted.push(readSpan(span, kind)))
+  const joined = wanted.map(span => span.text).join('')
+  // A draft that edits only the spans leaves the current text beside them.
+  if (text !== undefined && text !== joined && text !== now.text)
+    refuse('"text" to equal the text of "spans" (or pass only one of them)', text)
+  reconcileText(textScope(scope, kind), joined)
   const before = view(scope.read()).spans
   reconcileValues(scope, before, wanted, kind)
   reconcileSets(scope, before, wanted, kind)
 }
 
-function readSpans(next: unknown, kind: RichKind): readonly RichSpan[] {
+function readSpan(span: unknown, kind: RichKind): RichSpan {
   const { rules } = kind
-  if (!Array.isArray(next)) return refuse('a string, an array of spans { text, marks }, or a rich text value', next)
-  return next.map((span: Partial<RichSpan> | null) => {
-    const marks: unknown = span?.marks ?? {}
-    if (typeof span?.text !== 'string' || !isPlainObject(marks)) return refuse('spans { text, marks }', span)
-    const checked = checkValue(marks) as Marks
-    for (const [name, value] of Object.entries(checked)) {
-      if (ruleFor(kind, name) === undefined)
-        refuse(
-          kind.isOpen ? 'a mark name other than __proto__' : `only the marks ${Object.keys(rules).join(', ')}`,
-          name,
-        )
-      if (rules[name]?.overlaps === true && value !== null && !isPlainObject(value))
-        refuse(`the marks of ${name} as a record of values by id`, value)
-    }
-    return { text: span.text, marks: checked }
-  })
+  const { text, marks } = isPlainObject(span) ? readStruct(span, new Set(['text', 'marks'])) : ({} as Partial<RichSpan>)
+  if (typeof text !== 'string' || !isPlainObject(marks ?? {})) return refuse('spans { text, marks }', span)
+  const checked = checkValue(restoreBytes(marks ?? {})) as Marks
+  for (const [name, value] of Object.entries(checked)) {
+    if (ruleFor(kind, name) === undefined)
+      refuse(kind.isOpen ? 'a mark name other than __proto__' : `only the marks ${Object.keys(rules).join(', ')}`, name)
+    if (rules[name]?.overlaps === true && value !== null && !isPlainObject(value))
+      refuse(`the marks of ${name} as a record of values by id`, value)
+  }
+  return { text, marks: checked }
 }
 
 /** Marks and unmarks what differs in marks that do not overlap. */
@@ -168,6 +172,8 @@ function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlappi
   for (const { text, marks } of spans) {
     for (const [id, value] of Object.entries((valueIn(marks, name) ?? {}) as Marks)) {
       const set = sets.get(id) ?? { value, ranges: [] }
+      if (!valuesEqual(set.value, value))
+        refuse(`one value for the ${name} with the id ${show(id)} in all spans`, value)
       const last = set.ranges.at(-1)
       if (last !== undefined && last[1] === at) set.ranges[set.ranges.length - 1] = [last[0], at + text.length]
       else if (text.length > 0) set.ranges.push([at, at + text.length])

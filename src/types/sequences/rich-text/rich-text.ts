@@ -125,7 +125,7 @@ export function richType<Rules extends MarkRules>(
     changes: richChanges,
     cutting: richCutting(parts.bottom),
     facets: {
-      reconcile: (scope, next) => reconcileRich(scope, next, withNamesOf(kind, scope.read()), view),
+      reconcile: (scope, next, keyOf) => reconcileRich(scope, next, keyOf, withNamesOf(kind, scope.read()), view),
       inverse: (scope, before, after, restored) => inverseRich(scope, before, after, restored, kind),
       why: state => whyRich(state, kind),
       part: (state, step) => (step === 'text' ? [plain, state[0]] : undefined),

@@ -3,8 +3,9 @@
  * those that are not wanted go into the trash.
  */
 import { isPlainObject } from '../../../core/codec/value'
+import { champGet } from '../../../core/collections/champ'
 import type { FacetsOf, KeyOf, Scope } from '../../contract'
-import { reconcilePart, refuse } from '../../plain'
+import { readStruct, reconcilePart, refuse } from '../../plain'
 import { longestIncreasing } from '../longest-increasing'
 import { contentScope, placeBetween, putIntoTrash, type TreeKind } from './tree-edit'
 import { isNodeId, type NodeId } from './tree-moves'
@@ -29,8 +30,11 @@ export function reconcileTree(
   next: unknown,
   keyOf: KeyOf,
 ): void {
-  const roots = readForest(next)
   const before = kind.shapes.of(scope.read())
+  const roots = readForest(kind, before, next, keyOf)
+  const wanted = new Set<NodeId>()
+  eachWanted(roots, ({ id }) => id !== undefined && wanted.add(id))
+  reserveIds(scope, wanted)
   arrange(kind, scope, null, roots, (node, wanted, step) => {
     const { child } = kind
     if (wanted.value === undefined || child === null) return
@@ -39,11 +43,19 @@ export function reconcileTree(
     if (value === child.view(part.read())) return
     reconcilePart(keyOf, step, () => facetsOf(child).reconcile(part, value, keyOf))
   })
-  const wanted = new Set<NodeId>()
-  eachWanted(roots, ({ id }) => id !== undefined && wanted.add(id))
   eachShown(before, node => {
     if (!wanted.has(node) && shows(kind.shapes.of(scope.read()), node)) putIntoTrash(kind, scope, node)
   })
+}
+
+/** A new node is named after its dot. Skips the dots of imported ids, so that no later node gets such an id. */
+function reserveIds(scope: Scope<TreeState>, ids: ReadonlySet<NodeId>): void {
+  let last = 0
+  for (const id of ids)
+    if (id.endsWith(`@${scope.writer}`) && champGet(scope.peek(), id) === undefined)
+      last = Math.max(last, Number.parseInt(id, 10))
+  const missing = last > 0 ? last - scope.take() : 0
+  if (missing > 0) scope.take(missing)
 }
 
 /** Puts the nodes of each row where they are wanted, rows from the top on: so no node is ever put below itself. */
@@ -91,26 +103,35 @@ function arrangeRow(
   return nodes
 }
 
-function readForest(next: unknown): readonly Wanted[] {
+/** Validates the whole forest before anything is edited. After a throw, `path` leads to the invalid node. */
+function readForest({ child }: TreeKind, before: Shape, next: unknown, { path = [] }: KeyOf): readonly Wanted[] {
   const ids = new Set<NodeId>()
   const roots = isPlainObject(next) ? (next as { readonly roots?: unknown }).roots : next
   if (!Array.isArray(roots)) return refuse('an object with "roots", or an array of root nodes', next)
-  const readNode = (node: unknown): Wanted => {
+  if (roots !== next) readStruct(next, new Set(['roots']))
+  const fields = new Set(['id', 'parent', 'value', 'children'])
+  const readNode = (node: unknown, index: number, isRoot: boolean): Wanted => {
+    path.push(index)
     if (!isPlainObject(node)) return refuse('a node { id?, value?, children? }', node)
-    const { id, value, children = [] } = node as Readonly<Record<string, unknown>>
+    for (const name of Object.keys(node as object))
+      if (!fields.has(name)) refuse('only id, parent, value and children in a node (put its content in "value")', name)
+    const { id, parent, value, children = [] } = node as Readonly<Record<string, unknown>>
     if (!Array.isArray(children)) return refuse('an array of children', children)
+    if (child === null && (value ?? null) !== null) refuse('no value, because this tree has no child type', value)
     if (id !== undefined) {
       if (typeof id !== 'string' || !isNodeId(id)) return refuse('the id of a node, or none for a new one', id)
       if (ids.has(id)) return refuse('each node once', id)
       ids.add(id)
     }
-    return {
-      id: id as NodeId | undefined,
-      value: value === undefined ? undefined : [value],
-      children: children.map(readNode),
-    }
+    // A node that was moved within a value still names its old parent. For a new root, it means a flat list.
+    if (isRoot && (parent ?? null) !== null && !(id !== undefined && shows(before, id as NodeId)))
+      refuse('no parent for a new root (nest the node in the "children" of its parent)', parent)
+    path.push('children')
+    const below = children.map((item, i) => readNode(item, i, false))
+    path.length -= 2
+    return { id: id as NodeId | undefined, value: value === undefined ? undefined : [value], children: below }
   }
-  return roots.map(readNode)
+  return roots.map((node, i) => readNode(node, i, true))
 }
 
 function eachWanted(wanted: readonly Wanted[], visit: (of: Wanted) => void): void {
