@@ -8,7 +8,7 @@
  */
 import { show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
-import { type Json, recordOf } from '../core/codec/value'
+import { isPlainObject, type Json, recordOf, valuesEqual } from '../core/codec/value'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse } from './plain'
@@ -22,7 +22,7 @@ import { restoreBytes } from './plain-bytes'
 export interface Lattice<S extends Json> {
   readonly name: string
   readonly bottom: S
-  /** Returns the least upper bound of two values. It must return `a` itself when `b` adds nothing. */
+  /** Returns the least upper bound of two values. Inside a combinator, it must return `a` itself when `b` adds nothing. */
   join(a: S, b: S): S
   /** True if a value belongs to this lattice and is in canonical form. */
   accepts(value: unknown): boolean
@@ -209,8 +209,13 @@ export interface LatticeRegister<S extends Json> extends Crdt<S, S, LatticeRegis
  * @see docs/types/lattices.md
  */
 export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeRegister<S> {
-  const { bottom } = lattice
-  const leq = (a: S, b: S): boolean => lattice.join(b, a) === b
+  const bottom = canonical(lattice.bottom)
+  // A user's join may return an equal copy, or put keys in the order of arrival.
+  const join = (a: S, b: S): S => {
+    const joined = lattice.join(a, b)
+    return valuesEqual(a, joined) ? a : canonical(joined)
+  }
+  const leq = (a: S, b: S): boolean => valuesEqual(b, lattice.join(b, a))
   const check = (state: unknown): S => {
     const checked = checkValue(state) as S
     return lattice.accepts(checked) ? checked : refuse(`a state of the lattice ${lattice.name}`, state)
@@ -224,7 +229,7 @@ export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeReg
     kind: 'lattice',
     children: [],
     bottom,
-    join: (a, b) => lattice.join(a, b),
+    join,
     view: state => state,
     edit: scope => ({ join: state => raise(scope, check(state)) }),
     clear: () => bottom,
@@ -249,6 +254,18 @@ export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeReg
       why: () => ({ winners: [], losers: [] }),
     },
   }
+}
+
+/** Returns a value with sorted keys, as a decoded one has them. Copies only if needed. */
+function canonical<S>(value: S): S {
+  return hasSortedKeys(value) ? value : checkValue(value)
+}
+
+function hasSortedKeys(value: unknown): boolean {
+  if (Array.isArray(value)) return value.every(hasSortedKeys)
+  if (!isPlainObject(value)) return true
+  const entries = Object.entries(value as object)
+  return entries.every(([key, part], i) => (i === 0 || (entries[i - 1]?.[0] as string) < key) && hasSortedKeys(part))
 }
 
 function isNumber(value: unknown): boolean {

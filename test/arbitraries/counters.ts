@@ -97,11 +97,11 @@ function hadRights(write: Write<BoundedOp>, writes: readonly Write<BoundedOp>[])
 function plainRights(value: number, rights: ReadonlyMap<string, number>): unknown {
   const outside = rights.get(outsider) ?? 0
   const inside = [...rights].filter(([id, amount]) => id !== outsider && amount > 0).map(([, amount]) => amount)
-  return { value, inside: inside.sort((a, b) => a - b), outside }
+  return { value, rights: { inside: inside.sort((a, b) => a - b), outside } }
 }
 
 interface Outside {
-  readonly outside: number
+  readonly rights: { readonly outside: number }
 }
 
 const boundedMin = -1
@@ -139,7 +139,7 @@ export function boundedFixtureTo(names: readonly string[]): Fixture<BoundedCount
     // A plain value does not say who holds what.
     reconciles: (now, next) => JSON.stringify(now) === JSON.stringify(next),
     // What was given away stays where it went.
-    undoes: (before, after) => (before as Outside).outside === (after as Outside).outside,
+    undoes: (before, after) => (before as Outside).rights.outside === (after as Outside).rights.outside,
     model: bounded,
   })
 }

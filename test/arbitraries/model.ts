@@ -35,7 +35,8 @@ export interface Fixture<T extends AnyCrdt, Op> extends Subject<T, Op> {
 
 /** A fixture whose oracle is its model. */
 export function fixture<T extends AnyCrdt, Op>(parts: Omit<Fixture<T, Op>, 'oracle'>): Fixture<T, Op> {
-  return { ...parts, oracle: parts.model.value }
+  // A fixture states what its type cannot do, so that the laws do not excuse a wrong rejection.
+  return { reconciles: () => true, undoes: () => true, ...parts, oracle: parts.model.value }
 }
 
 /** The value that edits write where they say a number: for one of them it is bytes. */

@@ -4,11 +4,12 @@ import fc, { type Arbitrary } from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
-import { interpret } from './interpret'
+import { interpret, type World } from './interpret'
 import type { Law } from './law'
 import { laws as allLaws, type Broken, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
 import { timeline } from './timeline'
+import { trialOf } from './trial'
 
 /** Options of {@link checkLaws}, {@link assertLaws} and {@link lawTests}. */
 export interface CheckOptions {
@@ -34,6 +35,8 @@ export interface Report {
   readonly seed: number
   /** The broken laws, each with the smallest failing history found. Empty if all laws hold. */
   readonly issues: readonly Issue[]
+  /** The laws that had nothing to check in any history, such as `inverse` for a type that only grows. */
+  readonly skipped?: readonly { readonly law: string; readonly reason: string }[]
 }
 
 /** A broken law with its counterexample. */
@@ -55,6 +58,8 @@ export interface LawTest {
   readonly name: string
   /** Throws InvariantError `law` if the law is broken. */
   run(): void
+  /** Returns the reason if the law does not apply to the subject. `run` then passes. */
+  skipped?(): string | undefined
 }
 
 /**
@@ -72,25 +77,45 @@ export interface LawTest {
  *
  * @see docs/laws.md
  */
-export function checkLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: CheckOptions = {}): Report {
+export function checkLaws<T extends AnyCrdt, Op>(
+  subject: Subject<T, Op>,
+  options: CheckOptions = {},
+): Required<Report> {
   const tried = subject as unknown as AnySubject
   const { seed = 1, path = '', laws = allLaws } = options
   const runs = path === '' ? (options.histories ?? 300) : 1
   const first = new Map<Law, string>()
   const left = new Set(laws)
+  // The laws that have not applied yet, with the reason once a history has run.
+  const idle = new Map<Law, string | undefined>(laws.map(law => [law, undefined]))
   let count = 0
   const collect = fc.property(historiesOf(tried, options), history => {
-    for (const { law } of brokenLaws(interpret(tried, history), [...left])) {
+    const world = interpret(tried, history)
+    for (const { law } of brokenLaws(world, [...left])) {
       first.set(law, path === '' ? String(count) : path)
       left.delete(law)
+      idle.delete(law)
     }
+    noteSkips(idle, world)
     count++
     // A path leads to one history; after it fast-check would try its neighbours. Where all laws are broken, no history tells more.
     return path === '' && left.size > 0
   })
   fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
   const issues = [...first].map(([law, at]) => issueOf(tried, law, { ...options, seed, path: at }))
-  return { subject: subject.name, histories: count, seed, issues }
+  const skipped = [...idle].flatMap(([{ name }, reason]) => (reason === undefined ? [] : [{ law: name, reason }]))
+  return { subject: subject.name, histories: count, seed, issues, skipped }
+}
+
+/** Removes the laws that apply to a history from `idle`, and records why the others do not. */
+function noteSkips(idle: Map<Law, string | undefined>, world: World): void {
+  const trial = idle.size === 0 ? undefined : trialOf(world)
+  if (trial === undefined || trial.world.failure !== undefined) return
+  for (const law of idle.keys()) {
+    const reason = law.skips?.(trial)
+    if (reason === undefined) idle.delete(law)
+    else idle.set(law, reason)
+  }
 }
 
 /**
@@ -135,14 +160,18 @@ export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, optio
 export function lawTests<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
   options: CheckOptions = {},
-): readonly LawTest[] {
-  let report: Report | undefined
+): readonly Required<LawTest>[] {
+  let report: Required<Report> | undefined
   return (options.laws ?? allLaws).map(law => ({
     name: law.name,
     run() {
       report ??= checkLaws(subject, options)
       const issue = report.issues.find(({ law: name }) => name === law.name)
       if (issue !== undefined) throw new InvariantError('law', issueText(report, issue), issue)
+    },
+    skipped() {
+      report ??= checkLaws(subject, options)
+      return report.skipped.find(({ law: name }) => name === law.name)?.reason
     },
   }))
 }

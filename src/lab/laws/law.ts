@@ -12,6 +12,8 @@ export interface Law {
   readonly says: string
   /** Returns a description of the violation, or undefined if the law holds in this trial. */
   check(trial: Trial): string | undefined
+  /** Returns the reason if the law has nothing to check in this trial. Default: it always applies. */
+  skips?(trial: Trial): string | undefined
 }
 
 /** The first complaint that `check` makes about an item. */

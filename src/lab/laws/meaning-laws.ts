@@ -2,9 +2,9 @@
  * The laws of meaning: not only do replicas agree, they agree on what is right.
  */
 import { type CausalContext, contextOf, hasSeen } from '../../core/clock/causal-context'
-import { plainOf, textOf } from '../../core/codec/plain'
-import type { AnyCrdt, KeyOf, Restored } from '../../types/contract'
+import { textOf } from '../../core/codec/plain'
 import { facetsOf, hasFacets } from '../../types/facets'
+import { inScope, ofFacets, reconciling, undoing } from './facet-laws'
 import { interpret, stableFor, stampSeen, type Version } from './interpret'
 import { firstOf, type Law, sameBytes, sameView, shown } from './law'
 import { cut } from './timeline'
@@ -14,6 +14,7 @@ import type { AnyDelta, AnyReplica } from './verbs'
 const oracle: Law = {
   name: 'oracle',
   says: 'After causal delivery, the view equals the oracle’s result for the edits seen.',
+  skips: ({ world }) => (world.subject.oracle === undefined ? 'The subject has no oracle.' : undefined),
   check: trial => {
     const { subject, changes, names } = trial.world
     if (subject.oracle === undefined) return undefined
@@ -45,6 +46,7 @@ const stamps: Law = {
 const observedRemove: Law = {
   name: 'observed remove',
   says: 'Clearing removes exactly the writes that its author had seen, and they never reappear.',
+  skips: ({ world }) => (world.subject.type.kind === 'causal' ? undefined : 'The type cannot be cleared.'),
   check: trial => {
     if (trial.world.subject.type.kind !== 'causal') return undefined
     return firstOf(trial.shuffled(trial.replicas, 6).slice(0, 3), from => clearProblem(trial, from))
@@ -73,48 +75,6 @@ function clearProblem(trial: Trial, from: Point): string | undefined {
     if (isRight) return undefined
     return `${from.label} cleared ⊔ ${other.label} shows the writes ${textOf(left)}, expected those that the clear had not seen: ${textOf(survivors)}`
   })
-}
-
-const reconciling: Law = {
-  name: 'reconcile',
-  says: 'After reconciling with the view of another version, a replica has that view.',
-  check: trial => {
-    const { subject } = trial.world
-    const { type } = subject
-    return firstOf(trial.shuffled(trial.replicas, 7).slice(0, 3), from =>
-      firstOf(trial.replicas.slice(0, 4), to => {
-        const [now, next] = [plainView(trial, from.value), plainView(trial, to.value)]
-        if (next === undefined || subject.reconciles?.(now, next) === false) return undefined
-        const [after] = inScope(trial, from.value as AnyReplica, scope => facetsOf(type).reconcile(scope, next, noKey))
-        const got = shown(trial, after)
-        return got === textOf(next)
-          ? undefined
-          : `${from.label} reconciled with ${cut(textOf(next), 120)} shows ${cut(got, 120)}`
-      }),
-    )
-  },
-}
-
-const undoing: Law = {
-  name: 'inverse',
-  says: 'Applying the inverse directly after a change restores the previous view.',
-  check: trial => {
-    const { subject } = trial.world
-    const { type } = subject
-    // A compaction changes no view, so there is nothing to undo; what it dropped is gone.
-    const edits = trial.changes.filter(change => change.writes.length > 0)
-    return firstOf(edits, ({ number, before, after }) => {
-      const old = plainView(trial, before.value)
-      if (subject.undoes?.(old, plainView(trial, after.value)) === false) return undefined
-      const [undone] = inScope(trial, after.value, scope =>
-        facetsOf(type).inverse(scope, before.value.state, after.value.state, nothingRestored),
-      )
-      const got = shown(trial, undone)
-      return got === textOf(old)
-        ? undefined
-        : `change ${number + 1} undone shows ${cut(got, 120)}, before it was ${cut(textOf(old), 120)}`
-    })
-  },
 }
 
 const reasons: Law = {
@@ -149,10 +109,6 @@ const renaming: Law = {
   },
 }
 
-const noKey: KeyOf = () => undefined
-
-const nothingRestored: Restored = { find: dot => dot, note: () => undefined }
-
 /** Ascending, and nothing that an edit would contain. */
 const otherNames: readonly string[] = ['~kilo', '~lima', '~mike']
 
@@ -168,11 +124,6 @@ const compaction: Law = {
   check: trial => firstOf(trial.world.newest, version => compactionProblem(trial, version)),
 }
 
-/** The law for types that have facets; of others it says nothing. */
-function ofFacets(law: Law): Law {
-  return { ...law, check: trial => (hasFacets(trial.world.subject.type) ? law.check(trial) : undefined) }
-}
-
 /** The laws of meaning. */
 export const meaningLaws: readonly Law[] = [
   oracle,
@@ -182,19 +133,6 @@ export const meaningLaws: readonly Law[] = [
   compaction,
   renaming,
 ]
-
-type AnyScope = Parameters<AnyCrdt['edit']>[0]
-
-/** One change through the scope itself. It is a second change of that version: its result is only looked at. */
-function inScope({ world }: Trial, from: AnyReplica, work: (scope: AnyScope) => void): readonly [AnyReplica, AnyDelta] {
-  const type = { ...world.subject.type, edit: (scope: AnyScope) => scope }
-  return world.verbs.change(type, from, scope => work(scope as AnyScope))
-}
-
-function plainView({ world }: Trial, value: AnyDelta): unknown {
-  const view = world.verbs.view(world.subject.type, value)
-  return plainOf(world.subject.plain === undefined ? view : world.subject.plain(view as never))
-}
 
 function dotsOf({ world }: Trial, value: AnyDelta): readonly string[] {
   const { type } = world.subject

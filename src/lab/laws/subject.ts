@@ -25,9 +25,9 @@ export interface Subject<T extends AnyCrdt, Op> {
   oracle?(writes: readonly Write<Op>[]): unknown
   /** Converts a view to plain data for comparison. Default: `plainOf`. */
   plain?(view: Value<T>): unknown
-  /** Returns false if `reconcile` cannot turn one plain view into the other, as in a grow-only type. Default: always true. */
+  /** Returns true if `reconcile` must turn one plain view into the other. Default: unless the type rejects it. */
   reconciles?(from: unknown, to: unknown): boolean
-  /** Returns false if undo cannot restore the plain view `before`. Default: always true. */
+  /** Returns true if undo must restore the plain view `before`. Default: unless `reconcile` rejects that view. */
   undoes?(before: unknown, after: unknown): boolean
   /** True if deleting a part also removes concurrent writes to it. Default: false. */
   readonly deletionsWin?: boolean

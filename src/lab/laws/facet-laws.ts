@@ -1,0 +1,169 @@
+/**
+ * The laws of reconcile and undo.
+ *
+ * Many correct types cannot reach every view: a lattice only grows, and one writer cannot create concurrent values. A
+ * type says so by rejecting the view in `reconcile`. A subject's `reconciles` and `undoes` override that.
+ */
+import { InvariantError } from '../../core/base/error'
+import { plainOf, textOf } from '../../core/codec/plain'
+import { isPlainObject } from '../../core/codec/value'
+import type { AnyCrdt, Restored } from '../../types/contract'
+import { facetsOf, hasFacets } from '../../types/facets'
+import { isStruct } from '../../types/shape'
+import { firstOf, type Law } from './law'
+import { cut } from './timeline'
+import type { Trial } from './trial'
+import type { AnyDelta, AnyReplica } from './verbs'
+
+/** One application of a law. */
+interface Attempt {
+  /** False if the view was already the wanted one. */
+  readonly changesView: boolean
+  readonly problem: string | undefined
+}
+
+function lawOf(name: string, says: string, attempts: (trial: Trial) => Iterable<Attempt>, whySkipped: string): Law {
+  return {
+    name,
+    says,
+    check: trial => firstOf(attempts(trial), ({ problem }) => problem),
+    skips: trial => ([...attempts(trial)].some(({ changesView }) => changesView) ? undefined : whySkipped),
+  }
+}
+
+/** The law of `reconcile`. */
+export const reconciling: Law = lawOf(
+  'reconcile',
+  'After reconciling with the view of another version, a replica has that view, unless the type rejects it.',
+  reconcileAttempts,
+  'The type rejected every other view, or the subject excluded it.',
+)
+
+/** The law of `inverse`. */
+export const undoing: Law = lawOf(
+  'inverse',
+  'Applying the inverse directly after a change restores the previous view, if the type can return to it.',
+  undoAttempts,
+  'The type cannot return to an earlier view, or the subject excluded it.',
+)
+
+/** Applies a law only to types that have facets. */
+export function ofFacets(law: Law): Law {
+  return {
+    ...law,
+    check: trial => (hasFacets(trial.world.subject.type) ? law.check(trial) : undefined),
+    skips: trial => (hasFacets(trial.world.subject.type) ? law.skips?.(trial) : 'The type has no facets.'),
+  }
+}
+
+function* reconcileAttempts(trial: Trial): Iterable<Attempt> {
+  const { subject } = trial.world
+  for (const from of trial.shuffled(trial.replicas, 7).slice(0, 3))
+    for (const to of trial.replicas.slice(0, 4)) {
+      const [now, next] = [plainView(trial, from.value), plainView(trial, to.value)]
+      const declared = subject.reconciles?.(now, next)
+      if (next === undefined || declared === false) continue
+      const changesView = !isSame(trial, now, next)
+      const mayReject = changesView && declared === undefined
+      if (mayReject && rejects(trial, from.value, next)) continue
+      const got = plainView(trial, reconciled(trial, from.value, next))
+      const problem = `${from.label} reconciled with ${short(next)} shows ${short(got)}`
+      yield { changesView, problem: isSame(trial, got, next) ? undefined : problem }
+    }
+}
+
+function* undoAttempts(trial: Trial): Iterable<Attempt> {
+  const { subject } = trial.world
+  for (const { number, before, after, writes } of trial.changes) {
+    // A compaction changes no view, so there is nothing to undo.
+    if (writes.length === 0) continue
+    const [old, now] = [plainView(trial, before.value), plainView(trial, after.value)]
+    const declared = subject.undoes?.(old, now)
+    if (declared === false) continue
+    const [undone] = inScope(trial, after.value, scope =>
+      facetsOf(subject.type).inverse(scope, before.value.state, after.value.state, nothingRestored),
+    )
+    const got = plainView(trial, undone)
+    if (isSame(trial, got, old)) yield { changesView: !isSame(trial, now, old), problem: undefined }
+    else if (declared === true || !isIrreversible(trial, undone, subject.type, [old, now, got], view => view))
+      yield {
+        changesView: true,
+        problem: `change ${number + 1} undone shows ${short(got)}, before it was ${short(old)}`,
+      }
+  }
+}
+
+type Views = readonly [before: unknown, changed: unknown, undone: unknown]
+
+/**
+ * True if an undo has restored all that the type can restore. Each field of a struct is judged alone, so that a field
+ * that only grows does not excuse the others.
+ *
+ * @param whole Turns a view of `type` into a value to reconcile the whole replica with.
+ */
+function isIrreversible(
+  trial: Trial,
+  undone: AnyReplica,
+  type: AnyCrdt,
+  views: Views,
+  whole: (view: unknown) => unknown,
+): boolean {
+  const [before, changed, got] = views
+  if (isSame(trial, got, before)) return true
+  if (isStruct(type) && trial.world.subject.plain === undefined && views.every(isPlainObject))
+    return type.children.every(([name, child]) => {
+      const parts = views.map(view => (view as Readonly<Record<string, unknown>>)[name]) as unknown as Views
+      return isIrreversible(trial, undone, child, parts, view => whole({ [name]: view }))
+    })
+  // An undo that cannot go back must not make a value grow further.
+  const hasGrown = type.children.length === 0 && !isSame(trial, got, changed) && rejects(trial, undone, whole(changed))
+  return !hasGrown && rejects(trial, undone, whole(before))
+}
+
+function reconciled(trial: Trial, from: AnyDelta, next: unknown): AnyReplica {
+  const facets = facetsOf(trial.world.subject.type)
+  return inScope(trial, from as AnyReplica, scope => facets.reconcile(scope, next, () => undefined))[0]
+}
+
+/** True if the type rejects a view as an invalid value. Any other error is a bug, and breaks the law. */
+function rejects(trial: Trial, from: AnyDelta, next: unknown): boolean {
+  try {
+    reconciled(trial, from, next)
+    return false
+  } catch (error) {
+    if (error instanceof InvariantError && error.code === 'value') return true
+    throw error
+  }
+}
+
+/** Compares plain views. Neither reconcile nor undo moves the rights of a bounded counter, so these are left out. */
+function isSame({ world }: Trial, a: unknown, b: unknown): boolean {
+  if (textOf(a) === textOf(b)) return true
+  const withoutRights = (view: unknown): string | undefined =>
+    JSON.stringify(view, (key, part: unknown) => (key === 'rights' ? undefined : part))
+  return hasRights(world.subject.type) && withoutRights(a) === withoutRights(b)
+}
+
+const hasRights = ({ tag, children }: AnyCrdt): boolean =>
+  tag === 'boundedCounter' || children.some(([, child]) => hasRights(child))
+
+const short = (view: unknown): string => cut(textOf(view), 120)
+
+const nothingRestored: Restored = { find: dot => dot, note: () => undefined }
+
+type AnyScope = Parameters<AnyCrdt['edit']>[0]
+
+/** Makes a change directly through the scope. Only the laws see its result. */
+export function inScope(
+  { world }: Trial,
+  from: AnyReplica,
+  work: (scope: AnyScope) => void,
+): readonly [AnyReplica, AnyDelta] {
+  const type = { ...world.subject.type, edit: (scope: AnyScope) => scope }
+  return world.verbs.change(type, from, scope => work(scope as AnyScope))
+}
+
+function plainView({ world }: Trial, value: AnyDelta): unknown {
+  const view = world.verbs.view(world.subject.type, value)
+  return plainOf(world.subject.plain === undefined ? view : world.subject.plain(view as never))
+}
