@@ -12,6 +12,7 @@ import {
   leastVersions,
 } from './support/brute-force'
 import { diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { type NaiveObject, naiveObjects } from './support/naive-objects'
 import { randomHistory, type Shape } from './support/random-history'
 
@@ -45,7 +46,7 @@ describe(`${count} histories`, () => {
       () => ({ operations: 7, processes: 3, keys: 2 }),
       (object, history) => {
         const verdict = checkLinearizable(object.model, history)
-        expect(verdict.kind).toBe(isLinearizable(object, history) ? 'ok' : 'violation')
+        expect(kindOf(verdict)).toBe(isLinearizable(object, history) ? 'ok' : 'violation')
         if (verdict.kind === 'ok') expect(explains(object, history, verdict.order ?? [], inRealTime)).toBe(true)
         if (verdict.kind === 'violation') expect(isLinearizable(object, verdict.operations)).toBe(false)
         return verdict
@@ -58,7 +59,7 @@ describe(`${count} histories`, () => {
       () => ({ operations: 8, processes: 3, keys: 2 }),
       (object, history) => {
         const verdict = checkSequential(object.model, history)
-        expect(verdict.kind).toBe(isSequential(object, history) ? 'ok' : 'violation')
+        expect(kindOf(verdict)).toBe(isSequential(object, history) ? 'ok' : 'violation')
         if (verdict.kind === 'ok') expect(explains(object, history, verdict.order ?? [], inProcessOrder)).toBe(true)
         if (verdict.kind === 'violation') expect(isSequential(object, verdict.operations)).toBe(false)
         return verdict
@@ -71,7 +72,9 @@ describe(`${count} histories`, () => {
       () => ({ operations: 7, processes: 3, keys: 2 }),
       (object, history) => {
         const staleness = versionStaleness(object.model, history)
-        expect(staleness.kind === 'ok' ? staleness.k : Infinity).toBe(leastVersions(object, history))
+        expect(staleness.kind === 'ok' ? staleness.k : kindOf(staleness) === 'ok' ? 1 : Infinity).toBe(
+          leastVersions(object, history),
+        )
         if (staleness.kind === 'violation') expect(leastVersions(object, staleness.operations)).toBe(Infinity)
         if (staleness.kind !== 'ok' || staleness.k === 1) return staleness
         const violation = versionStaleness(object.model, history, { kMax: staleness.k - 1 })

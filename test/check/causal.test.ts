@@ -258,8 +258,7 @@ describe('outcomes', () => {
     const first = { ...read, output: 0 }
     expect(checkCausal([first, write], 'CC', { initial: 0 }).kind).toBe('ok')
     expect(checkCausal([first, write], 'CC')).toMatchObject({ anomaly: 'ThinAirRead' })
-    const { output: _, ...silent } = read
-    expect(checkCausal([silent], 'CC').kind).toBe('ok')
+    expect(checkCausal([{ ...read, output: undefined }], 'CC').kind).toBe('ok')
   })
 
   test.each([

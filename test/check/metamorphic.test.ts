@@ -14,17 +14,18 @@ import { describe, expect, test } from 'vitest'
 import { removableGroups } from '../../src/lab/check/shrink-history'
 import { byDepth } from '../support/depth'
 import { type Dice, diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { casRegister, type NaiveObject, naiveObjects, register } from './support/naive-objects'
 import { randomHistory } from './support/random-history'
 
 const count = byDepth(80, 400, 8_000)
 
 type Check = (object: NaiveObject, history: History) => string
-const linearizable: Check = ({ model }, history) => checkLinearizable(model, history).kind
-const sequential: Check = ({ model }, history) => checkSequential(model, history).kind
+const linearizable: Check = ({ model }, history) => kindOf(checkLinearizable(model, history))
+const sequential: Check = ({ model }, history) => kindOf(checkSequential(model, history))
 const staleness: Check = ({ model }, history) => {
   const verdict = versionStaleness(model, history)
-  return verdict.kind === 'ok' ? String(verdict.k) : verdict.kind
+  return verdict.kind === 'ok' ? String(verdict.k) : kindOf(verdict) === 'ok' ? '1' : verdict.kind
 }
 
 /** Histories too large for trying every order. */
@@ -147,7 +148,7 @@ describe('what is taken out of evidence', () => {
       const groups = removableGroups(object.model, history)
       const gone = new Set(groups.filter(() => dice(2) === 0).flat())
       const left: readonly Operation[] = history.filter(one => !gone.has(one))
-      expect(check(object, left).kind).toBe('ok')
+      expect(kindOf(check(object, left))).toBe('ok')
     })
 
   test('leaves a linearizable history linearizable', () => {

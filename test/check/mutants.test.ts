@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import { type Mistake, mistakes, plainSearch } from './mutants/plain-search'
 import { isLinearizable } from './support/brute-force'
 import { diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { type NaiveObject, naiveObjects, queue } from './support/naive-objects'
 import { randomHistory } from './support/random-history'
 
@@ -37,7 +38,7 @@ function wrongWith(model: Model<readonly unknown[]>): number {
   for (let i = 0; i < count; i++) {
     const dice = diceFrom(seed + i)
     const history = randomHistory(queue, dice, { operations: 1 + dice(7), processes: 3, keys: 2 })
-    if ((checkLinearizable(model, history).kind === 'ok') !== isLinearizable(queue, history)) wrong++
+    if ((kindOf(checkLinearizable(model, history)) === 'ok') !== isLinearizable(queue, history)) wrong++
   }
   return wrong
 }

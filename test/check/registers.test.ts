@@ -11,6 +11,7 @@ import {
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { type HistoryShape, mustEqual, randomHistory, runs } from './support/register-histories'
 import {
   isLinearizable,
@@ -102,7 +103,7 @@ describe.each(cases.map(one => [one.name, one] as const))('%s', (_, { check, hol
       const verdict = check(history)
       const ok = holds(history)
       if (ok) legal++
-      mustEqual(verdict.kind, ok ? 'ok' : 'violation', history)
+      mustEqual(kindOf(verdict), ok ? 'ok' : 'violation', history)
       if (verdict.kind !== 'violation') continue
       found.add(verdict.anomaly)
       const part = verdict.operations

@@ -71,7 +71,12 @@ describe('the smallest illegal part', () => {
   test('of a queue keeps all values when somebody took one and did not tell which', () => {
     const silent = did('bob', 'dequeue', undefined, 4, 5)
     const history = [did('alice', 'enqueue', 1, 0, 1), did('alice', 'enqueue', 2, 2, 3), silent]
-    expect(removableGroups(queueModel(), history)).toEqual([])
+    const lenient = {
+      ...queueModel(),
+      isRead: () => false,
+      about: ({ input }: Operation) => (input ? [`${input}`] : []),
+    }
+    expect(removableGroups(lenient, history)).toEqual([])
     expect(removableGroups(queueModel(), history.slice(0, 2))).toHaveLength(2)
   })
 
@@ -236,9 +241,9 @@ describe('models', () => {
     expect(checkLinearizable(casRegisterModel(2), [cas]).kind).toBe('ok')
   })
 
-  test('an answer of null is an answer, none is not', () => {
+  test('an answer of null is an answer, and none is rejected', () => {
     const history = [did('alice', 'enqueue', 1, 0, 1), did('bob', 'dequeue', undefined, 2, 3)]
-    expect(checkLinearizable(queueModel(), history).kind).toBe('ok')
+    expect(() => checkLinearizable(queueModel(), history)).toThrow('has no output')
     expect(checkLinearizable(queueModel(), [history[0]!, { ...history[1]!, output: null }]).kind).toBe('violation')
   })
 
@@ -247,7 +252,7 @@ describe('models', () => {
     const history = [
       did('alice', 'enqueue', 1, 0, 1),
       did('bob', 'dequeue', undefined, 2, 3, null),
-      did('carol', 'dequeue', undefined, 0, 3),
+      did('carol', 'dequeue', undefined, 0),
     ]
     expect(checkLinearizable(queueModel(), history).kind).toBe('ok')
   })

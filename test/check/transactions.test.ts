@@ -12,6 +12,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
 import { diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { mustEqual } from './support/register-histories'
 import { type Mode, recordedFrom, smallHistory } from './support/transaction-database'
 import { hasLevel, inAnyOrder, inProcess, inTime } from './support/transaction-oracles'
@@ -45,7 +46,7 @@ describe.each(isolationLevels)('%s', level => {
       const verdict = checkTransactions(history, level, options)
       const has = hasLevel(history, level, mustPrecede)
       if (verdict.kind === 'ok' && !has && level === 'snapshot isolation' && !isAllRead(history)) continue
-      mustEqual(verdict.kind, has ? 'ok' : 'violation', { verdict, history })
+      mustEqual(kindOf(verdict), has ? 'ok' : 'violation', { verdict, history })
       judged++
       if (has) legal++
       if (verdict.kind === 'violation') {

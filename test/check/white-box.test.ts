@@ -4,6 +4,7 @@ import { InvariantError } from 'meldkit'
 import { checkAcknowledged, checkConvergence, type Observation, type Operation } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed } from './support/dice'
+import { kindOf } from './support/kind'
 import { mustEqual, runs } from './support/register-histories'
 import { converges, lasts, randomEnd, randomObservations, randomUpdates } from './support/white-box'
 
@@ -69,7 +70,7 @@ describe('acknowledged updates', () => {
       const inReads = run % 3 > 0
       const seenAtEnd = randomEnd(dice)
       const verdict = checkAcknowledged(operations, seenAtEnd, { inReads })
-      mustEqual(verdict.kind === 'ok', lasts(operations, seenAtEnd, inReads), [operations, seenAtEnd])
+      mustEqual(kindOf(verdict) === 'ok', lasts(operations, seenAtEnd, inReads), [operations, seenAtEnd])
       const kind = verdict.kind === 'violation' ? verdict.anomaly : verdict.kind
       found.set(kind, (found.get(kind) ?? 0) + 1)
       if (verdict.kind === 'violation')

@@ -119,11 +119,11 @@ describe('one history', () => {
     ],
     [
       'as an EDN vector',
-      '; ours\n[{:process 0 :type :invoke :f :write :value 1}\n {:process 0, :type :OK,\n  :f :write}]',
+      '; ours\n[{:process 0 :type :invoke :f :write :value 1}\n {:process 0, :type :OK,\n  :f :write} {:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}]',
     ],
     [
       'as events in capitals',
-      '{"type":"Invoke","process":0,"f":"write","value":1}\n{"type":"OK","process":0,"f":"write"}',
+      '{"type":"Invoke","process":0,"f":"read"}\n{"type":"OK","process":0,"f":"read","value":null}',
     ],
   ])('is read %s', async (_, text) => {
     expect(await meldkit('check some.txt', { 'some.txt': text })).toMatchObject({ code: 0, err: '' })
@@ -211,7 +211,9 @@ describe('the formats of others', () => {
   test('a compare-and-set that failed has seen another value', async () => {
     expect((await meldkit('check cas.log')).code).toBe(1)
     expect((await meldkit('check cas.log --initial 1')).code).toBe(0)
-    expect((await meldkit('check refused.log history.edn')).code).toBe(0)
+    // A cas that failed with an error has observed nothing.
+    for (const file of ['refused.log', 'history.edn'])
+      expect((await meldkit(`check ${file}`)).out).toContain('nothing to check')
   })
 
   test('comments in JSON lines', async () => {

@@ -1,4 +1,5 @@
 /** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
+import { isReadName, refuseNoDots, requireDots, satisfied, vacuous } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
@@ -25,7 +26,7 @@ export interface AcknowledgedOptions {
  * Do not list permanently removed replicas in `seenAtEnd`. The anomalies are `acknowledged update lost` and `acknowledged update not
  * read`.
  *
- * @throws InvariantError `argument` if the history is malformed.
+ * @throws InvariantError `argument` if the history is malformed or has no dots.
  *
  * @example
  * ```ts
@@ -44,12 +45,16 @@ export function checkAcknowledged(
   options: AcknowledgedOptions = {},
 ): Verdict {
   wellFormed(history)
+  if (options.inReads) requireDots(history)
+  const write = history.find(({ name, outcome, seen }) => outcome === 'ok' && !isReadName(name) && seen === undefined)
+  if (write !== undefined && history.every(({ dot }) => dot === undefined)) refuseNoDots(write)
   const operations = byCall(history)
   const acknowledged = operations.filter(({ dot, outcome }) => dot !== undefined && outcome === 'ok')
   const fault =
     lostUpdate(acknowledged, seenAtEnd) ?? (options.inReads ? unreadUpdate(operations, acknowledged) : undefined)
   const verdict = { guarantee: 'acknowledged updates last', steps: history.length }
-  return fault === undefined ? { kind: 'ok', ...verdict } : { kind: 'violation', ...verdict, ...fault }
+  if (seenAtEnd.length === 0 && !options.inReads) return vacuous(verdict, 'seenAtEnd lists no replica')
+  return fault === undefined ? satisfied(history, verdict) : { kind: 'violation', ...verdict, ...fault }
 }
 
 function lostUpdate(acknowledged: readonly Operation[], seenAtEnd: readonly FinalSeen[]) {

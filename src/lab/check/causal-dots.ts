@@ -3,8 +3,10 @@
  *
  * Left out: systems that tell neither; their registers are checked by `causal.ts`.
  */
+
 import { show } from '../../core/base/error'
 import { jsonText } from '../../core/codec/byte-values'
+import { isReadName, requireDots, resultOf, satisfied } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { countOf, dotText, firstMissing, hasSeen, lastUpTo, type Seen, type SeenDot } from './seen'
 import type { Verdict, Violation } from './verdict'
@@ -18,7 +20,7 @@ export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
 
 // Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017; here the history supplies the causal order, so
 // there is no search. O(n · r · w) for r replicas and w writes of one key, plus `value`; without it O(n · r · (r + log n)).
-// An operation with a `dot` is a write, even if its outcome is unknown. Failed operations and reads without `seen` are ignored. A
+// An operation with a `dot` is a write, even if its outcome is unknown. Failed operations are ignored. A
 // dot that no operation has is not a violation, because an unknown write may have used it. For the same reason a read's value is not
 // checked if an unknown write to its key without a dot was called before the read returned.
 /**
@@ -28,7 +30,7 @@ export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
  * Record a write that uses several dots with its last dot. The anomalies are `dot taken twice`, `write before itself`, `lost own
  * write`, `went back` (a process no longer sees a write), `gap` (a write is visible without its causes) and `wrong value`.
  *
- * @throws InvariantError `argument` if the history is malformed.
+ * @throws InvariantError `argument` if the history is malformed or lacks `dot` and `seen`.
  *
  * @example
  * ```ts
@@ -45,6 +47,8 @@ export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
  */
 export function checkCausalDots(history: History, value?: ValueOf): Verdict {
   wellFormed(history)
+  requireDots(history)
+  if (value !== undefined) for (const operation of history) if (isReadName(operation.name)) resultOf(operation)
   const told = byCall(history).filter(isTold)
   const found =
     dotProblem(told) ??
@@ -53,7 +57,7 @@ export function checkCausalDots(history: History, value?: ValueOf): Verdict {
     (value && valueProblem(history, told, value))
   const steps = told.length
   const guarantee = 'causal consistency'
-  if (found === undefined) return { kind: 'ok', guarantee, steps }
+  if (found === undefined) return satisfied(history, { guarantee, steps })
   const [anomaly, operations, explanation] = found
   const part = [...new Set(operations)].sort((a, b) => a.call - b.call)
   return { kind: 'violation', guarantee, steps, anomaly, operations: part, explanation } satisfies Violation

@@ -4,8 +4,10 @@
  * Times do not count here, but for the order within a process. Left out of it is what certainly or possibly did nothing:
  * failed operations, reads without an answer, and unknown writes that nobody read.
  */
+
 import { invariant, show } from '../../core/base/error'
 import { jsonText } from '../../core/codec/byte-values'
+import { requireValue } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { byCall, wellFormed } from './well-formed'
 
@@ -49,7 +51,10 @@ export function valueName(key: string, value: unknown): string {
 export function registersOf(history: History, initial: unknown): Registers {
   wellFormed(history)
   const operations = byCall(history)
-  for (const operation of operations) checkName(operation)
+  for (const operation of operations) {
+    checkName(operation)
+    requireValue(operation)
+  }
   const { written, failed } = valuesOf(operations, initial)
   const read = new Set(operations.filter(isAnswered).map(({ key, output }) => valueName(key, output)))
   const nodes: RegisterNode[] = []

@@ -4,6 +4,7 @@
  * Left out: objects other than registers, whose operations must tell their dots (`causal-dots.ts`), and real time, which
  * causality does not know.
  */
+
 import { type CausalOrder, causalOrder, type Edge, lastBefore, precedes, raise } from './causal-order'
 import {
   cycleThrough,
@@ -16,6 +17,7 @@ import {
   writeCoRead,
 } from './causal-patterns'
 import { entryOf, type RegisterNode, type Registers, registersOf, valueName } from './causal-registers'
+import { satisfied } from './completeness'
 import type { History, Operation } from './history'
 import { smallestPart } from './shrink-history'
 import type { Verdict } from './verdict'
@@ -42,7 +44,7 @@ export type CausalPattern =
 
 /** Options of {@link checkCausal} and {@link causalReport}. */
 export interface CausalOptions {
-  /** The value of a register before its first write. Default: null. A read without an output counts as returning null. */
+  /** The value of a register before its first write. Default: null. */
   readonly initial?: unknown
 }
 
@@ -96,7 +98,7 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
   const registers = registersOf(history, initial)
   const steps = registers.nodes.length * registers.chains.length
   const found = firstOf(registers, level)
-  if (found === undefined) return { kind: 'ok', guarantee, steps }
+  if (found === undefined) return satisfied(history, { guarantee, steps })
   const [anomaly, whole] = found
   const operations = byCall([...whole.nodes].map(node => node.operation))
   const again = (part: History) => {

@@ -1,6 +1,7 @@
 /**
  * Collections as sequential objects: a set, a queue, and a list that only grows.
  */
+import { inputOf, resultOf } from './completeness'
 import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { valueText } from './value-text'
@@ -27,20 +28,21 @@ export function setModel(): Model<readonly unknown[]> {
     name: 'set',
     initial: [],
     step(elements, operation) {
-      const answer = answerOf(operation)
+      const answer = operation.name === 'read' ? resultOf(operation) : answerOf(operation)
       if (operation.name === 'read') return answer === undefined || isSame(elements, answer) ? elements : illegal
       if (operation.name !== 'add' && operation.name !== 'remove')
         return notOf('set', 'add, remove and read', operation)
-      const text = valueText(operation.input ?? null)
+      const text = valueText(inputOf(operation))
       const others = elements.filter(element => valueText(element) !== text)
       const changes = (others.length === elements.length) === (operation.name === 'add')
       if (typeof answer === 'boolean' && answer !== changes) return illegal
       if (!changes) return elements
-      return operation.name === 'add' ? ascending([...elements, operation.input ?? null]) : others
+      return operation.name === 'add' ? ascending([...elements, inputOf(operation)]) : others
     },
     stateKey: valueText,
     isRead: operation => operation.name === 'read' || answerOf(operation) === false,
     about: elementsOf,
+    isOutputOptional: operation => operation.name !== 'read',
   }
 }
 
@@ -66,17 +68,17 @@ export function queueModel(): Model<readonly unknown[]> {
     name: 'queue',
     initial: [],
     step(values, operation) {
-      if (operation.name === 'enqueue') return [...values, operation.input ?? null]
+      if (operation.name === 'enqueue') return [...values, inputOf(operation)]
       if (operation.name !== 'dequeue') return notOf('queue', 'enqueue and dequeue', operation)
-      const answer = answerOf(operation)
+      const answer = resultOf(operation)
       if (answer !== undefined && valueText(answer) !== valueText(values[0] ?? null)) return illegal
       return values.length === 0 ? values : values.slice(1)
     },
     stateKey: valueText,
-    isRead: operation => operation.name === 'dequeue' && answerOf(operation) === null,
+    isRead: operation => operation.name === 'dequeue' && resultOf(operation) === null,
     // Without a value that comes and goes, all others come and go in the same order.
     about(operation) {
-      const value = operation.name === 'enqueue' ? (operation.input ?? null) : answerOf(operation)
+      const value = operation.name === 'enqueue' ? inputOf(operation) : resultOf(operation)
       return value === undefined || value === null ? [] : [valueText(value)]
     },
   }
@@ -104,9 +106,9 @@ export function listAppendModel(): Model<readonly unknown[]> {
     name: 'list',
     initial: [],
     step(list, operation) {
-      if (operation.name === 'append') return [...list, operation.input ?? null]
+      if (operation.name === 'append') return [...list, inputOf(operation)]
       if (operation.name !== 'read') return notOf('list', 'append and read', operation)
-      const answer = answerOf(operation)
+      const answer = resultOf(operation)
       return answer === undefined || valueText(answer) === valueText(list) ? list : illegal
     },
     stateKey: valueText,
@@ -125,7 +127,7 @@ function ascending(elements: readonly unknown[]): readonly unknown[] {
  * showed.
  */
 function elementsOf(operation: Operation): readonly string[] {
-  if (operation.name !== 'read') return [valueText(operation.input ?? null)]
+  if (operation.name !== 'read') return [valueText(inputOf(operation))]
   const read = answerOf(operation)
   return Array.isArray(read) ? read.map(valueText) : []
 }

@@ -1,7 +1,10 @@
 /**
  * Strong eventual consistency, seen from inside: whoever has seen the same dots holds the same bytes, at every moment.
  */
+
 import { invariant, show } from '../../core/base/error'
+import { isBytes } from '../../core/codec/byte-values'
+import { isPlainObject } from '../../core/codec/value'
 import { type History, type Operation, operationText } from './history'
 import type { Verdict } from './verdict'
 
@@ -27,7 +30,7 @@ export interface Observation {
  * A replica that loses its state must use a new id. A violation is `same dots, other bytes` or `seen shrank`, and lists two
  * observations as `observe` operations.
  *
- * @throws InvariantError `argument` if a time is not finite or a counter is not a non-negative integer.
+ * @throws InvariantError `argument` if a property is missing, a time is not finite, or a counter is not a non-negative integer.
  *
  * @example
  * ```ts
@@ -63,7 +66,16 @@ export function checkConvergence(observations: readonly Observation[]): Verdict 
   return { kind: 'ok', ...verdict }
 }
 
-function checkObservation({ replica, seen, at }: Observation): void {
+function checkObservation(observation: Observation): void {
+  const { replica, seen, bytes, at } = observation
+  invariant(
+    typeof replica === 'string' &&
+      (typeof seen === 'string' || isPlainObject(seen)) &&
+      (typeof bytes === 'string' || isBytes(bytes) || Array.isArray(bytes)),
+    'argument',
+    () =>
+      `Convergence: an observation needs "replica", "seen" and "bytes", got ${show(observation)}. Record all three.`,
+  )
   invariant(
     Number.isFinite(at),
     'argument',

@@ -1,8 +1,9 @@
 /**
  * Which operations of a history can matter to a search; the fewer, the faster, and the smaller what a violation shows.
  */
+import { refuseNoOutput } from './completeness'
 import type { History, Operation } from './history'
-import type { Model } from './model'
+import { illegal, type Model } from './model'
 import { byCall, wellFormed } from './well-formed'
 
 /**
@@ -19,6 +20,7 @@ export function evidenceOf<State>(model: Model<State>, history: History): readon
   const telling = byCall(history).filter(operation => saysSomething(model, operation))
   // The model refuses what it does not know, before the search and not by chance in it.
   for (const operation of telling) model.step(model.initial, operation)
+  requireOutputs(model, telling)
   const valuesOf = valuesIn(model, telling)
   if (valuesOf === undefined) return telling
   const known = new Set(telling.filter(({ outcome }) => outcome === 'ok').flatMap(valuesOf))
@@ -27,6 +29,30 @@ export function evidenceOf<State>(model: Model<State>, history: History): readon
     const values = valuesOf(operation)
     return values.length === 0 || values.some(value => known.has(value))
   })
+}
+
+/**
+ * Throws for a successful operation without an output if the model checks its output. Only the model knows which
+ * operations have results, so it is asked with made-up ones, once for each name.
+ */
+function requireOutputs<State>(model: Model<State>, operations: readonly Operation[]): void {
+  const asked = new Set<string>()
+  for (const operation of operations) {
+    if (operation.outcome !== 'ok' || 'output' in operation || asked.has(operation.name)) continue
+    if (model.isOutputOptional?.(operation) === true || model.step(model.initial, operation) === illegal) continue
+    asked.add(operation.name)
+    if ([true, false, -0.5].some(output => rejects(model, { ...operation, output })))
+      refuseNoOutput(operation, '. If the result is optional, set isOutputOptional in the model')
+  }
+}
+
+function rejects<State>(model: Model<State>, operation: Operation): boolean {
+  try {
+    return model.step(model.initial, operation) === illegal
+  } catch {
+    // The same step passed without an output, so the model has used it.
+    return true
+  }
 }
 
 /** Whether an operation is more than a failure or a read without an answer. */

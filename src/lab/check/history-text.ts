@@ -2,6 +2,7 @@
 
 import { jsonText } from '../../core/codec/byte-values'
 import { valuesEqual } from '../../core/codec/value'
+import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './completeness'
 import type { History, Operation } from './history'
 import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from './history-fields'
 
@@ -18,7 +19,13 @@ import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from '
  * ```
  */
 export function historyText(history: History): string {
-  return history.map(operation => `${jsonText(written(operation))}\n`).join('')
+  return history.map(operation => `${jsonText(written(withNull(operation)))}\n`).join('')
+}
+
+/** JSON has no `undefined`, and a read without an output is rejected. */
+function withNull(operation: Operation): Operation {
+  const isEmpty = isReadName(operation.name) && operation.outcome === 'ok' && 'output' in operation
+  return isEmpty ? { ...operation, output: operation.output ?? null } : operation
 }
 
 /**
@@ -26,14 +33,15 @@ export function historyText(history: History): string {
  *
  * An operation has the fields of {@link Operation}; `key` defaults to `''`. Outcomes are case-insensitive, and `fail` and `info`
  * mean `failed` and `unknown`. Blank lines, `#` and `//` comments and extra fields are skipped, but misspelled fields such as
- * `Output` throw.
+ * `Output` throw. So does `value` or `result` in place of `input` or `output`.
  *
  * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}`, followed later by an `ok`, `fail` or `info` event
  * of the same process:
  *
  * - `process` is a string or an integer. `f` is an alias of `name`, as in Jepsen.
- * - `value` is the input of an `invoke`, unless null. It is the output of an `ok`, unless it repeats the input of an operation other
- * than `txn`. Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
+ * - `value` is the input of an `invoke`; null counts only for a write. It is the output of an `ok`. If it repeats the input, a
+ * `cas` has returned true and a write has no output.
+ * - Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
  * - `time` is on all lines or on none. Default: the line number.
  * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped. A call
  * without an outcome is `unknown`.
@@ -84,24 +92,11 @@ const outcomes: ReadonlyMap<unknown, Operation['outcome']> = new Map([
   ['unknown', 'unknown'],
   ['info', 'unknown'],
 ])
-const known: readonly string[] = [
-  'process',
-  'key',
-  'name',
-  'input',
-  'output',
-  'outcome',
-  'call',
-  'return',
-  'seen',
-  'dot',
-  'version',
-]
 
 /** The field that a name was to be, if it differs in case or in the order of letters only. */
 function meantBy(name: string): string | undefined {
   const letters = (word: string): string => [...word.toLowerCase()].sort().join('')
-  return known.find(field => letters(field) === letters(name))
+  return operationFields.find(field => letters(field) === letters(name))
 }
 
 function operationOf(line: Line): Operation {
@@ -112,7 +107,7 @@ function operationOf(line: Line): Operation {
     if (field !== undefined) line.refuse(`the field ${field}`, other)
   }
   const told = outcomes.get(wordOf(outcome)) ?? line.refuse('the outcome ok, failed or unknown', outcome)
-  return written({
+  return checkedFields(line, others, {
     process: textOf(line, 'process', who),
     key: textOf(line, 'key', key),
     name: textOf(line, 'name', name),
@@ -123,6 +118,13 @@ function operationOf(line: Line): Operation {
     return: end === undefined ? undefined : timeOf(line, 'return', end),
     ...whiteBoxOf(line, { seen, dot, version }),
   })
+}
+
+/** Returns the operation, unless one of the line's other fields seems to hold its input or output. */
+function checkedFields(line: Line, others: object, fields: Parameters<typeof written>[0]): Operation {
+  const operation = written(fields)
+  const misnamed = misnamedField(operation, extraFields(others))
+  return misnamed === undefined ? operation : line.refuse(`the field ${misnamed.meant}`, misnamed.got)
 }
 
 // From events to operations: a call and, later, what its process was told. What the fields of an event mean is said at
@@ -152,22 +154,24 @@ function eventReader({ fields: { time: first } }: Line): EventReader {
   }
 
   function invoke(line: Line, who: string, call: number): void {
-    const { key = '', name, f = name, value, input = value ?? undefined } = line.fields
+    const { key = '', name, f = name, value, ...others } = line.fields
+    const { input = isWriteName(f) ? value : (value ?? undefined) } = others
     const last = retired.get(who)
     if (open.has(who)) line.refuse('the outcome of the previous call of this process', line.fields)
     if (last !== undefined) line.refuse(`another process, as this one had an info on line ${last}`, who)
     open.set(who, operations.length)
     const asked = { process: who, key: textOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
-    operations.push(written({ ...asked, outcome: 'unknown', call }))
+    operations.push(checkedFields(line, others, { ...asked, outcome: 'unknown', call }))
   }
 
   function end(line: Line, who: string, at: number, outcome: Operation['outcome'], time: number): void {
     const called = operations[at] as Operation
     if (time < called.call) line.refuse(`a time of ${called.call} or later, when it was called`, time)
     open.delete(who)
+    const { value: _, ...others } = line.fields
     if (outcome === 'unknown') retired.set(who, line.number)
     else
-      operations[at] = written({
+      operations[at] = checkedFields(line, others, {
         ...called,
         outcome,
         return: time,
@@ -204,11 +208,11 @@ function processOf(line: Line): string {
   return typeof who === 'string' ? who : line.refuse('a string or an integer as process', who)
 }
 
-/** What an `ok` adds. A value that repeats the input says no more than that it happened, but for a transaction that read nothing. */
+/** What an `ok` adds. Jepsen repeats the input of a write, and of a `cas` that swapped. */
 function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
   const { value, seen, dot, version } = line.fields
-  const isRepeated = name !== 'txn' && input !== undefined && valuesEqual(input, value)
-  const output = 'output' in line.fields ? line.fields.output : isRepeated ? undefined : value
+  const isRepeated = name !== 'txn' && !isReadName(name) && input !== undefined && valuesEqual(input, value)
+  const { output = !isRepeated ? value : name === 'cas' ? true : undefined } = line.fields
   return { output, ...whiteBoxOf(line, { seen, dot, version }) }
 }
 

@@ -16,9 +16,9 @@ export interface Operation {
   readonly key: string
   /** The name of the operation in the model, such as `read`, `write` or `cas`. */
   readonly name: string
-  /** The argument, as JSON or bytes. */
+  /** The argument, as JSON or bytes. A write must have one; use null for an empty value. */
   readonly input?: unknown
-  /** The result, as JSON or bytes. Absent if there is none or it never arrived. */
+  /** The result, as JSON or bytes. A successful read must have one; an explicit `undefined` counts as null. */
   readonly output?: unknown
   /**
    * `ok`: took effect between call and return. `failed`: had no effect and never will. `unknown`: may take effect at any time after

@@ -3,6 +3,7 @@
  * `linear-search.ts`.
  */
 
+import { satisfied } from './completeness'
 import { evidenceOf } from './evidence'
 import { type History, type Operation, operationText } from './history'
 import { foundOrder, type LinearSearch, linearSearch, searchOn } from './linear-search'
@@ -54,7 +55,7 @@ export function checkLinearizable<State>(
     return { kind: 'violation', guarantee, steps: steps + more, ...part }
   }
   if (undecided.length > 0) return givenUp(undecided, steps)
-  return { kind: 'ok', guarantee, steps, order: mergedOrder(searches) }
+  return satisfied(history, { guarantee, steps, order: mergedOrder(searches) })
 }
 
 const guarantee = 'linearizability'

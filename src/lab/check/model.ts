@@ -43,6 +43,8 @@ export interface Model<State> {
    * and reads of that value.
    */
   readonly about?: (operation: Operation) => readonly string[]
+  /** Returns true if a successful operation may lack an `output` that `step` would check. Default: never. */
+  readonly isOutputOptional?: (operation: Operation) => boolean
 }
 
 // What all models say the same way: which answers count, and that an operation is none of theirs.

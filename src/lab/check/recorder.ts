@@ -19,7 +19,7 @@ export interface PendingCall {
 export interface HistoryRecorder {
   /** Records the start of a call. Call it just before the operation; `process` names the client or session. */
   invoke(process: string, request: Asked): PendingCall
-  /** Records a successful return. Use `output: null` for an empty result, because checkers treat a missing output as not known. */
+  /** Records a successful return. A read needs an `output`; use null for an empty result. */
   ok(call: PendingCall, result?: Answered): void
   /** Records that the call had no effect and never will. */
   failed(call: PendingCall): void

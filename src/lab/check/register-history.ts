@@ -4,21 +4,23 @@
  * The checkers that need no search work on these. Left out: every operation but `read` and `write`; compare-and-swap needs
  * the search of `checkLinearizable`.
  */
+
 import { InvariantError } from '../../core/base/error'
 import { checkValue } from '../../core/codec/check-value'
+import { requireValue } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { inOrder } from './well-formed'
 
 /** Options of the register checkers. */
 export interface RegisterOptions {
-  /** The value of every key before its first write. Default: null. A write without an input also writes null. */
+  /** The value of every key before its first write. Default: null. */
   readonly initial?: unknown
 }
 
 /** The operations on one key, each list by time of call. */
 export interface RegisterPart {
   readonly key: string
-  /** Reads whose answer is known. One that failed, that nobody heard of again, or without an output tells nothing. */
+  /** Successful reads. */
   readonly reads: readonly Operation[]
   /** Writes that happened or may have: those of unknown outcome are open for ever. */
   readonly writes: readonly Operation[]
@@ -40,9 +42,10 @@ export function registerParts(history: History): readonly RegisterPart[] {
       part = { key, reads: [], writes: [], failed: [] }
       parts.set(key, part)
     }
+    if (name !== 'read' && name !== 'write') refuseName(operation)
+    requireValue(operation)
     if (name === 'write') (outcome === 'failed' ? part.failed : part.writes).push(operation)
-    else if (name !== 'read') refuseName(operation)
-    else if (outcome === 'ok' && operation.output !== undefined) part.reads.push(operation)
+    else if (outcome === 'ok') part.reads.push(operation)
   }
   return [...parts.values()]
 }

@@ -1,5 +1,6 @@
 /** Sequential models of registers and of a key-value store. */
 
+import { inputOf, refuseIncomplete, resultOf } from './completeness'
 import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { sameValue, valueText } from './value-text'
@@ -27,7 +28,7 @@ export function registerModel(initial: unknown = null): Model<unknown> {
     name: 'register',
     initial,
     step(value, operation) {
-      if (operation.name === 'write') return operation.input ?? null
+      if (operation.name === 'write') return inputOf(operation)
       if (operation.name === 'read') return readAs(value, operation)
       return notOf('register', 'read and write', operation)
     },
@@ -61,12 +62,14 @@ export function casRegisterModel(initial: unknown = null): Model<unknown> {
     name: 'compare-and-set register',
     initial,
     step(value, operation) {
-      if (operation.name === 'write') return operation.input ?? null
+      if (operation.name === 'write') return inputOf(operation)
       if (operation.name === 'read') return readAs(value, operation)
-      if (operation.name !== 'cas' || !Array.isArray(operation.input))
+      if (operation.name !== 'cas' || !Array.isArray(operation.input) || operation.input.length !== 2)
         return notOf('compare-and-set register', 'read, write and cas with [from, to]', operation)
       const holds = sameValue(value, operation.input[0])
       const answer = answerOf(operation)
+      if (answer === undefined && operation.outcome === 'ok')
+        refuseIncomplete(operation, 'succeeded but has no output', 'Record true if it swapped, and false if it did not')
       if (answer !== undefined && answer !== holds) return illegal
       return holds ? operation.input[1] : value
     },
@@ -76,8 +79,8 @@ export function casRegisterModel(initial: unknown = null): Model<unknown> {
 }
 
 function readAs(value: unknown, operation: Operation): unknown {
-  const answer = answerOf(operation)
-  return answer === undefined || sameValue(answer, value) ? value : illegal
+  const answer = resultOf(operation)
+  return answer === undefined || sameValue(answer, value ?? null) ? value : illegal
 }
 
 /**
@@ -85,7 +88,7 @@ function readAs(value: unknown, operation: Operation): unknown {
  * this does not hold: it takes one value for another.
  */
 function writtenOrRead(operation: Operation): readonly string[] {
-  const value = operation.name === 'write' ? (operation.input ?? null) : answerOf(operation)
+  const value = operation.name === 'write' ? inputOf(operation) : resultOf(operation)
   return value === undefined ? [] : [valueText(value)]
 }
 
@@ -112,11 +115,11 @@ export function keyValueModel(): Model<string> {
     name: 'key-value store',
     initial: '',
     step(text, operation) {
-      if (operation.name === 'put') return String(operation.input ?? '')
-      if (operation.name === 'append') return text + String(operation.input ?? '')
+      if (operation.name === 'put') return String(inputOf(operation) ?? '')
+      if (operation.name === 'append') return text + String(inputOf(operation) ?? '')
       if (operation.name !== 'get') return notOf('key-value store', 'get, put and append', operation)
-      const answer = answerOf(operation)
-      return answer === undefined || answer === text ? text : illegal
+      const answer = resultOf(operation)
+      return answer === undefined || (answer ?? '') === text ? text : illegal
     },
     stateKey: text => text,
     isRead: operation => operation.name === 'get',

@@ -2,6 +2,7 @@
 
 import { show } from '../../core/base/error'
 import { type Cluster, clustersByKey } from './clusters'
+import { satisfied } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { type RegisterOptions, valueIn } from './register-history'
 import type { Verdict } from './verdict'
@@ -29,7 +30,7 @@ export function clusterVerdict(
       explanation: explanationOf(smallest),
     }
   }
-  return { kind: 'ok', guarantee, steps: history.length }
+  return satisfied(history, { guarantee, steps: history.length })
 }
 
 /** The conflict again, among as few of its reads as still show it; its writes are needed. */
@@ -102,7 +103,7 @@ function valueText({ cluster }: Zone): string {
 // Linearizability of registers whose written values are unique, without search: as fast as sorting.
 
 // Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an initial value,
-// and reduce a conflict to two writes and at most four reads. Reads that failed, are unknown or have no output are ignored.
+// and reduce a conflict to two writes and at most four reads. Failed and unknown reads are ignored.
 /**
  * Checks `read` and `write` operations on registers for linearizability, in O(n log n).
  *

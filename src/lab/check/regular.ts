@@ -1,6 +1,7 @@
 /** Checks regularity, the guarantee of overlapping quorums without write-back. */
 
 import { impossibleRead } from './clusters'
+import { satisfied } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
 import { clusterVerdict } from './register-zones'
@@ -53,7 +54,7 @@ export function checkRegular(history: History, condition: RegularCondition, opti
     const fault = weakFault(part, valueKey(options.initial ?? null))
     if (fault !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...fault }
   }
-  return { kind: 'ok', guarantee, steps: history.length }
+  return satisfied(history, { guarantee, steps: history.length })
 }
 
 /** The first read that no order of the writes explains. */

@@ -4,6 +4,7 @@
  *
  * Left out: the search itself (`sequential-search.ts`).
  */
+import { satisfied } from './completeness'
 import { evidenceOf } from './evidence'
 import { type History, type Operation, operationText } from './history'
 import type { Model } from './model'
@@ -55,7 +56,7 @@ export function checkSequential<State>(
   const { steps, order, placed } = search
   if (progress === 'found') {
     const found = Array.from(order.subarray(0, placed), i => operations[i] as Operation)
-    return { kind: 'ok', guarantee, steps, order: found }
+    return satisfied(history, { guarantee, steps, order: found })
   }
   if (progress === 'none') return violation(model, search, stepsMax)
   const reason = `The search stopped undecided after ${steps} steps. Allow more steps, or record histories with fewer processes, keys and operations.`

@@ -1,7 +1,9 @@
 /** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
+import { refuseIncomplete, satisfied } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
 import { smallestPart } from './shrink-history'
+import { sameValue } from './value-text'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
 
@@ -31,7 +33,7 @@ type Floors = Map<string, Floor>
  * violations of `monotonic writes` and `writes follow reads`. {@link checkSessions} detects these.
  *
  * @param guarantees The guarantees to check. Default: all four.
- * @throws InvariantError `argument` if the history is malformed or a guarantee is unknown.
+ * @throws InvariantError `argument` if the history is malformed or lacks versions, or a guarantee is unknown.
  *
  * @example
  * ```ts
@@ -54,10 +56,11 @@ export function checkSessionVersions(
 ): Verdict {
   checkGuarantees(guarantees)
   wellFormed(history)
+  requireVersions(history)
   const told = byCall(history).filter(isTold)
   const steps = told.length
   if (brokenBy(told, guarantees) === undefined) {
-    return { kind: 'ok', guarantee: guarantees.join(', '), steps }
+    return satisfied(history, { guarantee: guarantees.join(', '), steps })
   }
   const least = subsetsOf(guarantees).find(some => brokenBy(told, some) !== undefined) as readonly SessionGuarantee[]
   const whole = operationsOf(brokenBy(told, least) as Broken)
@@ -66,6 +69,29 @@ export function checkSessionVersions(
   const guarantee = least.join(', ')
   return { kind: 'violation', guarantee, steps, anomaly: guarantee, operations, explanation }
 }
+
+/** Throws if all reads or all writes would be ignored, because they have other names or no versions. */
+function requireVersions(history: History): void {
+  const done = history.filter(({ outcome }) => outcome === 'ok')
+  const has = (wanted: string): boolean => history.some(({ name }) => name === wanted)
+  const other = done.find(({ name }) => name !== 'read' && name !== 'write')
+  if (other !== undefined && !(has('read') && has('write')))
+    refuseIncomplete(other, 'is neither a read nor a write', 'Name the operations "read" and "write"')
+  const write = done.find(({ name }) => name === 'write')
+  if (write !== undefined && !history.some(({ name, version }) => name === 'write' && version !== undefined))
+    refuseIncomplete(write, 'has no version', remedy)
+  // Reads of a key without any version all return its initial value.
+  const firsts = new Map<string, Operation>()
+  const versioned = new Set(history.filter(({ version }) => version !== undefined).map(({ key }) => key))
+  for (const read of done) {
+    if (read.name !== 'read' || versioned.has(read.key)) continue
+    const first = firsts.get(read.key) ?? read
+    firsts.set(read.key, first)
+    if (!sameValue(first.output ?? null, read.output ?? null)) refuseIncomplete(read, 'has no version', remedy)
+  }
+}
+
+const remedy = 'Record "version" as [counter, writer] for each write and read'
 
 /** An operation at which a newer version must have been there. */
 interface Broken {

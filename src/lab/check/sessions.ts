@@ -4,7 +4,9 @@
  * Left out: systems that tell no vectors (`session-versions.ts`), and the causal order of all sessions together
  * (`causal-dots.ts`).
  */
+
 import { invariant, show } from '../../core/base/error'
+import { requireDots, satisfied } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { covers, dotText, firstMissing, hasSeen, lastUpTo, type Seen } from './seen'
 import { smallestPart } from './shrink-history'
@@ -47,7 +49,7 @@ export const sessionGuarantees: readonly SessionGuarantee[] = [
  * An operation with a `dot` is a write, and any other with `seen` is a read. Failed operations and unanswered reads are ignored.
  *
  * @param guarantees The guarantees to check, in order. Default: all four.
- * @throws InvariantError `argument` if the history is malformed or a guarantee is unknown.
+ * @throws InvariantError `argument` if the history is malformed or lacks `dot` and `seen`, or a guarantee is unknown.
  *
  * @example
  * ```ts
@@ -68,6 +70,7 @@ export const sessionGuarantees: readonly SessionGuarantee[] = [
 export function checkSessions(history: History, guarantees: readonly SessionGuarantee[] = sessionGuarantees): Verdict {
   checkGuarantees(guarantees)
   wellFormed(history)
+  requireDots(history)
   const steps = history.length
   for (const guarantee of guarantees) {
     const whole = brokenBy(history, guarantee)
@@ -75,7 +78,7 @@ export function checkSessions(history: History, guarantees: readonly SessionGuar
     const part = smallestPart(whole.operations, rest => brokenBy(rest, guarantee) !== undefined)
     return { ...(brokenBy(part, guarantee) ?? whole), guarantee, anomaly: guarantee, steps }
   }
-  return { kind: 'ok', guarantee: guarantees.join(', '), steps }
+  return satisfied(history, { guarantee: guarantees.join(', '), steps })
 }
 
 /** Throws for what is no session guarantee. */

@@ -1,8 +1,10 @@
 /**
  * How old reads are, in time: the least lag that explains all of them. To compare with the bound of a policy.
  */
+
 import { invariant, show } from '../../core/base/error'
 import { type Cluster, clustersByKey, type Impossible } from './clusters'
+import { satisfied } from './completeness'
 import { endOf, type History, type Operation } from './history'
 import { type RegisterOptions, registerParts, valueIn, valueKey } from './register-history'
 import { explanationOf, operationsOf, smallestConflict } from './register-zones'
@@ -88,7 +90,7 @@ export function checkTimeStaleness(history: History, lagMax: number, options: Re
     const fault = impossible ?? tooStale(clusters, lagMax, options)
     if (fault !== undefined) return { kind: 'violation', ...verdict, ...fault }
   }
-  return { kind: 'ok', ...verdict }
+  return satisfied(history, verdict)
 }
 
 function tooStale(clusters: readonly Cluster[], lagMax: number, options: RegisterOptions): Impossible | undefined {

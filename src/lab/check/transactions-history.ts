@@ -3,8 +3,10 @@
  *
  * The form is that of Jepsen's list-append workload, so recorded histories need no translation.
  */
+
 import { InvariantError, invariant, show } from '../../core/base/error'
 import { entryOf } from './causal-registers'
+import { refuseNoOutput } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import { valueKey } from './register-history'
 import type { Violation } from './verdict'
@@ -129,6 +131,7 @@ function stepsOf(operation: Operation): readonly TransactionStep[] {
     const isSame = asked.length === told.length && asked.every((step, i) => isAnswer(step, told[i] as TransactionStep))
     if (!isSame) refuse('the output must repeat the steps of the input, with the lists that were read', operation)
   }
+  if (outcome === 'ok' && told === undefined && asked?.some(([step]) => step === 'r')) refuseNoOutput(operation)
   return told ?? asked ?? refuse('a transaction needs its steps as input', operation)
 }
 
@@ -142,7 +145,8 @@ function checkSteps(operation: Operation, steps: unknown): readonly TransactionS
   for (const step of steps as readonly unknown[]) {
     const [name, key, value] = Array.isArray(step) ? (step as readonly unknown[]) : []
     const isStep =
-      name === 'append' || (name === 'r' && (value === null || value === undefined || Array.isArray(value)))
+      (name === 'append' && value !== undefined) ||
+      (name === 'r' && (value === null || value === undefined || Array.isArray(value)))
     const isKey = typeof key === 'string' || typeof key === 'number'
     if (!isStep || !isKey) {
       refuse(`a step must be ["append", key, value] or ["r", key, list or null], got ${show(step)}`, operation)

@@ -1,6 +1,7 @@
 /** Checks the isolation of list-append transactions. Registers and predicates are not supported. */
 
 import { InvariantError, show } from '../../core/base/error'
+import { satisfied } from './completeness'
 import type { History, Operation } from './history'
 import {
   type Cycle,
@@ -125,8 +126,8 @@ export function checkTransactions(history: History, level: IsolationLevel, optio
   const lists = listOrders(transactions)
   const { found, steps, walks } = judge(transactions, lists, level, isStrict ? 'realtime' : order)
   if (found !== undefined) return { kind: 'violation', guarantee, steps, ...found }
-  if (forbidden[level] !== 'all' || walks === undefined) return { kind: 'ok', guarantee, steps }
-  return { kind: 'ok', guarantee, steps, order: sortedBy(walks, transactions.all, lists.happened) }
+  if (forbidden[level] !== 'all' || walks === undefined) return satisfied(history, { guarantee, steps })
+  return satisfied(history, { guarantee, steps, order: sortedBy(walks, transactions.all, lists.happened) })
 }
 
 /**

@@ -15,13 +15,15 @@ export interface Satisfied {
   readonly order?: readonly Operation[]
 }
 
-/** The verdict of a checker that reached its limit. The history may or may not satisfy the guarantee. */
+/** The verdict of a checker that reached its limit or had nothing to check. The guarantee may or may not hold. */
 export interface Undecided {
   readonly kind: 'unknown'
   readonly guarantee: string
   readonly steps: number
   /** The reason why the checker stopped, with advice. */
   readonly reason: string
+  /** True if there was nothing to check, as when no operation succeeded. */
+  readonly isVacuous?: true
 }
 
 /** The verdict for a history that definitely violates the guarantee. */

@@ -1,6 +1,7 @@
 /** Measures how far reads lag behind writes, in versions. */
 
 import { invariant, show } from '../../core/base/error'
+import { satisfied } from './completeness'
 import { saysSomething } from './evidence'
 import type { History } from './history'
 import { checkLinearizable, type LinearizableOptions, mergedOrder, type Searched, searchObjects } from './linearizable'
@@ -56,7 +57,8 @@ export function versionStaleness<State>(
   const { found, undecided, steps } = leastK(k => searchObjects(staleModel(model, k), history, searchOptions), kMax)
   if (found !== undefined) {
     const guarantee = guaranteeOf(found.k)
-    return { kind: 'ok', guarantee, steps, order: mergedOrder(found.searches), k: found.k }
+    const verdict = satisfied(history, { guarantee, steps, order: mergedOrder(found.searches) })
+    return verdict.kind === 'ok' ? { ...verdict, k: found.k } : verdict
   }
   if (undecided !== undefined) {
     const reason = `The search could not decide if each read returns ${undecided === 1 ? 'the newest version' : `one of the ${undecided} newest versions`}. Allow more steps, or record histories with fewer concurrent operations and fewer unknown outcomes.`
@@ -107,7 +109,7 @@ export type Versions<State> = readonly State[]
  * operation acts on the newest and makes a new version, also when it writes what was there before.
  */
 function staleModel<State>(model: Model<State>, k: number): Model<Versions<State>> {
-  const { about } = model
+  const { about, isOutputOptional } = model
   return {
     name: `${model.name}, ${k} versions`,
     initial: [model.initial],
@@ -120,5 +122,6 @@ function staleModel<State>(model: Model<State>, k: number): Model<Versions<State
     stateKey: versions => valueText(model.stateKey === undefined ? versions : versions.map(model.stateKey)),
     isRead: model.isRead,
     ...(about && { about }),
+    ...(isOutputOptional && { isOutputOptional }),
   }
 }

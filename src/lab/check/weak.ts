@@ -1,6 +1,7 @@
 /** Checks the weakest guarantee: reads return only values that were written and have not expired. */
 
 import { impossibleRead } from './clusters'
+import { satisfied } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
 import type { Verdict } from './verdict'
@@ -42,7 +43,7 @@ export function checkWeak(history: History, options: WeakOptions = {}): Verdict 
     const fault = partFault(part, valueKey(initial), expiresAfter)
     if (fault !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...fault }
   }
-  return { kind: 'ok', guarantee, steps: history.length }
+  return satisfied(history, { guarantee, steps: history.length })
 }
 
 function partFault({ reads, writes, failed }: RegisterPart, initial: unknown, expiresAfter: number) {

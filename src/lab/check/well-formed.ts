@@ -2,7 +2,9 @@
  * What a history must be before anything is said about the system: processes that do one thing after another, and times
  * that make sense. What is not a history is refused, so that a wrong recorder does not look like a wrong system.
  */
+
 import { InvariantError, show } from '../../core/base/error'
+import { extraFields, misnamedField } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 
 /**
@@ -60,6 +62,11 @@ function checkOperation(operation: Operation): void {
   if (outcome !== 'ok' && outcome !== 'failed' && outcome !== 'unknown') {
     const what = `${show(outcome)} in ${show(operation)}`
     refuse(`History: an outcome must be ok, failed or unknown, got ${what}.`, operation)
+  }
+  const misnamed = operation.output === undefined ? misnamedField(operation, extraFields(operation)) : undefined
+  if (misnamed !== undefined) {
+    const { got, meant } = misnamed
+    refuse(`History: an operation has ${show(got)} but no "${meant}", in ${show(operation)}. Rename it.`, operation)
   }
   if (!Number.isFinite(call)) {
     refuse(`History: a call must be a finite number, got ${show(call)} in ${show(operation)}.`, operation)

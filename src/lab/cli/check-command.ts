@@ -2,7 +2,8 @@
 
 import { join } from 'node:path'
 import { escapeControls } from '../../core/base/escape'
-import { type History, operationText } from '../check/history'
+import { isReadName } from '../check/completeness'
+import { type History, type Operation, operationText } from '../check/history'
 import { historyHtml } from '../check/history-html'
 import { type Verdict, verdictText } from '../check/verdict'
 import { oneOf, parseCommand, wholeNumber } from './arguments'
@@ -57,20 +58,24 @@ async function checkFile(file: string, options: CheckOptions, shell: Shell): Pro
   const bar = progressBar(shell)
   const verdict = await decide(file, { guarantee }, questionOf(history, modelName, options), shell, bar)
   bar.clear()
-  if (history.length === 0) {
-    const { guarantee: name } = verdict
-    return {
-      file,
-      history,
-      verdict: { kind: 'unknown', guarantee: name, steps: 0, reason: emptyText },
-      asked: guarantee,
-    }
+  const model = history.length > 0 && modelName !== undefined && { model: modelName }
+  const checked = { file, history, verdict, asked: guarantee, ...model }
+  if (verdict.kind === 'ok' && !history.some(hasResult)) {
+    const reason = history.length === 0 ? emptyText : 'There is nothing to check: no operation returned a result.'
+    return { ...checked, verdict: { kind: 'unknown', guarantee: verdict.guarantee, steps: 0, reason } }
   }
-  const checked = { file, history, verdict, asked: guarantee, ...(modelName !== undefined && { model: modelName }) }
   if (verdict.kind !== 'violation') return checked
   const html = join(options.out, `${fileName(file === '-' ? 'stdin' : file)}.html`)
   await shell.write(html, historyHtml(history, verdict))
   return { ...checked, html }
+}
+
+/** True if an operation observed something that could contradict a guarantee. */
+function hasResult({ name, outcome, output, seen, version }: Operation): boolean {
+  if (outcome !== 'ok') return false
+  if (isReadName(name) || (seen ?? version) !== undefined) return true
+  if (name === 'txn') return Array.isArray(output) && output.some(([step]) => step === 'r')
+  return typeof output === 'boolean' && ['cas', 'add', 'remove'].includes(name)
 }
 
 function questionOf(history: History, model: ModelName | undefined, { initial, steps }: CheckOptions) {

@@ -3,6 +3,7 @@
  * event, and one EDN map a line, `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in Porcupine's test data and
  * in Jepsen's `history.edn`. Lines of a log that are no events are passed over.
  */
+import { isReadName, isWriteName } from '../check/completeness'
 import type { History, Operation } from '../check/history'
 import { type Edn, type EdnMap, endsAt, readEdn, skipBlank } from './edn'
 import { UsageError } from './usage-error'
@@ -22,7 +23,7 @@ export function parseJepsenLog(path: string, text: string): History {
     const found = logLine.exec(content)
     if (found === null) continue
     const [, process, type, name, rest] = found as unknown as [string, string, string, string, string]
-    const read = rest.trim() === '' ? { value: null, end: rest.length } : readEdn(rest)
+    const read = rest.trim() === '' ? { value: undefined, end: rest.length } : readEdn(rest)
     if (read === undefined) throw new UsageError(`${path}:${line}: cannot read the value ${JSON.stringify(rest)}.`)
     // What follows the value says why an operation failed.
     const error = endsAt(rest, read.end) ? null : rest.slice(read.end).trim()
@@ -60,17 +61,18 @@ export function parseEdnMaps(path: string, text: string): History {
 }
 
 /** One event; undefined for one that is none of a client: Jepsen's nemesis speaks in the same file. */
-function eventOf(path: string, line: number, map: EdnMap): RecordedEvent | undefined {
+function eventOf(path: string, line: number, map: Partial<EdnMap>): RecordedEvent | undefined {
   const {
     ':process': process,
     ':type': type,
     ':f': name,
     ':key': key = '',
-    ':value': value = null,
+    ':value': value,
     ':error': error = null,
   } = map
-  if (typeof process === 'string' && !/^\d+$/.test(process)) return undefined
   const word = bare(type)?.toLowerCase()
+  const isNamed = typeof process === 'string' && !/^\d+$/.test(process)
+  if (isNamed && (/nemesis/i.test(process) || !eventTypes.includes(word ?? ''))) return undefined
   if (process === undefined || process === null || word === undefined || !eventTypes.includes(word)) {
     throw new UsageError(`${path}:${line}: an event needs :process and a :type of :invoke, :ok, :fail or :info.`)
   }
@@ -88,7 +90,7 @@ function eventOf(path: string, line: number, map: EdnMap): RecordedEvent | undef
 }
 
 /** The steps of a transaction, whose names are keywords. */
-function stepsOf(value: Edn): Edn {
+function stepsOf(value: Edn | undefined): Edn | undefined {
   if (!Array.isArray(value)) return value
   return value.map((step: Edn) => (Array.isArray(step) ? [bare(step[0]) ?? null, ...step.slice(1)] : step))
 }
@@ -113,7 +115,8 @@ export interface RecordedEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'info'
   readonly name: string
   readonly key: string
-  readonly value: Edn
+  /** Undefined if the event has no `:value`, which differs from nil. */
+  readonly value: Edn | undefined
   /** Whether nothing more is told, as the error that an operation failed with. */
   readonly isPlain: boolean
 }
@@ -141,6 +144,8 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
       open.set(process, { event, call: at })
       continue
     }
+    // Fault injectors log their actions as `info` under names of their own.
+    if (opened === undefined && type === 'info' && !/^\d+$/.test(process)) continue
     if (opened === undefined || opened.event.name !== event.name) {
       throw new UsageError(
         `${path}:${line}: process ${process} has an outcome of ${event.name}, which it did not invoke.`,
@@ -157,12 +162,12 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
 
 function operationOf({ event, call }: Open, process: string, end: RecordedEvent | undefined, at: number): Operation {
   const { key, name, value } = event
-  const asked = { process, key, name, ...(value !== null && { input: value }), call }
+  const hasInput = value !== undefined && (value !== null || isWriteName(name))
+  const asked = { process, key, name, ...(hasInput && { input: value }), call }
   if (end === undefined || end.type === 'info') return { ...asked, outcome: 'unknown' }
   if (end.type === 'ok') {
-    // Writers repeat their argument as the answer.
-    const answered = isRead(name) ? { output: end.value } : name === 'cas' ? { output: true } : {}
-    return { ...asked, ...answered, outcome: 'ok', return: at }
+    const output = outputOf(event, end.value)
+    return { ...asked, ...(output !== undefined && { output }), outcome: 'ok', return: at }
   }
   // A compare-and-swap that fails without an error has looked: it says that the value was another one.
   if (name === 'cas' && end.isPlain && Array.isArray(end.value))
@@ -170,8 +175,12 @@ function operationOf({ event, call }: Open, process: string, end: RecordedEvent 
   return { ...asked, outcome: 'failed', return: at }
 }
 
-/** What is answered with more than a repetition of the question. */
-const isRead = (name: string): boolean => name === 'read' || name === 'get' || name === 'txn'
+/** Returns the result in the value of an `:ok`. A write repeats its argument there, and so does a `cas` that swapped. */
+function outputOf({ name, value: input }: RecordedEvent, value: Edn | undefined): Edn | undefined {
+  if (value === undefined || isReadName(name) || name === 'txn') return value
+  if (name === 'cas') return value !== false
+  return typeof value === 'boolean' && value !== input ? value : undefined
+}
 
 function twice(path: string, event: RecordedEvent, before: RecordedEvent): string {
   return `${path}:${event.line}: process ${event.process} invokes ${event.name} while its ${before.name} of line ${before.line} is open. A process can have only one open operation.`

@@ -203,7 +203,8 @@ function beginLater(world: World, fault: PathFault): void {
 function judge(world: World): void {
   if (world.problem !== undefined || world.scenario.check === undefined) return
   const verdict = world.scenario.check(world.history)
-  if (verdict.kind === 'ok') return
+  // Faults may keep every operation of a run from succeeding.
+  if (verdict.kind === 'ok' || (verdict.kind === 'unknown' && verdict.isVacuous)) return
   fail(world, { kind: verdict.kind === 'unknown' ? 'unknown' : 'check', text: textOf(verdict), verdict })
 }
 

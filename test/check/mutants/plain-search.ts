@@ -62,7 +62,8 @@ function searchObject<State>(model: Model<State>, operations: readonly Operation
     visited.add(place)
     return rest.some(operation => {
       if (rest.some(other => other !== operation && isBefore(other, operation))) return false
-      const next = model.step(state, operation)
+      // An operation that a mistake has turned into a success has no result to check.
+      const next = model.step(state, 'output' in operation ? operation : { ...operation, outcome: 'unknown' })
       return (
         next !== illegal &&
         search(

@@ -1,6 +1,14 @@
 // Checkers of convergence and durability with one mistake each.
 
-import { checkAcknowledged, checkConvergence, type FinalSeen, type Observation, type Operation } from 'meldkit/check'
+import {
+  checkAcknowledged,
+  checkConvergence,
+  type FinalSeen,
+  type Observation,
+  type Operation,
+  type Verdict,
+} from 'meldkit/check'
+import { kindOf } from '../support/kind'
 
 interface Mutant<Says> {
   readonly name: string
@@ -12,7 +20,7 @@ interface Mutant<Says> {
 type Convergence = (observations: readonly Observation[]) => boolean
 type Durability = (history: readonly Operation[], seenAtEnd: readonly FinalSeen[], inReads: boolean) => boolean
 
-const isOk = ({ kind }: { readonly kind: string }) => kind === 'ok'
+const isOk = (verdict: Verdict) => kindOf(verdict) === 'ok'
 
 export const convergenceMutants: readonly Mutant<Convergence>[] = [
   {

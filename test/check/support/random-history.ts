@@ -28,8 +28,8 @@ export function randomHistory(object: NaiveObject, dice: Dice, shape: Shape): Hi
   return drafts.map(draft => {
     const isWrong = wrong > 0 && dice(drafts.length) < wrong
     const output = isWrong ? object.guess(dice, draft) : answers.get(draft)
-    // Now and then a recorder did not write down an answer, or wrote one down that does not count.
-    if (output === undefined || dice(30) === 0) return draft
+    // Now and then a recorder leaves out an optional answer, or writes one down that does not count.
+    if (output === undefined || (dice(30) === 0 && object.model.isOutputOptional?.(draft))) return draft
     return draft.outcome === 'ok' || dice(4) === 0 ? { ...draft, output: shuffled(output, draft, dice) } : draft
   })
 }

@@ -56,7 +56,7 @@ export function randomHistory(
         process: who,
         key,
         name: 'read',
-        ...(outcome === 'ok' && dice(20) > 0 ? { output } : {}),
+        ...(outcome === 'ok' ? { output } : {}),
         outcome,
         ...span,
       })

@@ -1,0 +1,122 @@
+/**
+ * Rejects histories that lack the data that a checker needs. A missing result contradicts nothing, so it would pass.
+ */
+import { InvariantError } from '../../core/base/error'
+import { type History, type Operation, operationText } from './history'
+import type { Satisfied, Verdict } from './verdict'
+
+/** True for the built-in operations that return a value. */
+export const isReadName = (name: unknown): boolean => name === 'read' || name === 'get' || name === 'dequeue'
+
+/** True for the built-in operations that need an input and no output. */
+export const isWriteName = (name: unknown): boolean =>
+  ['write', 'put', 'append', 'add', 'remove', 'enqueue'].includes(name as string)
+
+/** Throws for an operation that lacks something. */
+export function refuseIncomplete(operation: Operation, lack: string, remedy: string): never {
+  throw new InvariantError('argument', `History: "${operationText(operation)}" ${lack}. ${remedy}.`, operation)
+}
+
+/** Throws for a successful operation without its result. */
+export function refuseNoOutput(operation: Operation, more = ''): never {
+  const remedy = `Record its result as "output" (null if it is empty), or its outcome as unknown${more}`
+  return refuseIncomplete(operation, 'succeeded but has no output', remedy)
+}
+
+/** Returns the result of a read, or undefined unless it succeeded. An explicit `output: undefined` counts as null. */
+export function resultOf(read: Operation): unknown {
+  if (read.outcome !== 'ok') return undefined
+  return read.output ?? ('output' in read ? null : refuseNoOutput(read))
+}
+
+/** Returns the input of an operation that needs one. */
+export function inputOf(write: Operation): unknown {
+  if (write.input !== undefined || write.outcome === 'failed') return write.input ?? null
+  return refuseIncomplete(write, 'has no input', 'Record its argument as "input" (null for an empty value)')
+}
+
+/** Throws unless a read has its result, or a write its value. */
+export function requireValue(operation: Operation): void {
+  if (operation.name === 'read') resultOf(operation)
+  else inputOf(operation)
+}
+
+/** The properties of an operation. */
+export const operationFields: readonly (keyof Operation)[] = [
+  'process',
+  'key',
+  'name',
+  'input',
+  'output',
+  'outcome',
+  'call',
+  'return',
+  'seen',
+  'dot',
+  'version',
+]
+
+/** Returns the names of the properties that an operation does not have. */
+export function extraFields(fields: object): readonly string[] {
+  return Object.keys(fields).filter(name => !operationFields.includes(name as keyof Operation))
+}
+
+const inputNames = /^(val(ue)?s?|data|in|inputs?|arg(ument)?s?|params?|payload)$/i
+const outputNames = /^(val(ue)?s?|data|out|outputs?|res(ults?|ponse)?|ret(val|urned|urn_?value)?|reply|answer)$/i
+
+/** Finds a property that seems to hold the missing `input` or `output` of an operation. */
+export function misnamedField(
+  operation: Pick<Operation, 'name' | 'outcome' | 'input' | 'output'>,
+  others: readonly string[],
+): { readonly got: string; readonly meant: 'input' | 'output' } | undefined {
+  const { name, outcome, input, output } = operation
+  const lacksOutput = outcome === 'ok' && output === undefined && !isWriteName(name)
+  const lacksInput = outcome !== 'failed' && input === undefined && output === undefined && !isReadName(name)
+  for (const got of others) {
+    if (lacksOutput && (outputNames.test(got) || isTypo(got, 'output'))) return { got, meant: 'output' }
+    if (lacksInput && (inputNames.test(got) || isTypo(got, 'input'))) return { got, meant: 'input' }
+  }
+  return undefined
+}
+
+/** True if at most two adjacent letters differ. */
+function isTypo(given: string, word: string): boolean {
+  const got = given.toLowerCase()
+  const shorter = Math.min(got.length, word.length)
+  let [start, end] = [0, 0]
+  while (start < shorter && got[start] === word[start]) start++
+  while (start + end < shorter && got.at(-1 - end) === word.at(-1 - end)) end++
+  return Math.max(got.length, word.length) - start - end <= 2
+}
+
+/**
+ * Throws unless the operations have `dot` and `seen`. Keys on which no operation has either are not checked, but some
+ * key must be. Single writes may lack a dot, because a write that changes nothing takes none.
+ */
+export function requireDots(history: History): void {
+  const tracked = new Set(history.filter(({ dot, seen }) => (dot ?? seen) !== undefined).map(({ key }) => key))
+  const hasDots = history.some(({ dot }) => dot !== undefined)
+  for (const operation of history) {
+    const { key, name, outcome, dot, seen } = operation
+    if (outcome !== 'ok' || dot !== undefined) continue
+    if (seen === undefined && (tracked.size === 0 || (tracked.has(key) && isReadName(name)))) refuseNoDots(operation)
+    if (!hasDots && name === 'write' && tracked.has(key)) refuseNoDots(operation)
+  }
+}
+
+/** Throws for an operation without the metadata of white-box checks. */
+export function refuseNoDots(operation: Operation): never {
+  const lack = isReadName(operation.name) ? 'has no "seen"' : 'has no "dot"'
+  return refuseIncomplete(operation, lack, 'Record "dot" for each write and "seen" for each read')
+}
+
+/** Returns the `ok` verdict, or `unknown` if there are operations and none succeeded, which proves nothing. */
+export function satisfied(history: History, verdict: Omit<Satisfied, 'kind'>): Verdict {
+  if (history.length === 0 || history.some(({ outcome }) => outcome === 'ok')) return { kind: 'ok', ...verdict }
+  return vacuous(verdict, 'no operation succeeded')
+}
+
+/** Returns the verdict of a checker that had nothing to check. */
+export function vacuous({ guarantee, steps }: Omit<Satisfied, 'kind'>, cause: string): Verdict {
+  return { kind: 'unknown', guarantee, steps, reason: `There is nothing to check: ${cause}.`, isVacuous: true }
+}
