@@ -38,7 +38,9 @@ import { fakeShell } from '../cli/fake-shell'
 
 /** Successful operations of one process, one after another. */
 const inTurn = (...operations: readonly object[]): History =>
-  operations.map((fields, i) => ({ process: 'p', key: 'x', outcome: 'ok', call: 2 * i, return: 2 * i + 1, ...fields }) as Operation) // biome-ignore format: one line
+  operations.map(
+    (fields, i) => ({ process: 'p', key: 'x', outcome: 'ok', call: 2 * i, return: 2 * i + 1, ...fields }) as Operation,
+  )
 const write = (input: unknown) => ({ name: 'write', input })
 const lines = (items: readonly object[]): string => items.map(item => JSON.stringify(item)).join('\n')
 
@@ -167,7 +169,13 @@ describe('meldkit check', () => {
   describe.each([
     ['JSON events', format((type, f, value) => JSON.stringify({ process: 0, type, f, value }))],
     ['a Jepsen log', format((type, f, value) => `INFO jepsen.util - 0 :${type} :${f} ${ednOf(value)}`)],
-    ['EDN', format((type, f, value) => `{:process "ann" :type :${type} :f :${f} ${value === undefined ? '' : ':value'} ${ednOf(value)}}`)], // biome-ignore format: one line
+    [
+      'EDN',
+      format(
+        (type, f, value) =>
+          `{:process "ann" :type :${type} :f :${f} ${value === undefined ? '' : ':value'} ${ednOf(value)}}`,
+      ),
+    ],
   ])('of %s', (_, textOf) => {
     test.each<readonly [string, number, readonly Call[]]>([
       ['a write of null', 0, [['write', 1, 1], ['write', null, null], ['read', null, null]]],

@@ -119,7 +119,8 @@ describe('one history', () => {
     ],
     [
       'as an EDN vector',
-      '; ours\n[{:process 0 :type :invoke :f :write :value 1}\n {:process 0, :type :OK,\n  :f :write} {:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}]',
+      '; ours\n[{:process 0 :type :invoke :f :write :value 1}\n {:process 0, :type :OK,\n  :f :write}' +
+        '{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}]',
     ],
     [
       'as events in capitals',

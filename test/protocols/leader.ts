@@ -4,6 +4,7 @@
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
+import { isWriteName } from '../../src/lab/check/completeness'
 import type { Dice } from '../check/support/dice'
 import type { NaiveObject } from '../check/support/naive-objects'
 
@@ -114,7 +115,9 @@ export function leaderOf(object: NaiveObject, id: string, bug?: LeaderBug): Mach
         }
         case 'timer': {
           const operation = event.timer as OperationId
-          if (bug === 'takes what is lost for done' && state.asked.has(operation)) return reply(state, operation, [])
+          // Only a write can be acknowledged without a result.
+          if (bug === 'takes what is lost for done' && isWriteName(state.asked.get(operation)?.name))
+            return reply(state, operation, [])
           return ask(state, operation)
         }
         case 'message': {

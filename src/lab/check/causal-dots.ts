@@ -1,7 +1,7 @@
 /**
- * Causal consistency of any data type, from what a system tells of itself: the dots that writes took and what answers rest on.
+ * Causal consistency of any data type, from the dots of writes and the version vectors of reads.
  *
- * Left out: systems that tell neither; their registers are checked by `causal.ts`.
+ * `causal.ts` checks the registers of systems that report neither.
  */
 
 import { show } from '../../core/base/error'

@@ -1,7 +1,7 @@
 /**
  * Causal consistency of registers, at three levels, by the patterns that a history must not have.
  *
- * Left out: objects other than registers, whose operations must tell their dots (`causal-dots.ts`), and real time, which
+ * Left out: objects other than registers, whose operations must have dots (`causal-dots.ts`), and real time, which
  * causality does not know.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Strong eventual consistency, seen from inside: whoever has seen the same dots holds the same bytes, at every moment.
+ * Strong eventual consistency, seen from inside: replicas with the same dots always have the same bytes.
  */
 
 import { invariant, show } from '../../core/base/error'
@@ -30,7 +30,7 @@ export interface Observation {
  * A replica that loses its state must use a new id. A violation is `same dots, other bytes` or `seen shrank`, and lists two
  * observations as `observe` operations.
  *
- * @throws InvariantError `argument` if a property is missing, a time is not finite, or a counter is not a non-negative integer.
+ * @throws InvariantError `argument` if an observation is incomplete, or has an invalid time or counter.
  *
  * @example
  * ```ts

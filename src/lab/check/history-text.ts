@@ -39,8 +39,8 @@ function withNull(operation: Operation): Operation {
  * of the same process:
  *
  * - `process` is a string or an integer. `f` is an alias of `name`, as in Jepsen.
- * - `value` is the input of an `invoke`; null counts only for a write. It is the output of an `ok`. If it repeats the input, a
- * `cas` has returned true and a write has no output.
+ * - `value` is the input of an `invoke`; null counts only for a write. It is the output of an `ok`.
+ * If it repeats the input, a `cas` has returned true and a write has no output.
  * - Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
  * - `time` is on all lines or on none. Default: the line number.
  * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped. A call

@@ -1,7 +1,7 @@
 /**
- * The four session guarantees, from what a system tells of itself: the dots that writes took and what answers rest on.
+ * The four session guarantees, from the dots of writes and the version vectors of reads.
  *
- * Left out: systems that tell no vectors (`session-versions.ts`), and the causal order of all sessions together
+ * Left out: systems that report no vectors (`session-versions.ts`), and the causal order of all sessions together
  * (`causal-dots.ts`).
  */
 

@@ -1,5 +1,5 @@
 /**
- * Transactions over lists, as a history tells them: which values each appended, and which lists it read.
+ * Transactions over lists, as a history records them: which values each appended, and which lists it read.
  *
  * The form is that of Jepsen's list-append workload, so recorded histories need no translation.
  */

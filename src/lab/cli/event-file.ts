@@ -175,7 +175,7 @@ function operationOf({ event, call }: Open, process: string, end: RecordedEvent 
   return { ...asked, outcome: 'failed', return: at }
 }
 
-/** Returns the result in the value of an `:ok`. A write repeats its argument there, and so does a `cas` that swapped. */
+/** Returns the result of an `:ok`. A write repeats its argument there, and so does a `cas` that swapped. */
 function outputOf({ name, value: input }: RecordedEvent, value: Edn | undefined): Edn | undefined {
   if (value === undefined || isReadName(name) || name === 'txn') return value
   if (name === 'cas') return value !== false
