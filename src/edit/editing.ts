@@ -10,7 +10,7 @@ import { draftView } from '../replica/draft'
 import type { CursorOptions, Path } from '../replica/places'
 import { checkedCursor, notThere } from '../replica/places'
 import type { ReconcileHints, ReconcileOptions } from '../replica/reconcile'
-import { reconcileIn } from '../replica/reconcile'
+import { importHints, reconcileIn } from '../replica/reconcile'
 import { checkFunction } from '../store/context'
 import type { Receipt } from '../store/receipt'
 import { receiptFor } from '../store/receipts'
@@ -291,6 +291,6 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
       })
       return receipt ?? change(() => {})
     },
-    reconcile: (next, options = {}) => change(edit => reconcileField(edit, next, options)),
+    reconcile: (next, options = {}) => change(edit => reconcileField(edit, next, importHints(options))),
   })
 })

@@ -5,8 +5,7 @@
 import { checkValue } from '../core/codec/check-value'
 import { valuesEqual } from '../core/codec/value'
 import { type AnyCrdt, emitClear } from '../types/contract'
-import { refuse } from '../types/plain'
-import { restoreBytes } from '../types/plain-bytes'
+import { refuse, storedValue } from '../types/plain'
 import { impossible, lensType, memoByState, orElse, withSurface } from './lens'
 import type { Slot, TypedState } from './record'
 
@@ -58,9 +57,9 @@ function registerFrom(type: AnyCrdt): (initial: unknown) => AnyCrdt {
       edit: type.edit,
       facetsFrom: facetsOf => ({
         ...facetsOf(type),
-        reconcile(scope, next) {
+        reconcile(scope, next, keyOf) {
           const now = view(scope.peek())
-          const wanted = restoreBytes(next, now)
+          const wanted = storedValue(keyOf, next, now)
           if (next === undefined && initial === undefined) emitClear(scope, type)
           else if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted)
         },

@@ -21,6 +21,7 @@ import { type CollectionChange, compareCollections } from './draft-changes'
 import type { ReconcileHints } from './reconcile'
 import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
+import { restoreBytes } from './restore-bytes'
 
 /** The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first. */
 export type Draftable<View> = Json extends View ? View : MutableView<View>
@@ -118,7 +119,7 @@ export function draftView(
     const known = new Map(((standIn(now) as readonly unknown[] | undefined) ?? now).map((item, i) => [item, now[i]]))
     return wanted.map(item => (typeof item === 'object' ? known.get(edited.get(item) ?? item) : undefined))
   }
-  const after = write(next, { changed, origins })
+  const after = write(next, { changed, origins, restoreBytes })
   for (const path of copied) moveAlong(partAt(type, before, path), partAt(type, after, path), at(next, path), changes)
 }
 

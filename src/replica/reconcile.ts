@@ -5,6 +5,7 @@ import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { type ChangeOptions, changeInScope } from './change'
 import type { Delta, Replica } from './replica'
+import { restoreBytes } from './restore-bytes'
 
 /** Options for {@link reconcile}. */
 export interface ReconcileOptions extends ChangeOptions {
@@ -42,18 +43,23 @@ export function reconcile<T extends AnyCrdt>(
   next: unknown,
   options: ReconcileOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, options), options)
+  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, importHints(options)), options)
 }
 
 /** What is known about a next value. */
-export type ReconcileHints = Pick<ReconcileOptions, 'key'> & Pick<KeyOf, 'changed' | 'origins'>
+export type ReconcileHints = Pick<ReconcileOptions, 'key'> & Pick<KeyOf, 'changed' | 'origins' | 'restoreBytes'>
+
+/** Returns the hints for a value from the application. Only these restore bytes: replays of stored values do not. */
+export function importHints({ key }: ReconcileOptions = {}): ReconcileHints {
+  return { ...(key !== undefined && { key }), restoreBytes }
+}
 
 /** Reconciles within a change. */
 export function reconcileIn(
   type: AnyCrdt,
   scope: Scope<unknown>,
   next: unknown,
-  { key, changed, origins }: ReconcileHints,
+  { key, ...hints }: ReconcileHints,
 ): void {
   const path: (string | number)[] = []
   // Arrays in which no field is named have no keys, and are refused.
@@ -63,13 +69,7 @@ export function reconcileIn(
       : key === undefined
         ? undefined
         : (item as Record<string, unknown> | null)?.[key]
-  const keyOf: KeyOf = Object.assign(
-    read,
-    changed && { changed },
-    origins && { origins },
-    typeof key === 'string' && { field: key },
-    { path },
-  )
+  const keyOf: KeyOf = Object.assign(read, hints, typeof key === 'string' && { field: key }, { path })
   named(
     () => (path.length === 0 ? '' : `At ${pathText(path)}`),
     () => facetsOf(type).reconcile(scope, next, keyOf),

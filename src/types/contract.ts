@@ -209,6 +209,8 @@ export interface KeyOf {
   readonly changed?: (now: object, next: object) => Iterable<Scalar> | undefined
   /** Returns, for each item of `next`, the item of `now` that it equals or was copied from, if known. */
   readonly origins?: (now: readonly unknown[], next: readonly unknown[]) => readonly unknown[] | undefined
+  /** Converts exported bytes in a plain value, such as `{ $bytes }`, to bytes. `now` is the value that it replaces. */
+  readonly restoreBytes?: (next: unknown, now?: unknown) => unknown
 }
 
 /** A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it. */

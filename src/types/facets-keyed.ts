@@ -21,8 +21,7 @@ import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
-import { changedElements, changedKeys, readMap, readSet, reconcilePart } from './plain'
-import { restoreBytes } from './plain-bytes'
+import { changedElements, changedKeys, readMap, readSet, reconcilePart, storedValue } from './plain'
 import { isStruct } from './shape'
 
 /** The type under each key of a set or map that is made of `dotMapParts`. */
@@ -88,7 +87,7 @@ export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> 
       for (const key of changedKeys(now, wanted, keyOf))
         reconcilePart(keyOf, key, () => {
           if (!wanted.has(key)) return remove(key)
-          const value = restoreBytes(wanted.get(key), now.get(checkKey(key)))
+          const value = storedValue(keyOf, wanted.get(key), now.get(checkKey(key)))
           if (!now.has(key) || !valuesEqual(now.get(key), value)) set(key, value as Json)
         })
     },

@@ -10,7 +10,7 @@ import type { Scalar } from '../core/collections/key'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf, Restored, Scope, State } from './contract'
 import { type DotFun, dotEntry, joinDotFuns, liveEntries, removeLive } from './dot-fun'
 import { type DotMap, keyScope } from './dot-map'
-import { restoreBytes } from './plain-bytes'
+import { storedValue } from './plain'
 import { type ProductState, partScope } from './product'
 import { dotFunReasons, dotMapReasons, productReasons } from './reasons'
 
@@ -43,10 +43,10 @@ export function dotFunFacets<Payload, Value, Edit>(
   { assign, winners }: DotFunFacetParts<Payload, Value, Edit>,
 ): Facets<DotFun<Payload>> {
   return {
-    reconcile(scope, next) {
+    reconcile(scope, next, keyOf) {
       // Nothing changes a dot fun in place, so that a look at it may be remembered.
       const now = type.view(scope.peek())
-      const wanted = restoreBytes(next, now)
+      const wanted = storedValue(keyOf, next, now)
       if (!valuesEqual(now, wanted)) assign(type.edit(scope), wanted, now)
     },
     inverse: restore,

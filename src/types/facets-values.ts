@@ -13,8 +13,7 @@ import type { MaxRegister, MaxRegisterState } from './max-register'
 import type { MinRegister, MinRegisterState } from './min-register'
 import type { MvRegister, MvRegisterState } from './mv-register'
 import type { OrderedRegisterState } from './ordered-register'
-import { changedKeys, readMap, refuse } from './plain'
-import { restoreBytes } from './plain-bytes'
+import { changedKeys, readMap, refuse, storedValue } from './plain'
 import { ownSlot, type Presence, type PresenceState, slotOf } from './presence'
 import { emitWrite, type Register, type RegisterState } from './register'
 
@@ -78,9 +77,9 @@ export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterStat
 /** The facets of `register`. */
 export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {
   return {
-    reconcile(scope, next) {
+    reconcile(scope, next, keyOf) {
       const now = type.view(scope.peek())
-      const wanted = restoreBytes(next, now)
+      const wanted = storedValue(keyOf, next, now)
       if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted as Json)
     },
     inverse(scope, before, after, restored) {
@@ -105,7 +104,7 @@ export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<J
       const wanted = readMap(next, keyOf)
       const now = type.view(scope.read()) as ReadonlyMap<string, unknown>
       if (next === now) return
-      const wantedAt = (id: string): unknown => restoreBytes(wanted.get(id), now.get(id))
+      const wantedAt = (id: string): unknown => storedValue(keyOf, wanted.get(id), now.get(id))
       const differing = [...changedKeys(now, wanted, keyOf)].filter(id => !valuesEqual(now.get(id), wantedAt(id)))
       const foreign = differing.find(id => id !== writer)
       if (foreign !== undefined)

@@ -11,8 +11,7 @@ import { checkValue } from '../core/codec/check-value'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../core/codec/value'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
-import { refuse } from './plain'
-import { restoreBytes } from './plain-bytes'
+import { refuse, storedValue } from './plain'
 
 /**
  * A merge rule for JSON values that only grow: a join-semilattice with a least value, `bottom`.
@@ -22,7 +21,7 @@ import { restoreBytes } from './plain-bytes'
 export interface Lattice<S extends Json> {
   readonly name: string
   readonly bottom: S
-  /** Returns the least upper bound of two values. Inside a combinator, it must return `a` itself when `b` adds nothing. */
+  /** Returns the least upper bound of two values. It must return `a` itself when `b` adds nothing. */
   join(a: S, b: S): S
   /** True if a value belongs to this lattice and is in canonical form. */
   accepts(value: unknown): boolean
@@ -243,8 +242,8 @@ export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeReg
       return leq(state as S, bottom) ? bottom : (state as S)
     },
     facets: {
-      reconcile(scope, next) {
-        const checked = check(restoreBytes(next, scope.read()))
+      reconcile(scope, next, keyOf) {
+        const checked = check(storedValue(keyOf, next, scope.read()))
         if (!leq(scope.read(), checked))
           refuse(`a state that is not below ${show(scope.read())}, as lattices only grow`, next)
         raise(scope, checked)

@@ -54,6 +54,11 @@ export function reconcilePart(keyOf: KeyOf, step: unknown, read: () => void): vo
   keyOf.path?.pop()
 }
 
+/** Returns the value to store for a part of a next value: in an import, with its bytes restored. */
+export function storedValue(keyOf: KeyOf | undefined, next: unknown, now?: unknown): unknown {
+  return keyOf?.restoreBytes?.(next, now) ?? next
+}
+
 /** An item of a next list of values, checked. */
 export function checkItem(item: unknown, index: number, keyOf: KeyOf): unknown {
   let checked: unknown

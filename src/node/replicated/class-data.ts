@@ -7,8 +7,9 @@ import { operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { type CausalContext, highestOf } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
-import { reconcile } from '../../replica/reconcile'
+import { reconcileIn } from '../../replica/reconcile'
 import { type Delta, deltaOf, type Replica, replica } from '../../replica/replica'
 import { view } from '../../replica/views/view'
 import { carriedIn } from '../../types/carried'
@@ -366,5 +367,6 @@ export function offerAgain<T extends AnyCrdt>(
   replica: Replica<T>,
   ghost: Delta<T>,
 ): readonly [Replica<T>, Delta<T>] {
-  return reconcile(type, replica, view(type, merge(type, deltaOf(replica), ghost)))
+  const next = view(type, merge(type, deltaOf(replica), ghost))
+  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, {}), {})
 }

@@ -5,8 +5,7 @@
 import { checkValue } from '../../../core/codec/check-value'
 import { valuesEqual } from '../../../core/codec/value'
 import type { Crdt, KeyOf, Scope } from '../../contract'
-import { checkItem, refuse } from '../../plain'
-import { restoreBytes } from '../../plain-bytes'
+import { checkItem, refuse, storedValue } from '../../plain'
 import { valueContent } from '../content'
 import { listCutting } from '../cut'
 import { replacements } from '../myers'
@@ -109,7 +108,7 @@ function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): 
   const view = viewValues(scope.read().root)
   if (view === next) return
   const [now, wanted] = [[...view], [...(next as Items)]]
-  const restored = wanted.map((value, i) => restoreBytes(value, now[i]))
+  const restored = wanted.map((value, i) => storedValue(keyOf, value, now[i]))
   const found = replacements(
     now.length,
     wanted.length,

@@ -6,8 +6,7 @@ import { champEach, champGet } from '../../../core/collections/champ'
 import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Scope } from '../../contract'
 import { contribution, isLive } from '../../dot-fun'
 import { keepingNames } from '../../facets-rows'
-import { checkItem, reconcilePart, refuse } from '../../plain'
-import { restoreBytes } from '../../plain-bytes'
+import { checkItem, reconcilePart, refuse, storedValue } from '../../plain'
 import { isPresent, marksOf } from '../../row-marks'
 import { longestIncreasing } from '../longest-increasing'
 import { originsOf } from './list-origins'
@@ -90,7 +89,9 @@ function reconcileMovable(
   const nameOf = nameBy(isPlain, keyOf)
   const matches = matched(
     now.map(nameOf),
-    wanted.map((item, i) => nameOf(origins?.[i] ?? (isPlain ? checkItem(restoreBytes(item, now[i]), i, keyOf) : item))),
+    wanted.map((item, i) =>
+      nameOf(origins?.[i] ?? (isPlain ? checkItem(storedValue(keyOf, item, now[i]), i, keyOf) : item)),
+    ),
   )
   const of: MovableScope = { scope, parts }
   const staying = new Set(matches)

@@ -8,8 +8,7 @@ import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
 import { contribution, type DotEntry } from '../../dot-fun'
-import { readStruct, reconcilePart, refuse } from '../../plain'
-import { restoreBytes } from '../../plain-bytes'
+import { readStruct, reconcilePart, refuse, storedValue } from '../../plain'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
 import { type Marks, valueIn } from './mark-lookup'
@@ -45,7 +44,7 @@ export function reconcileRich(
   const given = isValue ? spans : next
   if (!Array.isArray(given)) refuse('a string, an array of spans { text, marks }, or a rich text value', given)
   const wanted: RichSpan[] = []
-  for (const [i, span] of given.entries()) reconcilePart(keyOf, i, () => void wanted.push(readSpan(span, kind)))
+  for (const [i, span] of given.entries()) reconcilePart(keyOf, i, () => void wanted.push(readSpan(span, kind, keyOf)))
   const joined = wanted.map(span => span.text).join('')
   // A draft that edits only the spans leaves the current text beside them.
   if (text !== undefined && text !== joined && text !== now.text)
@@ -56,11 +55,11 @@ export function reconcileRich(
   reconcileSets(scope, before, wanted, kind)
 }
 
-function readSpan(span: unknown, kind: RichKind): RichSpan {
+function readSpan(span: unknown, kind: RichKind, keyOf: KeyOf): RichSpan {
   const { rules } = kind
   const { text, marks } = isPlainObject(span) ? readStruct(span, new Set(['text', 'marks'])) : ({} as Partial<RichSpan>)
   if (typeof text !== 'string' || !isPlainObject(marks ?? {})) return refuse('spans { text, marks }', span)
-  const checked = checkValue(restoreBytes(marks ?? {})) as Marks
+  const checked = checkValue(storedValue(keyOf, marks ?? {})) as Marks
   for (const [name, value] of Object.entries(checked)) {
     if (ruleFor(kind, name) === undefined)
       refuse(kind.isOpen ? 'a mark name other than __proto__' : `only the marks ${Object.keys(rules).join(', ')}`, name)
