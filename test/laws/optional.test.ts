@@ -11,7 +11,7 @@ import {
   maxLattice,
   struct,
 } from 'meldkit'
-import { type AnySubject, checkLaws, laws, lawTests, twoVersions } from 'meldkit/laws'
+import { type AnySubject, brokenLaws, checkLaws, interpret, laws, lawTests, twoVersions } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../arbitraries'
 import { mutants } from '../mutants'
@@ -75,6 +75,14 @@ test.each(fixtures.filter(({ name }) => byDepth(!name.includes(' '), true, true)
     expect(issues.map(({ detail }) => detail)).toEqual([])
   },
 )
+
+test('an inverse finds the dots that it has restored, as in a real undo', () => {
+  const create = (parent: number, count: number) => ({ kind: 'create', parent, at: 0, count })
+  const ops = [create(0, 1), create(0, 2), create(1, 1), { kind: 'clear' }]
+  const steps = ops.map(op => ({ kind: 'edit' as const, at: 0, ops: [op] }))
+  const tree = fixtures.find(({ name }) => name === 'tree of lwwRegister')!
+  expect(brokenLaws(interpret(tree, { steps, delivery: 'causal', seed: 0 }), optional)).toEqual([])
+})
 
 describe('without reconciles and undoes, the laws catch', () => {
   const withFacets = (type: AnyCrdt, facets: object) => ({ ...type, facets: { ...facetsOf(type), ...facets } })

@@ -7,8 +7,9 @@
 import { InvariantError } from '../../core/base/error'
 import { plainOf, textOf } from '../../core/codec/plain'
 import { isPlainObject } from '../../core/codec/value'
-import type { AnyCrdt, Restored } from '../../types/contract'
+import type { AnyCrdt } from '../../types/contract'
 import { facetsOf, hasFacets } from '../../types/facets'
+import { newRestored } from '../../types/record-fields'
 import { isStruct } from '../../types/shape'
 import { firstOf, type Law } from './law'
 import { cut } from './timeline'
@@ -81,7 +82,7 @@ function* undoAttempts(trial: Trial): Iterable<Attempt> {
     const declared = subject.undoes?.(old, now)
     if (declared === false) continue
     const [undone] = inScope(trial, after.value, scope =>
-      facetsOf(subject.type).inverse(scope, before.value.state, after.value.state, nothingRestored),
+      facetsOf(subject.type).inverse(scope, before.value.state, after.value.state, newRestored()),
     )
     const got = plainView(trial, undone)
     if (isSame(trial, got, old)) yield { changesView: !isSame(trial, now, old), problem: undefined }
@@ -148,8 +149,6 @@ const hasRights = ({ tag, children }: AnyCrdt): boolean =>
   tag === 'boundedCounter' || children.some(([, child]) => hasRights(child))
 
 const short = (view: unknown): string => cut(textOf(view), 120)
-
-const nothingRestored: Restored = { find: dot => dot, note: () => undefined }
 
 type AnyScope = Parameters<AnyCrdt['edit']>[0]
 
