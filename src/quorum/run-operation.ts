@@ -35,9 +35,15 @@ export interface RunOptions<State, Ask, Answer> {
   readonly note?: (note: string) => void
 }
 
+/** An `Outcome` with the errors of the replicas. */
+export type RunOutcome<Value> = Outcome<Value> & {
+  /** The last error of each replica whose request failed, by name. Absent if no request had failed by the end. */
+  readonly errors?: Readonly<Record<string, unknown>>
+}
+
 // Events are handled one at a time, in order of arrival.
 /**
- * Runs an operation and resolves to its outcome.
+ * Runs an operation and resolves to its outcome, with each replica's error in `errors`.
  *
  * It rejects only if `keep` does. Apart from `keep` and `ask`, the functions must not throw. If the operation has no deadline and
  * `ask` never settles, neither does the promise.
@@ -62,7 +68,7 @@ export interface RunOptions<State, Ask, Answer> {
 export async function runOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   options: RunOptions<State, Ask, Answer>,
-): Promise<Outcome<Value>> {
+): Promise<RunOutcome<Value>> {
   const { now, random, signal, keep } = options
   const events = mailbox<OperationEvent<Answer>>()
   const over = mailbox<void>()
@@ -72,7 +78,8 @@ export async function runOperation<State, Ask, Answer, Value>(
   }
   const abort = () => hear({ kind: 'abort' })
   let outcome: Outcome<Value> | undefined
-  const host = hostOf(hear, options, over.take(), (last: Outcome<Value>) => {
+  const errors = new Map<string, unknown>()
+  const host = hostOf(hear, options, over.take(), errors, (last: Outcome<Value>) => {
     outcome ??= last
   })
   signal?.addEventListener('abort', abort)
@@ -86,7 +93,7 @@ export async function runOperation<State, Ask, Answer, Value>(
       state = step.state
       runEffects(step.effects, host)
     }
-    return outcome
+    return errors.size === 0 ? outcome : { ...outcome, errors: Object.fromEntries(errors) }
   } finally {
     signal?.removeEventListener('abort', abort)
     over.put()
@@ -102,6 +109,7 @@ function hostOf<State, Ask, Answer, Value>(
   hear: Hear<Answer>,
   { ask, sleep, note }: RunOptions<State, Ask, Answer>,
   over: Promise<void>,
+  errors: Map<string, unknown>,
   done: (outcome: Outcome<Value>) => void,
 ): OperationHost<Ask, Value> {
   const timers = new Map<string, () => void>()
@@ -110,6 +118,7 @@ function hostOf<State, Ask, Answer, Value>(
       try {
         hear({ kind: 'answer', from, call, answer: await ask(from, what, over) })
       } catch (error) {
+        errors.set(from, error)
         const isCertain = (error as { readonly isCertain?: unknown } | null | undefined)?.isCertain === true
         hear({ kind: 'failure', from, call, isCertain })
       }

@@ -1,7 +1,13 @@
 // Operations run with promises, over five Maps.
 
 import {
+  abdRead,
+  abdWrite,
+  casChange,
+  casPut,
+  casRead,
   configuration,
+  latticeRead,
   majorities,
   type Operation,
   operationId,
@@ -157,4 +163,38 @@ test('notes are passed on, and a timer that was taken back does not ring', async
   const outcome = await runOperation(operation, { ask, sleep, now: () => 0, random: () => 0, note: n => notes.push(n) })
   expect(outcome).toEqual({ kind: 'ok', value: 1 })
   expect(notes).toEqual(['begun'])
+})
+
+const id = operationId('app', 1)
+const three = configuration(majorities(['a', 'b', '__proto__']))
+const { system } = three
+const plain = { id, key: 'x', plan: quorumPlan({ configuration: three, deadlineMs: 500 }), join: Math.max }
+const lattice = { system, lattice: { bottom: 0, join: Math.max } }
+
+test.each<[string, unknown]>([
+  ['quorumRead', quorumRead(plain)],
+  ['quorumWrite', quorumWrite({ ...plain, write: 1 })],
+  ['abdRead', abdRead({ id, configuration: three })],
+  ['abdWrite', abdWrite({ id, configuration: three, value: 1 })],
+  ['casRead', casRead(id, { system, proposer: 'p' })],
+  ['casChange', casChange(id, casPut(1), { system, proposer: 'p' })],
+  ['latticeRead', latticeRead(id, lattice)],
+])('the outcome of %s has the error of each replica', async (_, operation) => {
+  const outcome = await runOperation(operation as Operation<unknown, unknown, unknown, unknown>, {
+    ask: to => Promise.reject(new Error(`NOAUTH at ${to}`)),
+    sleep: (_, over) => over,
+    now: () => 0,
+    random: () => 0.5,
+  })
+  expect(outcome.kind).not.toBe('ok')
+  expect(Object.entries(outcome.errors ?? {}).sort()).toEqual(
+    ['__proto__', 'a', 'b'].map(name => [name, new Error(`NOAUTH at ${name}`)]),
+  )
+})
+
+test('an ok outcome has `errors` only if a request failed', async () => {
+  const { down, write } = cluster()
+  expect(await write(tagged(1))).not.toHaveProperty('errors')
+  down.add('a')
+  expect(await write(tagged(2))).toMatchObject({ kind: 'ok', errors: { a: { isCertain: true } } })
 })
