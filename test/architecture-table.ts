@@ -71,6 +71,12 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: ['core/base', 'core/collections', 'types/contract', 'types/champ-view', 'replica'],
   },
   quorum: { holds: 'quorum arithmetic and protocols', mayImport: toClock },
+  'quorum/kv': { holds: 'a key-value store on quorums, and its planner', mayImport: [...toCodec, 'quorum'] },
+  'quorum/kv/shell': {
+    holds: 'its default timers and ids, and its backends for servers',
+    mayImport: [...toCodec, 'quorum', 'quorum/kv'],
+    impure: true,
+  },
   'node/sync': {
     holds: 'anti-entropy as a machine',
     mayImport: [
@@ -188,7 +194,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/clocks.ts': toClock,
   'entries/collections.ts': ['core/collections'],
   'entries/planner.ts': [...toDeclarations, 'planner'],
-  'entries/quorum.ts': ['core/base', 'core/clock/dotted-values', 'quorum'],
+  'entries/quorum.ts': ['core/base', 'core/clock/dotted-values', 'quorum', 'quorum/kv', 'quorum/kv/shell'],
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(

@@ -1,5 +1,5 @@
 /**
- * Quorum systems, the protocols that run on them, and building blocks for protocols of your own.
+ * A key-value store over your own servers, quorum systems, their protocols, and building blocks for new protocols.
  *
  * @packageDocumentation
  */
@@ -94,6 +94,18 @@ export {
 export { disjointQuorums, flexible, intersects } from '../quorum/intersection'
 export { joint } from '../quorum/joint'
 export { type KeyedAsk, keyedOperation, keyedReplica } from '../quorum/keyed'
+export { type KvBackend, memoryBackend } from '../quorum/kv/backend'
+export type { KvCallOptions, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
+export {
+  type PlannedQuorum,
+  type PlanQuorumOptions,
+  type PlanQuorumResult,
+  planQuorum,
+  type ServerLatency,
+} from '../quorum/kv/plan-quorum'
+export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
+export { quorumKv } from '../quorum/kv/shell/quorum-kv'
+export { type RedisBackendClient, redisBackend } from '../quorum/kv/shell/redis-backend'
 export { checkLatency, drawLatency, type Latency } from '../quorum/latency'
 export {
   emptyHistogram,
@@ -135,7 +147,7 @@ export {
   quorumsOf,
 } from '../quorum/quorums'
 export type { Round } from '../quorum/round'
-export { type AbortSignalLike, type RunOptions, runOperation } from '../quorum/run-operation'
+export { type AbortSignalLike, type RunOptions, type RunOutcome, runOperation } from '../quorum/run-operation'
 export {
   fitScalability,
   predictThroughput,

@@ -1,0 +1,81 @@
+/** The contract between `quorumKv` and one server, a backend in memory, and the guard around every backend. */
+import { show } from '../../core/base/error'
+
+/**
+ * One server of a `quorumKv`: a map from keys to texts with an atomic compare-and-set.
+ *
+ * @see docs/quorums.md#your-own-backend
+ */
+export interface KvBackend {
+  /** Resolves to the key's current text, or to `undefined` if it has none. It must not answer from a cache. */
+  readonly get: (key: string) => Promise<string | undefined>
+  /** Atomically stores `next` if the key holds `expected`, and resolves to true once that is durable. */
+  readonly compareAndSet: (key: string, expected: string | undefined, next: string) => Promise<boolean>
+}
+
+/**
+ * Creates a `quorumKv` backend that keeps its data in memory, for tests and examples.
+ *
+ * @example
+ * ```ts
+ * import { memoryBackend } from 'meldkit/quorum'
+ *
+ * const backend = memoryBackend()
+ * await backend.compareAndSet('door', undefined, 'open') // => true
+ * await backend.compareAndSet('door', undefined, 'shut') // => false
+ * ```
+ *
+ * @see docs/quorums.md#backends
+ */
+export function memoryBackend(): KvBackend {
+  const texts = new Map<string, string>()
+  return {
+    get: async key => texts.get(key),
+    async compareAndSet(key, expected, next) {
+      if (texts.get(key) !== expected) return false
+      texts.set(key, next)
+      return true
+    },
+  }
+}
+
+/** A backend is stalled after this many requests in a row without an answer, if the first is `stalledMs` old. */
+const unansweredMax = 1000
+const stalledMs = 2000
+
+/**
+ * Checks a backend's answers, and sends a stalled backend only one request every `stalledMs`. The other servers keep
+ * operations running, so requests to a stalled one would otherwise fill its driver's queue without limit.
+ */
+export function guardedBackend(backend: KvBackend, now: () => number): KvBackend {
+  let unanswered = 0
+  let sinceMs = 0
+  let probedMs = -Infinity
+
+  async function send(request: () => Promise<unknown>): Promise<unknown> {
+    if (unanswered++ === 0) sinceMs = now()
+    // The absolute value, because the clock may be set back.
+    if (unanswered > unansweredMax && Math.abs(now() - sinceMs) > stalledMs) {
+      if (Math.abs(now() - probedMs) < stalledMs) throw new Error('The backend has stopped answering.')
+      probedMs = now()
+    }
+    try {
+      return await request()
+    } finally {
+      unanswered = 0
+    }
+  }
+
+  return {
+    async get(key) {
+      const text = (await send(() => backend.get(key))) ?? undefined
+      if (text === undefined || typeof text === 'string') return text
+      throw new Error(`The backend's get must resolve to a string or undefined, got ${show(text)}.`)
+    },
+    async compareAndSet(key, expected, next) {
+      const isSet = await send(() => backend.compareAndSet(key, expected, next))
+      if (typeof isSet === 'boolean') return isSet
+      throw new Error(`The backend's compareAndSet must resolve to true or false, got ${show(isSet)}.`)
+    },
+  }
+}

@@ -1,0 +1,258 @@
+/** The methods of `quorumKv`: argument checks, deadlines, outcomes, and retries of `unknown` calls. */
+import { type Duration, duration } from '../../core/base/duration'
+import { invariant, show } from '../../core/base/error'
+import { escapeControls } from '../../core/base/escape'
+import { type OperationId, operationId } from '../../core/base/operation-id'
+import { failed, ok, unknown } from '../../core/base/outcome'
+import { isWellFormed } from '../../core/clock/replica-id'
+import type { Json } from '../../core/codec/value'
+import { checkThat, checkWhole } from '../checks'
+import { counts, majorityOf } from '../counts'
+import { quorumMembersMax } from '../quorums'
+import type { AbortSignalLike, RunOutcome } from '../run-operation'
+import { type Cluster, deferred } from './attempt'
+import { guardedBackend, type KvBackend } from './backend'
+import { type BatchCall, type Verdict, writersMax } from './batch'
+import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
+import { decodeValue, encodeValue } from './record'
+
+/** Options of `quorumKv`. All clients of the same servers must use the same `read` and `write`. */
+export interface QuorumKvOptions {
+  /** The size of a read quorum. `read + write` must exceed the number of backends. Default: a majority. */
+  readonly read?: number
+  /** The number of backends that store a write before it is `ok`. Default: a majority. */
+  readonly write?: number
+  /** The expected number of backends, as in a result of `planQuorum`. Any other number is an error. */
+  readonly n?: number
+  /** The time limit of each call. Default: `'10s'`. */
+  readonly deadline?: Duration
+  /** Returns the wall-clock time in milliseconds. It affects only fairness and backoff. Default: `Date.now`. */
+  readonly now?: () => number
+  /** Returns a number from 0 up to but not including 1, for backoff. Default: `Math.random`. */
+  readonly random?: () => number
+  /** Resolves after `ms` milliseconds, and should clear its timer when `over` settles. Default: uses `setTimeout`. */
+  readonly sleep?: (ms: number, over: Promise<void>) => Promise<unknown>
+  /** Returns the client's id, which must never repeat, even after a restart. Default: 96 random bits. */
+  readonly newId?: () => string
+}
+
+/** Options of one call of a `QuorumKv`. */
+export interface KvCallOptions {
+  /** The time limit of this call. Default: the `deadline` of `quorumKv`. */
+  readonly deadline?: Duration
+  /** Ends the call early, as `failed` or `unknown`. */
+  readonly signal?: AbortSignalLike
+  /** The `operation` of an `unknown` outcome from this client. Resumes that call, without applying it twice. */
+  readonly operation?: OperationId | undefined
+}
+
+/** A linearizable key-value store over several servers. Values are JSON, with `Uint8Array` at any depth. */
+export interface QuorumKv<Value = Json> {
+  /** Reads a key, whose value is `undefined` if it has none. The outcome is never `unknown`. */
+  readonly get: (key: string, options?: Omit<KvCallOptions, 'operation'>) => Promise<RunOutcome<Value | undefined>>
+  /** Sets a key. The outcome has the stored value. */
+  readonly put: (key: string, value: Value, options?: KvCallOptions) => Promise<RunOutcome<Value>>
+  /** Deletes a key. The outcome's value is true if the key had a value. */
+  readonly delete: (key: string, options?: KvCallOptions) => Promise<RunOutcome<boolean>>
+  /**
+   * Atomically replaces a key's value with the result of a pure function, which may be called several times.
+   *
+   * The outcome has the new value. Return `undefined` to delete the key. If the function throws, it is `failed`.
+   */
+  readonly update: <Next extends Value | undefined>(
+    key: string,
+    change: (value: Value | undefined) => Next,
+    options?: KvCallOptions,
+  ) => Promise<RunOutcome<Next>>
+}
+
+/** What the shell supplies. */
+export type KvPlatform = Required<Pick<QuorumKvOptions, 'now' | 'random' | 'sleep' | 'newId'>>
+
+type Method = keyof QuorumKv
+
+interface Call extends QueuedCall {
+  readonly id: OperationId
+  readonly method: Method
+  readonly key: string
+  /** The outcome, once it can no longer change. */
+  final?: RunOutcome<unknown>
+  /** Present while the call is in its queue. */
+  running?: { readonly outcome: Promise<RunOutcome<unknown>>; readonly end: (as: RunOutcome<unknown>) => void }
+}
+
+/** The number of `unknown` calls that a client can resume. */
+const resumableMax = 10_000
+
+export function kvClient<Value>(
+  backends: Readonly<Record<string, KvBackend>>,
+  options: QuorumKvOptions,
+  defaults: KvPlatform,
+): QuorumKv<Value> {
+  const cluster = clusterOf(backends, options, defaults)
+  const defaultDeadlineMs = deadlineOf(options.deadline ?? '10s')
+  const queues = new Map<string, KeyQueue>()
+  const resumable = new Map<OperationId, Call>()
+
+  function newCall(method: Method, key: string, change: BatchCall['change']): Call {
+    const call: Call = {
+      id: operationId(cluster.writer, cluster.nextNumber()),
+      method,
+      key,
+      change,
+      isRead: method === 'get',
+      verdicts: new Map(),
+      firstPlace: Infinity,
+      sinceMs: 0,
+      misses: 0,
+      errors: new Map(),
+      settle(verdict, by) {
+        call.final = withErrors(call, outcomeOf(call, verdict, by))
+        queues.get(key)?.remove(call)
+        call.running?.end(call.final)
+      },
+      giveUp(cause) {
+        const errors = [...call.errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`)
+        const reason = escapeControls(cause + errors.join(';'))
+        const isInDoubt = queues.get(key)?.remove(call) === true
+        call.running?.end(withErrors(call, isInDoubt ? unknown(call.id, reason) : failed(reason)))
+      },
+    }
+    return call
+  }
+
+  function resumedCall(method: Method, key: string, id: OperationId): Call {
+    const call = resumable.get(id)
+    invariant(call !== undefined, 'argument', () => {
+      return `quorumKv: cannot resume ${show(id)}. A client resumes only its own last ${resumableMax} unknown calls. Read the key to find out what happened.`
+    })
+    invariant(call.method === method && call.key === key, 'argument', () => {
+      return `quorumKv: ${show(id)} belongs to ${call.method} of ${show(call.key)}. Resume it with that method and key.`
+    })
+    return call
+  }
+
+  function keepResumable(call: Call): void {
+    resumable.set(call.id, call)
+    for (const oldest of resumable.values()) {
+      if (resumable.size <= resumableMax) return
+      if (oldest.running !== undefined) continue
+      resumable.delete(oldest.id)
+      queues.get(oldest.key)?.forget(oldest)
+    }
+  }
+
+  function start(call: Call, deadlineMs: number, signal: AbortSignalLike | undefined): Promise<RunOutcome<unknown>> {
+    const { key } = call
+    const [outcome, resolve] = deferred<RunOutcome<unknown>>()
+    const [over, onOver] = deferred()
+    const abort = (): void => call.giveUp('The call was aborted.')
+    const running = {
+      outcome,
+      end(as: RunOutcome<unknown>): void {
+        delete call.running
+        signal?.removeEventListener('abort', abort)
+        if (as.kind === 'unknown') keepResumable(call)
+        onOver()
+        resolve(as)
+      },
+    }
+    Object.assign(call, { running, sinceMs: cluster.now(), misses: 0, errors: new Map() })
+    if (signal?.aborted) abort()
+    else {
+      signal?.addEventListener('abort', abort)
+      const queue = queues.get(key) ?? keyQueue(cluster, key, () => queues.delete(key))
+      queues.set(key, queue)
+      const expire = (): unknown => call.running === running && queue.expire(call, deadlineMs)
+      cluster.sleep(deadlineMs, over).then(expire, expire)
+      queue.add(call)
+    }
+    return outcome
+  }
+
+  async function run<Result>(
+    method: Method,
+    key: string,
+    { deadline = defaultDeadlineMs, signal, operation }: KvCallOptions = {},
+    change: BatchCall['change'],
+  ): Promise<RunOutcome<Result>> {
+    checkThat(typeof key === 'string' && isWellFormed(key), 'quorumKv: a key must be a well-formed string', key)
+    const deadlineMs = deadlineOf(deadline)
+    const call = operation === undefined ? newCall(method, key, change) : resumedCall(method, key, operation)
+    return (call.final ?? call.running?.outcome ?? start(call, deadlineMs, signal)) as Promise<RunOutcome<Result>>
+  }
+
+  return {
+    get: (key, options) => run('get', key, options, json => ({ json, result: decodeValue(json) })),
+    delete: (key, options) => run('delete', key, options, json => ({ json: undefined, result: json !== undefined })),
+    async put(key, value, options) {
+      const json = encodeValue(value)
+      const result = decodeValue(json)
+      return run('put', key, options, () => ({ json, result }))
+    },
+    async update(key, change, options) {
+      checkThat(typeof change === 'function', 'quorumKv: update needs a function from the old value to the new', change)
+      return run('update', key, options, before => {
+        const next = change(decodeValue(before) as Value | undefined)
+        const json = next === undefined ? undefined : encodeValue(next)
+        return { json, result: decodeValue(json) }
+      })
+    },
+  }
+}
+
+function clusterOf(
+  given: Readonly<Record<string, KvBackend>>,
+  options: QuorumKvOptions,
+  defaults: KvPlatform,
+): Cluster {
+  const entries = Object.entries(given ?? {})
+  const n = checkWhole('quorumKv: the number of backends', entries.length, 1, quorumMembersMax)
+  for (const [name, backend] of entries) {
+    invariant(typeof backend?.get === 'function' && typeof backend.compareAndSet === 'function', 'argument', () => {
+      return `quorumKv: the backend ${show(name)} needs get and compareAndSet. Wrap a client in redisBackend or postgresBackend.`
+    })
+    const [first] = entries.find(([, other]) => other === backend) as [string, KvBackend]
+    invariant(first === name, 'argument', () => {
+      return `quorumKv: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
+    })
+  }
+  checkThat(typeof options === 'object' && options !== null, 'quorumKv: the options must be an object', options)
+  const { reason } = options as { readonly reason?: string }
+  invariant(reason === undefined, 'argument', () => `quorumKv: planQuorum found no plan. ${reason}`)
+  checkThat((options.n ?? n) === n, `quorumKv: the plan needs ${options.n} backends`, n)
+  const { read = majorityOf(n), write = majorityOf(n) } = options
+  checkWhole(`quorumKv: with ${n} backends, read`, read, 1, n)
+  checkWhole(`quorumKv: with ${n} backends, write`, write, 1, n)
+  invariant(read + write > n, 'argument', () => {
+    return `quorumKv: read + write must exceed the ${n} backends, or a read can miss an acknowledged write. Got ${read} + ${write}; use ${majorityOf(n)} for both.`
+  })
+  const { now = defaults.now, random = defaults.random, sleep = defaults.sleep, newId = defaults.newId } = options
+  const backends = new Map(entries.map(([name, backend]) => [name, guardedBackend(backend, now)]))
+  const system = counts([...backends.keys()], { read, write })
+  let number = 0
+  const writer = newId()
+  operationId(writer, 1)
+  return { backends, system, needed: Math.max(read, write), writer, nextNumber: () => ++number, now, random, sleep }
+}
+
+function deadlineOf(deadline: Duration): number {
+  return checkWhole('quorumKv: the deadline in milliseconds', duration(deadline), 1, 0x7fffffff)
+}
+
+function outcomeOf(call: Call, verdict: Verdict, by: readonly string[]): RunOutcome<unknown> {
+  if (verdict.kind === 'applied') return ok(verdict.result, { got: by.length, by })
+  if (verdict.kind === 'threw') return failed(escapeControls(`The update failed: ${messageOf(verdict.error)}`))
+  const reason = `${writersMax} other clients have written the key since this call may have. Read the key to find out.`
+  return unknown(call.id, reason)
+}
+
+function withErrors({ errors }: Call, outcome: RunOutcome<unknown>): RunOutcome<unknown> {
+  return errors.size === 0 ? outcome : { ...outcome, errors: Object.fromEntries(errors) }
+}
+
+/** Node reports a refused connection to several addresses with a code and an empty message. */
+function messageOf(error: unknown): string {
+  const { message, code, name } = Object(error) as Readonly<Record<string, unknown>>
+  return [error, message, code, name].find(text => typeof text === 'string' && text !== '')?.toString() ?? show(error)
+}

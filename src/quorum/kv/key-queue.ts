@@ -1,0 +1,201 @@
+/** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
+import { isSameBallot } from '../ballot'
+import { type Attempt, type Cluster, deferred, type Seen, type Setback, startAttempt } from './attempt'
+import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
+import { type Register, turnKey } from './record'
+import { claimTurn, firstTicket, holdMsMax, isEarlier, releaseTurn } from './turn'
+
+export interface QueuedCall extends BatchCall {
+  /** When the call joined the queue. */
+  sinceMs: number
+  /** The number of attempts since then that could not reach enough servers. */
+  misses: number
+  /** The last error of each server since then. */
+  readonly errors: Map<string, unknown>
+  /** Receives the agreed verdict. A call that ended as `unknown` may receive one later. */
+  readonly settle: (verdict: Verdict, by: readonly string[]) => void
+  /** Ends the call without a verdict. */
+  readonly giveUp: (reason: string) => void
+}
+
+export interface KeyQueue {
+  readonly add: (call: QueuedCall) => void
+  /** Stops working for a call. Returns true if it may still take effect. */
+  readonly remove: (call: QueuedCall) => boolean
+  /** Ends a waiting call whose deadline has passed. */
+  readonly expire: (call: QueuedCall, deadlineMs: number) => void
+  /** Drops what is known about a call that ended as `unknown`. */
+  readonly forget: (call: QueuedCall) => void
+}
+
+/** The time to wait for the answers of one phase. It doubles after each timeout. */
+const firstTimeoutMs = 500
+/** A call that certainly had no effect fails after this many attempts without enough reachable servers. */
+const missesMax = 6
+/** A client asks for a turn after losing this many attempts in a row. */
+const lossesMax = 2
+
+/** @param onEmpty Called when the queue holds nothing any more. */
+export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): KeyQueue {
+  const { backends, needed, writer, now, random } = cluster
+  const batch: Batch<QueuedCall> = { waiting: new Set(), inDoubt: new Set() }
+  const { waiting, inDoubt } = batch
+  let attempt: Attempt | undefined
+  let counter = 0
+  let roundTripMs = 1
+  /** The setbacks of each kind since the last success. */
+  let setbacks: Record<Setback, number> = { conflict: 0, unreachable: 0, timeout: 0 }
+  /** The latest attempt to write this client's ticket, by server. */
+  const claims = new Map<string, Promise<boolean>>()
+  /** True if this client has asked for a turn, and has seen no earlier ticket. It then retries without backoff. */
+  let isNext = false
+
+  function onError(server: string, error: unknown): void {
+    for (const call of waiting) call.errors.set(server, error)
+  }
+
+  function blameSilent(current: Attempt, calls: Iterable<QueuedCall>): void {
+    const error = new Error('The backend did not answer in time.')
+    for (const call of calls) {
+      for (const server of current.silent()) if (!call.errors.has(server)) call.errors.set(server, error)
+    }
+  }
+
+  async function run(): Promise<void> {
+    const listener = { onError, onCounter: (seen: number) => (counter = Math.max(counter, seen)) }
+    while (waiting.size > 0) {
+      attempt = startAttempt(cluster, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
+      try {
+        const setback = await tryOnce(attempt)
+        if (setback === undefined || attempt.isCancelled()) startAfresh()
+        else await backOff(attempt, setback)
+      } catch (error) {
+        for (const call of [...waiting]) call.giveUp(String(error))
+      }
+    }
+    startAfresh()
+    attempt = undefined
+    if (inDoubt.size === 0) onEmpty()
+  }
+
+  async function tryOnce(current: Attempt): Promise<Setback | undefined> {
+    // 1. Read all servers. Only calls that began before the read may use its result.
+    const reads = [...waiting].filter(call => call.isRead)
+    const startMs = now()
+    const withTickets = reads.length < waiting.size || setbacks.conflict > 0
+    const answers = await current.read(withTickets)
+    if (typeof answers === 'string') return answers
+    roundTripMs = Math.min(Math.max(1, Math.ceil(now() - startMs)), holdMsMax)
+
+    // 2. If enough servers agree, reads are done without writing anything.
+    const agreed = agreedOn(answers, needed)
+    if (agreed !== undefined) {
+      const json = agreed.register?.value
+      for (const call of reads) call.settle({ kind: 'applied', result: call.change(json).result }, agreed.by)
+      if (!withTickets || [...waiting].every(call => call.isRead)) return undefined
+    }
+    if (waiting.size === 0) return undefined
+
+    // 3. Let a client that has waited longer go first.
+    if (!(await takeTurn(current, answers))) return 'conflict'
+
+    // 4. Propose all waiting calls. Of two simultaneous rounds, the client that has lost more often wins.
+    const number = cluster.nextNumber()
+    const by = await current.round({
+      number,
+      counter: counter + setbacks.conflict,
+      graceMs: 4 * roundTripMs,
+      propose: found => propose(batch, found, writer, number),
+    })
+    if (typeof by === 'string') return by
+    for (const [call, verdict] of agree(batch, number)) call.settle(verdict, by)
+    return undefined
+  }
+
+  /** Resolves to true if this client may start a round. Asks for a turn if it keeps losing. */
+  async function takeTurn(current: Attempt, answers: ReadonlyMap<string, Seen>): Promise<boolean> {
+    const nowMs = Math.floor(now())
+    const first = firstTicket(
+      [...answers.values()].map(seen => seen.ticket),
+      nowMs,
+    )
+    const [oldest] = waiting
+    if (setbacks.conflict < lossesMax || oldest === undefined) return first === undefined || first.writer === writer
+    const untilMs = nowMs + Math.min(100 + 16 * roundTripMs, holdMsMax / 2)
+    const ticket = { writer, sinceMs: Math.floor(oldest.sinceMs), untilMs }
+    isNext = first === undefined || first.writer === writer || !isEarlier(first, ticket)
+    if (!isNext) return false
+
+    const [decided, decide] = deferred()
+    const asked = [...answers]
+    let [written, settled] = [0, 0]
+    for (const [server, seen] of asked) {
+      const claim = claimTurn(backends.get(server) as KvBackend, turnKey(key), seen.ticket, ticket)
+      claims.set(server, claim)
+      void claim.then(isWritten => {
+        if (isWritten) written++
+        if (++settled === asked.length || written === needed) decide()
+      })
+    }
+    await current.pause(firstTimeoutMs + 4 * roundTripMs, decided)
+    // Now and then the round runs without the ticket, so that progress never depends on tickets.
+    return written >= needed || setbacks.conflict % 8 === 0
+  }
+
+  function startAfresh(): void {
+    setbacks = { conflict: 0, unreachable: 0, timeout: 0 }
+    for (const [server, backend] of backends) {
+      void claims.get(server)?.then(() => releaseTurn(backend, turnKey(key), writer))
+    }
+    claims.clear()
+    isNext = false
+  }
+
+  async function backOff(current: Attempt, setback: Setback): Promise<void> {
+    const count = ++setbacks[setback]
+    if (setback === 'timeout') return blameSilent(current, waiting)
+    if (setback === 'conflict') return current.pause(isNext ? 1 : Math.ceil(random() * 8 * roundTripMs))
+    for (const call of [...waiting]) {
+      // A call in doubt continues until its deadline, because only a successful round can decide it.
+      if (++call.misses >= missesMax && !inDoubt.has(call)) call.giveUp(`Fewer than ${quorumText} can be used.`)
+    }
+    return current.pause(Math.ceil((1 + random()) * (2 << Math.min(count, 6))))
+  }
+
+  const quorumText = `${needed} of ${backends.size} backends`
+
+  return {
+    add(call) {
+      waiting.add(call)
+      if (attempt === undefined) void run()
+    },
+    remove(call) {
+      if (waiting.delete(call) && waiting.size === 0) attempt?.cancel()
+      return inDoubt.has(call)
+    },
+    expire(call, deadlineMs) {
+      const isContended = setbacks.conflict > setbacks.timeout + setbacks.unreachable
+      if (!isContended && attempt !== undefined) blameSilent(attempt, [call])
+      const cause = isContended ? 'Other clients kept changing the key' : `No agreement of ${quorumText}`
+      call.giveUp(`${cause} within the deadline of ${deadlineMs} ms.`)
+    },
+    forget(call) {
+      if (inDoubt.delete(call) && inDoubt.size === 0 && attempt === undefined) onEmpty()
+    },
+  }
+}
+
+/**
+ * Returns the register that `needed` servers have accepted with one ballot. They are a write quorum, so it was chosen.
+ * They are also a read quorum, so one of them would show any later register that was chosen before the read began.
+ */
+function agreedOn(
+  answers: ReadonlyMap<string, Seen>,
+  needed: number,
+): { readonly register: Register | undefined; readonly by: readonly string[] } | undefined {
+  for (const { record } of answers.values()) {
+    const same = [...answers].filter(([, other]) => isSameBallot(other.record.accepted, record.accepted))
+    if (same.length >= needed) return { register: record.value, by: same.map(([server]) => server) }
+  }
+  return undefined
+}

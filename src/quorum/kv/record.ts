@@ -1,0 +1,81 @@
+/**
+ * The stored form of one key on one server: the state of a CASPaxos acceptor as text.
+ *
+ * The first line is the marker and a JSON header. The second line, absent without a value, is the value's JSON.
+ */
+import { show } from '../../core/base/error'
+import { checkValue } from '../../core/codec/check-value'
+import { withBytes, withoutBytes } from '../../core/codec/json-bytes'
+import { type AcceptorState, acceptor } from '../acceptor'
+import { ballotOf } from '../ballot'
+import type { CasRow, CasState } from '../cas-state'
+
+/** A register whose value is JSON text, so that no two callers share an object. */
+export type Register = CasState<string>
+export type KvRecord = AcceptorState<Register>
+
+const marker = 'meldkit-kv-1 '
+
+/** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey`. */
+export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
+
+/** Returns the backend key that holds the ticket of a user's key. See `turn.ts`. */
+export const turnKey = (key: string): string => `~turn:${key}`
+
+/** Returns the JSON of a value. Throws if it is not JSON or bytes. */
+export const encodeValue = (value: unknown): string => JSON.stringify(withoutBytes(checkValue(value)))
+
+/** Returns a frozen value for the JSON of `encodeValue`. */
+export function decodeValue(json: string | undefined): unknown {
+  return json === undefined ? undefined : checkValue(withBytes(JSON.parse(json), malformed))
+}
+
+export function encodeRecord({ promised, accepted, value: register }: KvRecord): string {
+  const header: unknown[] = [promised.counter, promised.proposer, accepted.counter, accepted.proposer]
+  if (register !== undefined) {
+    const rows = register.rows.map(row => [row.writer, row.number, row.version, row.place])
+    header.push(register.version, register.places, register.dropped, rows)
+  }
+  return `${marker}${JSON.stringify(header)}${register?.value === undefined ? '' : `\n${register.value}`}`
+}
+
+/** Reads what a backend holds for a key. Throws for any other data, which is therefore never overwritten. */
+export function decodeRecord(key: string, text: string | undefined): KvRecord {
+  if (text === undefined) return acceptor<Register>().initial
+  try {
+    return parseRecord(text)
+  } catch {
+    throw new Error(
+      `The key ${show(key)} holds data that quorumKv did not write. Use another key, prefix or table, or remove it.`,
+    )
+  }
+}
+
+function parseRecord(text: string): KvRecord {
+  const [first = '', value, ...rest] = text.split('\n', 3)
+  if (!first.startsWith(marker) || rest.length > 0) malformed()
+  const header = list(JSON.parse(first.slice(marker.length)))
+  const promised = ballotOf(count(header[0]), name(header[1]))
+  const accepted = ballotOf(count(header[2]), name(header[3]))
+  if (header.length === 4 && accepted.counter === 0 && value === undefined)
+    return { promised, accepted, value: undefined }
+  if (header.length !== 8) malformed()
+  decodeValue(value)
+  const rows = list(header[7]).map(parseRow)
+  const register = { value, version: count(header[4]), places: count(header[5]), dropped: count(header[6]), rows }
+  return { promised, accepted, value: register }
+}
+
+function parseRow(json: unknown): CasRow {
+  const [writer, number, version, place] = list(json)
+  return { writer: name(writer), number: count(number), result: null, version: count(version), place: count(place) }
+}
+
+const list = (json: unknown): readonly unknown[] => (Array.isArray(json) ? json : malformed())
+const name = (json: unknown): string => (typeof json === 'string' ? json : malformed())
+const count = (json: unknown): number =>
+  typeof json === 'number' && Number.isSafeInteger(json) && json >= 0 ? json : malformed()
+
+function malformed(): never {
+  throw new Error('The record is malformed.')
+}

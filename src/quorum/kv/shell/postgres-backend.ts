@@ -1,0 +1,103 @@
+/**
+ * One PostgreSQL server as a backend of `quorumKv`, through the application's own client.
+ *
+ * Keys and texts are `bytea`, because `text` cannot hold NUL and depends on the database's encoding. The primary key
+ * is a hash, because an index entry is limited to about 2,700 bytes.
+ */
+import { invariant, kindOf } from '../../../core/base/error'
+import { isWellFormed } from '../../../core/clock/replica-id'
+import { checkThat } from '../../checks'
+import type { KvBackend } from '../backend'
+
+/** The part of a pg `Pool` or `Client`, of PGlite or of postgres.js that `postgresBackend` uses. */
+export type PostgresBackendClient =
+  | { query(text: string, values: Uint8Array[]): Promise<{ readonly rows: readonly unknown[] }> }
+  | { unsafe(text: string, values: Uint8Array[]): PromiseLike<readonly unknown[]> }
+
+/** The main entry point imports this file, and compiles without the types of browsers and Node. */
+interface Globals {
+  readonly TextEncoder: new () => { readonly encode: (text: string) => Uint8Array }
+}
+
+const undefinedTable = '42P01'
+const serializationFailure = '40001'
+/** The errors of `CREATE TABLE IF NOT EXISTS` when another session has just created the table. */
+const createdElsewhere: readonly unknown[] = ['23505', '42P07', '42710']
+
+const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: unknown }).code
+
+/**
+ * Creates a `quorumKv` backend from a pg `Pool` or `Client`, PGlite or postgres.js, and creates its table on first use.
+ *
+ * @param options.table The table's name, taken literally and found through `search_path`. Default: `'meldkit_kv'`.
+ *
+ * @example
+ * ```ts
+ * import { type PostgresBackendClient, postgresBackend, quorumKv } from 'meldkit/quorum'
+ *
+ * const connect = (a: PostgresBackendClient, b: PostgresBackendClient, c: PostgresBackendClient) =>
+ *   quorumKv({ a: postgresBackend(a), b: postgresBackend(b), c: postgresBackend(c) }, { read: 2, write: 2 })
+ * ```
+ *
+ * @see docs/quorums.md#backends
+ */
+export function postgresBackend(client: PostgresBackendClient, options: { readonly table?: string } = {}): KvBackend {
+  const { table = 'meldkit_kv' } = options
+  const encoder = new (globalThis as unknown as Globals).TextEncoder()
+  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+  invariant('query' in Object(client) || 'unsafe' in Object(client), 'argument', () => {
+    return `postgresBackend: expected a pg Pool or Client, PGlite or postgres.js, got ${kindOf(client)}.`
+  })
+  // PostgreSQL cuts longer names without an error, so two could mean one table.
+  const isName = typeof table === 'string' && isWellFormed(table) && table !== '' && encoder.encode(table).length <= 63
+  checkThat(isName && !table.includes('\0'), 'postgresBackend: a table name has 1 to 63 bytes and no NUL', table)
+  const name = `"${table.replaceAll('"', '""')}"`
+  let lastQuery: Promise<unknown> = Promise.resolve()
+
+  async function send(sql: string, texts: readonly string[]): Promise<readonly unknown[]> {
+    const values = texts.map(text => encoder.encode(text))
+    if (!('query' in client)) return client.unsafe(sql, values)
+    if (!('connectionParameters' in client)) return (await client.query(sql, values)).rows
+    // A single pg `Client` warns about queries that overlap.
+    const result = lastQuery.then(() => client.query(sql, values))
+    lastQuery = result.catch(() => {})
+    return (await result).rows
+  }
+
+  /** Creates the table only when it is missing, so a role without CREATE can use an existing one. */
+  async function query(sql: string, ...texts: readonly string[]): Promise<readonly unknown[]> {
+    try {
+      return await send(sql, texts)
+    } catch (error) {
+      if (codeOf(error) !== undefinedTable) throw error
+    }
+    try {
+      const columns = 'hash bytea PRIMARY KEY, key bytea NOT NULL, record bytea NOT NULL'
+      await send(`CREATE TABLE IF NOT EXISTS ${name} (${columns})`, [])
+    } catch (error) {
+      if (!createdElsewhere.includes(codeOf(error))) throw error
+    }
+    return send(sql, texts)
+  }
+
+  const select = `SELECT record FROM ${name} WHERE hash = sha256($1)`
+  const insert = `INSERT INTO ${name} (hash, key, record) VALUES (sha256($1), $1, $2) ON CONFLICT DO NOTHING RETURNING 1`
+  const update = `UPDATE ${name} SET record = $2 WHERE hash = sha256($1) AND record = $3 RETURNING 1`
+
+  return {
+    async get(key) {
+      const [row] = (await query(select, key)) as readonly { readonly record: Uint8Array }[]
+      return row && decoder.decode(row.record)
+    },
+    async compareAndSet(key, expected, next) {
+      try {
+        const rows = await (expected === undefined ? query(insert, key, next) : query(update, key, next, expected))
+        return rows.length === 1
+      } catch (error) {
+        // Above READ COMMITTED, a lost race is an error.
+        if (codeOf(error) === serializationFailure) return false
+        throw error
+      }
+    },
+  }
+}

@@ -1,0 +1,46 @@
+/** `quorumKv` with this machine's clock, timers and random ids. */
+import { toBase64Url } from '../../../core/codec/base64url'
+import type { Json } from '../../../core/codec/value'
+import type { KvBackend } from '../backend'
+import { kvClient, type QuorumKv, type QuorumKvOptions } from '../client'
+
+/** The main entry point imports this file, and compiles without the types of browsers and Node. */
+interface Globals {
+  readonly setTimeout: (run: () => void, ms: number) => unknown
+  readonly clearTimeout: (timer: unknown) => void
+  readonly crypto: { readonly getRandomValues: (into: Uint8Array) => Uint8Array }
+}
+
+/**
+ * Creates a linearizable key-value store over your own servers, which keeps working while a quorum of them is up.
+ *
+ * @throws InvariantError `argument` if `read + write` does not exceed the number of backends, or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * import { memoryBackend, quorumKv } from 'meldkit/quorum'
+ *
+ * const kv = quorumKv({ a: memoryBackend(), b: memoryBackend(), c: memoryBackend() }, { read: 2, write: 2 })
+ * await kv.put('door', 'open')
+ * const door = await kv.get('door')
+ * door.kind === 'ok' && door.value // => 'open'
+ * ```
+ *
+ * @see docs/quorums.md
+ */
+export function quorumKv<Value = Json>(
+  backends: Readonly<Record<string, KvBackend>>,
+  options: QuorumKvOptions = {},
+): QuorumKv<Value> {
+  const here = globalThis as unknown as Globals
+  return kvClient(backends, options, {
+    now: () => Date.now(),
+    random: () => Math.random(),
+    newId: () => toBase64Url(here.crypto.getRandomValues(new Uint8Array(12))),
+    sleep: (ms, over) =>
+      new Promise<void>(resolve => {
+        const timer = here.setTimeout(resolve, ms)
+        void over.then(() => here.clearTimeout(timer))
+      }),
+  })
+}

@@ -1,0 +1,137 @@
+// `quorumKv` in virtual time with seeded faults: linearizable histories, exact counters, and no starvation.
+
+import { verdictText } from 'meldkit/check'
+import { type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
+import { expect, test } from 'vitest'
+import { byDepth } from '../support/depth'
+import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
+import {
+  type Backends,
+  delayed,
+  faulty,
+  increment,
+  inMemory,
+  okValue,
+  routed,
+  seeded,
+  upTo,
+  wait,
+  withPlainSet,
+  workload,
+} from './support/kv'
+
+function client<Value>(time: VirtualTime, backends: Backends, random: () => number, options: QuorumKvOptions = {}) {
+  return quorumKv<Value>(backends, { now: time.now, random, newId: () => `${random()}`, ...options })
+}
+
+/** Three clients with two callers each and different clocks, while one server after another is down. */
+async function simulate(time: VirtualTime, seed: number, servers: Backends, options: QuorumKvOptions = {}) {
+  const random = seeded(seed)
+  const names = Object.keys(servers)
+  const startMs = time.now()
+  const crashing = routed(servers, (send, server) => {
+    const isDown = server === names[Math.floor((time.now() - startMs) / 150) % (2 * names.length)]
+    return isDown ? Promise.reject(new Error('The server is down.')) : send()
+  })
+  const work = workload(random, ['x'])
+  const callers = upTo(3).flatMap(number => {
+    const now = () => time.now() + (seed % 2) * number * 700
+    const kv = client<string>(time, routed(crashing, faulty(random, 0.015)), random, { ...options, now })
+    return ['p', 'q'].map(name => work.run(kv, `${name}${number}`, calls => calls === 10))
+  })
+  await time.wait(Promise.all(callers))
+  await time.pass(500)
+  return work
+}
+
+test.each([
+  [3, 2, 2],
+  [4, 2, 3],
+  [5, 4, 2],
+  [3, 1, 3],
+])(
+  'histories are linearizable with %i backends, read %i and write %i',
+  inVirtualTime(async (time, n, read, write) => {
+    const total = { ok: 0, failed: 0, resumed: 0 }
+    for (const seed of upTo(byDepth(6, 60, 1500))) {
+      const work = await simulate(time, seed, inMemory(n), { read, write })
+      expect(verdictText(work.verdict()), `seed ${seed}`).toBe('linearizability: ok')
+      for (const kind of ['ok', 'failed', 'resumed'] as const) total[kind] += work.counts[kind]
+    }
+    expect(total.ok).toBeGreaterThan(total.failed)
+    expect(total.failed).toBeGreaterThan(0)
+    expect(total.resumed).toBeGreaterThan(0)
+    expect(time.pending()).toEqual([])
+  }),
+)
+
+test(
+  'the check catches backends on plain GET and SET',
+  inVirtualTime(async time => {
+    const kinds = []
+    for (const seed of upTo(3)) {
+      const work = await simulate(time, seed, { a: withPlainSet(), b: withPlainSet(), c: withPlainSet() })
+      kinds.push(work.verdict().kind)
+    }
+    expect(kinds).toContain('violation')
+  }),
+)
+
+test(
+  'twenty clients under faults neither lose nor double an increment',
+  inVirtualTime(async time => {
+    for (const seed of upTo(byDepth(1, 10, 200))) {
+      const random = seeded(seed)
+      const backends = routed(inMemory(), faulty(random, 0.02))
+      const counts = upTo(20).map(async () => {
+        const kv = client<number>(time, backends, random, { deadline: 20 + Math.floor(random() * 300) })
+        return [await increment(kv, 'n'), await increment(kv, 'n')]
+      })
+      expect((await time.wait(Promise.all(counts))).flat().sort((a, b) => a - b)).toEqual(upTo(40))
+    }
+  }),
+)
+
+test.each([1, 20])(
+  'all of twenty contending clients succeed within the default deadline, %i ms from the servers',
+  inVirtualTime(async (time, ms) => {
+    for (const seed of upTo(byDepth(1, 10, 100))) {
+      const random = seeded(seed)
+      const backends = routed(
+        inMemory(),
+        delayed(() => ms * (0.5 + random())),
+      )
+      const counts = upTo(20).map(async () => {
+        const kv = client<number>(time, backends, random)
+        const add = async () => okValue(await kv.update('n', (count = 0) => count + 1))
+        return [await add(), await add(), await add()]
+      })
+      expect(Math.max(...(await time.wait(Promise.all(counts))).flat())).toBe(60)
+    }
+  }),
+)
+
+test.each([1, 10])(
+  'a distant client gets its turn while %i near ones write without a pause',
+  inVirtualTime(async (time, nearCount) => {
+    const [servers, random] = [inMemory(), seeded(nearCount)]
+    const at = (ms: number) =>
+      client<number>(
+        time,
+        routed(
+          servers,
+          delayed(() => ms),
+        ),
+        random,
+      )
+    let isOver = false
+    const near = upTo(nearCount).map(async () => {
+      for (const kv = at(1); !isOver; ) await increment(kv, 'n')
+    })
+    const distant = wait(20).then(() => at(30).update('n', (count = 0) => count + 1))
+    const outcome = await time.wait(distant)
+    isOver = true
+    await time.wait(Promise.all(near))
+    expect(outcome).toMatchObject({ kind: 'ok' })
+  }),
+)

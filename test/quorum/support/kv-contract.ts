@@ -1,0 +1,29 @@
+// What every backend of `quorumKv` must do, in memory and on real servers.
+
+import { type KvBackend, quorumKv } from 'meldkit/quorum'
+import { expect } from 'vitest'
+import { type Backends, okValue, seeded, upTo } from './kv'
+
+export async function comparesAndSets({ get, compareAndSet }: KvBackend): Promise<void> {
+  expect([await get('cas'), await compareAndSet('cas', '', 'x')]).toEqual([undefined, false])
+  expect([await compareAndSet('cas', undefined, ''), await get('cas')]).toEqual([true, ''])
+  expect(await compareAndSet('cas', undefined, 'x')).toBe(false)
+  const swaps = await Promise.all(upTo(8).map(number => compareAndSet('cas', '', `é${number}`)))
+  expect(swaps.filter(Boolean)).toHaveLength(1)
+  expect(await get('cas')).toBe(`é${swaps.indexOf(true) + 1}`)
+}
+
+export async function keepsKeysAndValues(backends: Backends): Promise<void> {
+  const random = seeded(1)
+  // Random, because PostgreSQL compresses index entries.
+  const long = upTo(1000)
+    .map(() => random().toString(36))
+    .join('')
+  const keys = ['', 'k', 'K', 'k\0', 'k\0x', '~turn:k', '~~turn:k', '__proto__', "'; --", 'é', 'e\u0301', '🔑', long]
+  const odd = JSON.parse('{"__proto__":{"$bytes":"AQ"},"text":"\\u0000\\n\\ufeff日本😀"}')
+  const valueAt = (at: number) => [null, '', 0, false, Uint8Array.of(0, 255), odd, long, [{ at }]][Math.min(at, 7)]
+  const kv = quorumKv(backends)
+  for (const [at, key] of keys.entries()) okValue(await kv.put(key, valueAt(at)))
+  const reader = quorumKv(backends)
+  for (const [at, key] of keys.entries()) expect(okValue(await reader.get(key))).toEqual(valueAt(at))
+}
