@@ -1,6 +1,7 @@
 /** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
 import { isSameBallot } from '../ballot'
 import { type Attempt, type Cluster, deferred, type Seen, type Setback, startAttempt } from './attempt'
+import type { KvBackend } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
 import { type Register, turnKey } from './record'
 import { claimTurn, firstTicket, holdMsMax, isEarlier, releaseTurn } from './turn'
