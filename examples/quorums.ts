@@ -1,4 +1,4 @@
-// The code of docs/quorums.md: registers, compare-and-set, plain quorums on five Maps, levels, staleness and placement.
+// The code of docs/quorums.md after `quorumKv`: planning, the protocols, levels, staleness and placement.
 
 import assert from 'node:assert/strict'
 import { operationId } from 'meldkit'
@@ -21,10 +21,9 @@ import {
   levelOf,
   majorities,
   placement,
+  planQuorum,
   preferenceList,
   quorumPlan,
-  quorumRead,
-  quorumWrite,
   type ReplicaFunction,
   replicasOf,
   runOperation,
@@ -78,6 +77,12 @@ retried.kind === 'ok' && retried.value.result // => true
 const late = await runOperation(casChange(operationId('till', 2), sellOne, { system, proposer: 'run-3' }), stock)
 late.kind === 'ok' && late.value.result // => false
 
+// #region plan
+const roundTrip = { kind: 'samples', samplesMs: [1, 1, 2, 2, 3, 8] } as const
+const planned = planQuorum({ latencies: roundTrip, survive: 1, p99: '25ms' })
+planned.kind === 'found' && [planned.n, planned.read, planned.write] // => [3, 2, 2]
+// #endregion
+
 // #region level
 const result = levelOf({ system, versioning: 'client stamp', repair: 'awaited' })
 result.level // => 'monotonic'
@@ -96,65 +101,6 @@ freshProbability(estimate, { afterMs: 20 }) > 0.9 // => true
 // #endregion
 assert.ok(freshProbability(estimate, { afterMs: 0 }) < 0.6)
 assert.equal(freshProbability(staleness({ n: 3, r: 2, w: 2, latencies, seed: 1 }), { afterMs: 0 }), 1)
-
-interface Door {
-  readonly version: number
-  readonly value: 'open' | 'shut'
-}
-const newer = (held: Door, offered: Door): Door => (offered.version > held.version ? offered : held)
-
-// Plain reads and writes. Each replica is a Map, but it could be any server that `ask` can reach.
-const maps = new Map(members.map(name => [name, new Map<string, Door>()]))
-const plan = quorumPlan({ configuration: configuration(majorities(members)), deadlineMs: 200 })
-
-// Each operation needs a unique id.
-let count = 0
-const about = (key: string) => ({ id: operationId('app', ++count), key, plan, join: newer })
-
-const read = (key: string) =>
-  runOperation(quorumRead(about(key)), {
-    ...platform,
-    ask: async (to, ask) => {
-      const map = mapOf(to)
-      // Read repair sends writes.
-      if (ask.kind === 'write') return store(map, ask.key, ask.versioned, ask.epoch)
-      return { kind: 'found', epoch: ask.epoch, found: map.get(ask.key) } as const
-    },
-  })
-
-const write = (key: string, door: Door) =>
-  runOperation(quorumWrite({ ...about(key), write: door }), {
-    ...platform,
-    ask: async (to, ask) => store(mapOf(to), key, door, ask.epoch),
-  })
-
-function store(map: Map<string, Door>, key: string, door: Door, epoch: number) {
-  const held = map.get(key)
-  map.set(key, held === undefined ? door : newer(held, door))
-  return { kind: 'stored', epoch, durability: 'durable' } as const
-}
-
-function mapOf(name: string): Map<string, Door> {
-  const map = maps.get(name)
-  if (map === undefined) throw new Error(`${name} is down.`)
-  return map
-}
-
-const written = await write('door', { version: 1, value: 'open' })
-assert.equal(written.kind, 'ok')
-
-// With two of five down, three are still a majority.
-maps.delete('d')
-maps.delete('e')
-const found = await read('door')
-assert.deepEqual(found.kind === 'ok' && found.value, { version: 1, value: 'open' })
-
-// With three down, a read fails. A write reaches two replicas, so its outcome is unknown.
-maps.delete('c')
-assert.equal((await read('door')).kind, 'failed')
-const unsure = await write('door', { version: 2, value: 'shut' })
-assert.equal(unsure.kind, 'unknown')
-assert.deepEqual(unsure.by, ['a', 'b'])
 
 // `acceptors` holds many keys, and can remove them.
 const shelf = inMemory(acceptors<number>())

@@ -1,0 +1,20 @@
+// The first example of docs/quorums.md, and its retry.
+
+// #region first
+import { memoryBackend, quorumKv } from 'meldkit/quorum'
+
+const kv = quorumKv<number>({ a: memoryBackend(), b: memoryBackend(), c: memoryBackend() }, { read: 2, write: 2 })
+await kv.put('visits', 41)
+await kv.update('visits', (count = 0) => count + 1)
+
+const visits = await kv.get('visits')
+console.log(visits.kind === 'ok' ? visits.value : visits.reason) // prints 42
+// #endregion
+visits.kind === 'ok' && visits.value // => 42
+
+// #region resume
+const add = (count = 0) => count + 1
+let outcome = await kv.update('visits', add, { deadline: '2s' })
+if (outcome.kind === 'unknown') outcome = await kv.update('visits', add, { operation: outcome.operation })
+// #endregion
+outcome.kind === 'ok' && outcome.value // => 43
