@@ -28,9 +28,9 @@ function client<Value>(time: VirtualTime, backends: Backends, random: () => numb
 async function simulate(time: VirtualTime, seed: number, servers: Backends, options: QuorumKvOptions = {}) {
   const random = seeded(seed)
   const names = Object.keys(servers)
-  const startMs = time.now()
+  const virtualMs = time.stopwatch()
   const crashing = routed(servers, (send, server) => {
-    const isDown = server === names[Math.floor((time.now() - startMs) / 150) % (2 * names.length)]
+    const isDown = server === names[Math.floor(virtualMs() / 150) % (2 * names.length)]
     return isDown ? Promise.reject(new Error('The server is down.')) : send()
   })
   const work = workload(random, ['x'])

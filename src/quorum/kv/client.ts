@@ -124,7 +124,8 @@ export function kvClient<Value>(
   function resumedCall(method: Method, key: string, id: OperationId): Call {
     const call = resumable.get(id)
     invariant(call !== undefined, 'argument', () => {
-      return `quorumKv: cannot resume ${show(id)}. A client resumes only its own last ${resumableMax} unknown calls. Read the key to find out what happened.`
+      const cause = `A client resumes only its own last ${resumableMax} unknown calls.`
+      return `quorumKv: cannot resume ${show(id)}. ${cause} Read the key to find out what happened.`
     })
     invariant(call.method === method && call.key === key, 'argument', () => {
       return `quorumKv: ${show(id)} belongs to ${call.method} of ${show(call.key)}. Resume it with that method and key.`
@@ -210,7 +211,8 @@ function clusterOf(
   const n = checkWhole('quorumKv: the number of backends', entries.length, 1, quorumMembersMax)
   for (const [name, backend] of entries) {
     invariant(typeof backend?.get === 'function' && typeof backend.compareAndSet === 'function', 'argument', () => {
-      return `quorumKv: the backend ${show(name)} needs get and compareAndSet. Wrap a client in redisBackend or postgresBackend.`
+      const remedy = 'Wrap a client in redisBackend or postgresBackend.'
+      return `quorumKv: the backend ${show(name)} needs get and compareAndSet. ${remedy}`
     })
     const [first] = entries.find(([, other]) => other === backend) as [string, KvBackend]
     invariant(first === name, 'argument', () => {
@@ -225,7 +227,8 @@ function clusterOf(
   checkWhole(`quorumKv: with ${n} backends, read`, read, 1, n)
   checkWhole(`quorumKv: with ${n} backends, write`, write, 1, n)
   invariant(read + write > n, 'argument', () => {
-    return `quorumKv: read + write must exceed the ${n} backends, or a read can miss an acknowledged write. Got ${read} + ${write}; use ${majorityOf(n)} for both.`
+    const remedy = `Got ${read} + ${write}; use ${majorityOf(n)} for both.`
+    return `quorumKv: read + write must exceed the ${n} backends, or a read can miss an acknowledged write. ${remedy}`
   })
   const { now = defaults.now, random = defaults.random, sleep = defaults.sleep, newId = defaults.newId } = options
   const backends = new Map(entries.map(([name, backend]) => [name, guardedBackend(backend, now)]))

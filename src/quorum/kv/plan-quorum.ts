@@ -101,11 +101,14 @@ export function planQuorum(options: PlanQuorumOptions): PlanQuorumResult {
     if (closest !== undefined && closest.writeP99Ms <= limitMs) return { kind: 'found', ...closest }
   }
   if (closest === undefined) {
-    const reason = `With survive ${survive}, a plan needs ${2 * survive + 1} servers, but latencies has ${servers.length}.`
-    return { kind: 'none', reason }
+    const needs = `With survive ${survive}, a plan needs ${2 * survive + 1} servers`
+    return { kind: 'none', reason: `${needs}, but latencies has ${servers.length}.` }
   }
   const { n, read, write, writeP99Ms } = closest
-  const reason = `No plan with up to ${servers.length} servers has a p99 of ${limitMs} ms. The fastest (n ${n}, read ${read}, write ${write}) needs ${writeP99Ms.toFixed(1)} ms for a write. Raise p99, lower survive, or use faster servers.`
+  const reason =
+    `No plan with up to ${servers.length} servers has a p99 of ${limitMs} ms. ` +
+    `The fastest (n ${n}, read ${read}, write ${write}) needs ${writeP99Ms.toFixed(1)} ms for a write. ` +
+    'Raise p99, lower survive, or use faster servers.'
   return { kind: 'none', reason, closest }
 }
 

@@ -81,7 +81,8 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
   }
 
   const select = `SELECT record FROM ${name} WHERE hash = sha256($1)`
-  const insert = `INSERT INTO ${name} (hash, key, record) VALUES (sha256($1), $1, $2) ON CONFLICT DO NOTHING RETURNING 1`
+  const insert = `INSERT INTO ${name} (hash, key, record) VALUES (sha256($1), $1, $2)
+    ON CONFLICT DO NOTHING RETURNING 1`
   const update = `UPDATE ${name} SET record = $2 WHERE hash = sha256($1) AND record = $3 RETURNING 1`
 
   return {
