@@ -1,4 +1,4 @@
-// The first example of docs/quorums.md, and its retry.
+// The first example of docs/quorums.md, its retry and its repair.
 
 // #region first
 import { memoryBackend, quorumKv } from 'meldkit/quorum'
@@ -18,3 +18,9 @@ let outcome = await kv.update('visits', add, { deadline: '2s' })
 if (outcome.kind === 'unknown') outcome = await kv.update('visits', add, { operation: outcome.operation })
 // #endregion
 outcome.kind === 'ok' && outcome.value // => 43
+
+// #region repair
+const repaired = await kv.repair(['visits'])
+// The value has the names of the restored servers.
+repaired.kind === 'ok' && repaired.value // => []
+// #endregion

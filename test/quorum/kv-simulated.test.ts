@@ -8,6 +8,7 @@ import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import {
   type Backends,
   delayed,
+  emptiable,
   faulty,
   increment,
   inMemory,
@@ -25,7 +26,13 @@ function client<Value>(time: VirtualTime, backends: Backends, random: () => numb
 }
 
 /** Three clients with two callers each and different clocks, while one server after another is down. */
-async function simulate(time: VirtualTime, seed: number, servers: Backends, options: QuorumKvOptions = {}) {
+async function simulate(
+  time: VirtualTime,
+  seed: number,
+  servers: Backends,
+  options: QuorumKvOptions = {},
+  keys = ['x'],
+) {
   const random = seeded(seed)
   const names = Object.keys(servers)
   const virtualMs = time.stopwatch()
@@ -33,7 +40,7 @@ async function simulate(time: VirtualTime, seed: number, servers: Backends, opti
     const isDown = server === names[Math.floor(virtualMs() / 150) % (2 * names.length)]
     return isDown ? Promise.reject(new Error('The server is down.')) : send()
   })
-  const work = workload(random, ['x'])
+  const work = workload(random, keys)
   const callers = upTo(3).flatMap(number => {
     const now = () => time.now() + (seed % 2) * number * 700
     const kv = client<string>(time, routed(crashing, faulty(random, 0.015)), random, { ...options, now })
@@ -74,6 +81,92 @@ test(
       kinds.push(work.verdict().kind)
     }
     expect(kinds).toContain('violation')
+  }),
+)
+
+/**
+ * Empties servers at random moments until `work` ends. Fewer than `write` are emptied at a time, each many times. With
+ * even seeds, a repair under faults follows now and then, after which other servers take their turn.
+ */
+async function whileEmptying<Result>(
+  time: VirtualTime,
+  seed: number,
+  { servers, empty }: ReturnType<typeof emptiable>,
+  options: { readonly read: number; readonly write: number },
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const [random, names] = [seeded(seed + 1e6), Object.keys(servers)]
+  okValue(await time.wait(client(time, servers, random, options).get('first use')))
+  await time.pass(1)
+  let isOver = false
+  const emptying = async () => {
+    for (let first = seed; !isOver; await wait(random() * 200)) {
+      empty(names[(first + Math.floor(random() * (options.write - 1))) % names.length]!)
+      if (seed % 2 === 1 || random() < 0.5) continue
+      const operator = client(time, routed(servers, faulty(random, 0.005)), random, { ...options, deadline: 600 })
+      if ((await operator.repair(['x', 'y', 'n'])).kind === 'ok') first++
+    }
+  }
+  const running = emptying()
+  const result = await work()
+  isOver = true
+  await time.wait(running)
+  return result
+}
+
+test.each([
+  [3, 2, 2],
+  [4, 2, 3],
+  [5, 3, 3],
+  [5, 4, 2],
+  [3, 1, 3],
+])(
+  'histories are linearizable while servers are emptied, with %i backends, read %i and write %i',
+  inVirtualTime(async (time, n, read, write) => {
+    let oks = 0
+    const seeds = upTo(byDepth(2, 40, 1000))
+    for (const seed of seeds) {
+      const cluster = emptiable(n)
+      const work = await whileEmptying(time, seed, cluster, { read, write }, () =>
+        simulate(time, seed, cluster.servers, { read, write }, seed % 4 < 2 ? ['x'] : ['x', 'y']),
+      )
+      expect(verdictText(work.verdict()), `seed ${seed}`).toBe('linearizability: ok')
+      oks += work.counts.ok
+    }
+    expect(oks).toBeGreaterThan(10 * seeds.length)
+  }),
+)
+
+test(
+  'the check catches clients that do not notice an emptied server',
+  inVirtualTime(async time => {
+    let isCaught = false
+    for (let seed = 1; seed <= 40 && !isCaught; seed++) {
+      const cluster = emptiable(3, { keepsMarker: true })
+      const run = () => simulate(time, seed, cluster.servers)
+      isCaught = (await whileEmptying(time, seed, cluster, { read: 2, write: 2 }, run)).verdict().kind === 'violation'
+    }
+    expect(isCaught).toBe(true)
+  }),
+)
+
+test(
+  'a counter is exact while servers are emptied',
+  inVirtualTime(async time => {
+    for (const seed of upTo(byDepth(2, 20, 400))) {
+      const [random, cluster] = [seeded(seed), emptiable()]
+      const backends = routed(cluster.servers, faulty(random, 0.02))
+      const count = async () => {
+        const kv = client<number>(time, backends, random, { deadline: 50 + Math.floor(random() * 300) })
+        return [await increment(kv, 'n'), await increment(kv, 'n'), await increment(kv, 'n')]
+      }
+      const run = () => time.wait(Promise.all(upTo(6).map(count)))
+      const counts = await whileEmptying(time, seed, cluster, { read: 2, write: 2 }, run)
+      expect(
+        counts.flat().sort((a, b) => a - b),
+        `seed ${seed}`,
+      ).toEqual(upTo(18))
+    }
   }),
 )
 

@@ -5,12 +5,10 @@ import { type KvBackend, memoryBackend, postgresBackend, quorumKv, redisBackend 
 import { describe, expect, test } from 'vitest'
 import { decodeRecord, encodeRecord } from '../../src/quorum/kv/record'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
-import { type Backends, delayed, inMemory, never, okValue, routed, seeded, upTo } from './support/kv'
+import { delayed, inMemory, never, okValue, routed, seeded, upTo, without } from './support/kv'
 import { keepsKeysAndValues } from './support/kv-contract'
 
 const add = (count = 0) => count + 1
-const without = (servers: Backends, down: string, error: unknown = new Error('NOAUTH Authentication required')) =>
-  routed(servers, (send, server) => (down.includes(server) ? Promise.reject(error) : send()))
 
 function operationOf(outcome: Outcome<unknown>) {
   if (outcome.kind !== 'unknown') throw new Error(`Expected unknown, got ${outcome.kind}.`)
@@ -40,11 +38,11 @@ test('a stored value shares no object with a caller', async () => {
   expect(okValue(await read)).toEqual(Uint8Array.of(1))
 })
 
-test('a get writes nothing, and concurrent calls of one client share a round, in order', async () => {
+test('a get writes no record, and concurrent calls of one client share a round, in order', async () => {
   let writes = 0
   const kv = quorumKv<number>(
     routed(inMemory(), (send, _, stores) => {
-      if (stores !== undefined) writes++
+      if (stores?.startsWith('meldkit-kv')) writes++
       return send()
     }),
   )
@@ -113,7 +111,7 @@ describe('with failing backends', () => {
   )
 
   test(
-    'one backend that hangs delays nothing, collects a bounded number of requests, and is used again later',
+    'one backend that hangs delays only the first use, collects a bounded number of requests, and is used again later',
     inVirtualTime(async time => {
       let [hung, isBack] = [0, false]
       const backends = routed(inMemory(), (send, server) => {
@@ -122,7 +120,7 @@ describe('with failing backends', () => {
         return never()
       })
       const kv = quorumKv(backends, { now: time.now })
-      okValue(await kv.put('k', 1))
+      okValue(await time.wait(kv.put('k', 1)))
       await time.pass(3000)
       for (const _ of upTo(1500)) okValue(await kv.get('k'))
       expect(hung).toBe(1001)
@@ -143,7 +141,8 @@ describe('with failing backends', () => {
         ),
         { now: time.now },
       )
-      expect(await time.wait(kv.put('k', 1))).toMatchObject({ kind: 'ok' })
+      okValue(await time.wait(kv.put('first use', 1, { deadline: '30s' })))
+      for (const value of [1, 2]) expect(await time.wait(kv.put('k', value))).toMatchObject({ kind: 'ok' })
     }),
   )
 
@@ -166,16 +165,6 @@ describe('with failing backends', () => {
       for (const server of Object.values(servers)) expect(await server.get('k')).toBe('theirs')
     }),
   )
-
-  test('a server that lost its data is restored by reading each key from all servers', async () => {
-    const servers = inMemory()
-    await quorumKv(without(servers, 'c')).put('k', 'kept')
-    const emptied = { ...servers, a: memoryBackend() }
-    // Before that, it and the server that missed the write are a quorum without the value.
-    expect(okValue(await quorumKv(without(emptied, 'b')).get('k'))).toBeUndefined()
-    expect(okValue(await quorumKv(emptied, { read: 3, write: 3 }).get('k'))).toBe('kept')
-    expect(okValue(await quorumKv(without(emptied, 'b')).get('k'))).toBe('kept')
-  })
 })
 
 describe('an unknown update', () => {
@@ -247,6 +236,7 @@ describe('bad input', () => {
     ['a well-formed string', () => quorumKv(inMemory()).get(1 as never)],
     ['Cannot save a Date in `at`', () => quorumKv<unknown>(inMemory()).put('k', { at: new Date() })],
     ['update needs a function', () => quorumKv(inMemory()).update('k', 1 as never)],
+    ['repair needs an array or iterator', () => quorumKv(inMemory()).repair('key')],
     ['cannot resume', () => quorumKv(inMemory()).put('k', 1, { operation: operationId('app', 1) })],
     ['expected an ioredis or node-redis client, got a string', () => redisBackend('redis://' as never)],
     ['expected a pg Pool', () => postgresBackend(undefined as never)],

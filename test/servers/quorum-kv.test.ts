@@ -13,7 +13,7 @@ import { startPostgres } from '../../scripts/servers/postgres'
 import type { ServerNode } from '../../scripts/servers/process'
 import { haveServers } from '../../scripts/servers/programs'
 import { type Backends, increment, okValue, seeded, upTo, workload } from '../quorum/support/kv'
-import { comparesAndSets, keepsKeysAndValues } from '../quorum/support/kv-contract'
+import { comparesAndSets, keepsKeysAndValues, survivesEmptying } from '../quorum/support/kv-contract'
 
 const closing: (() => unknown)[] = []
 const ignore = () => {}
@@ -23,7 +23,8 @@ afterEach(async () => {
   await Promise.all(closing.splice(0).map(close => close()))
 })
 
-const named = (backends: readonly KvBackend[]): Backends => Object.fromEntries(backends.entries())
+const named = (backends: readonly KvBackend[]): Backends =>
+  Object.fromEntries(backends.map((backend, at) => ['abc'[at], backend]))
 
 /** Kills each server in turn and then all at once, while clients with their own connections work. */
 async function survivesKills(nodes: readonly ServerNode[], connect: (client: number) => Promise<Backends>) {
@@ -102,6 +103,12 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
     for (const client of clients) expect(await client.lrange('meldkit:kv:list', 0, -1)).toEqual(['theirs'])
   })
 
+  test('a write survives FLUSHALL on one of its two servers', async () => {
+    const clients = group.nodes.map(ioredis)
+    const backends = clients.map(client => redisBackend(client, { prefix: 'flushed:' }))
+    await survivesEmptying(backends, () => clients[0]!.flushall())
+  })
+
   test('the example of the guide runs, with one server frozen', async () => {
     for (const [at, { address }] of group.nodes.entries()) vi.stubEnv(`REDIS_${'ABC'[at]}`, `redis://${address}`)
     group.nodes[0]!.pause()
@@ -152,6 +159,12 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
       const swaps = upTo(8).map(() => postgresBackend(pool, { table: `t${round}` }).compareAndSet('k', undefined, 'v'))
       expect((await Promise.all(swaps)).filter(Boolean)).toHaveLength(1)
     }
+  })
+
+  test('a write survives DROP TABLE on one of its two servers', async () => {
+    const pools = servers.map(server => poolOf(server))
+    const backends = pools.map(pool => postgresBackend(pool, { table: 'dropped' }))
+    await survivesEmptying(backends, () => pools[0]!.query('DROP TABLE dropped'))
   })
 
   test('the example of the guide runs', async () => {

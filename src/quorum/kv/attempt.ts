@@ -1,35 +1,19 @@
 /**
  * One attempt on one key: read all servers, then run a CASPaxos round on what was read.
  *
- * The servers run no protocol code. The client computes the acceptor's answer from a server's record, and the answer
- * counts once compare-and-set has stored the acceptor's next state. Ballots only grow, so a record never repeats.
+ * An attempt needs a quorum of servers that count (see `server.ts`), or else every server.
  */
 import { operationId } from '../../core/base/operation-id'
-import { type AcceptorAnswer, type AcceptorAsk, acceptor } from '../acceptor'
-import { noBallot } from '../ballot'
+import type { AcceptorAnswer, AcceptorAsk } from '../acceptor'
+import { type Ballot, ballotOf } from '../ballot'
 import { casPrepared } from '../cas-paxos'
-import type { QuorumSystem } from '../quorums'
-import { type AbortSignalLike, type RunOptions, runOperation } from '../run-operation'
+import { counts } from '../counts'
+import { type AbortSignalLike, runOperation } from '../run-operation'
 import type { KvBackend } from './backend'
-import { decodeRecord, encodeRecord, type KvRecord, type Register, recordKey, turnKey } from './record'
-
-/** The servers, clock and name of one client. */
-export interface Cluster extends Pick<RunOptions<never, never, never>, 'now' | 'random' | 'sleep'> {
-  readonly backends: ReadonlyMap<string, KvBackend>
-  readonly system: QuorumSystem
-  /** The number of servers that an operation needs: the larger of the two quorums. */
-  readonly needed: number
-  readonly writer: string
-  /** Returns a number that this client has not used before. */
-  readonly nextNumber: () => number
-}
-
-/** What one server holds for the key. */
-export interface Seen {
-  readonly text: string | undefined
-  readonly record: KvRecord
-  readonly ticket?: string | undefined
-}
+import { type Cluster, deferred, pause } from './cluster'
+import { type Markers, TooFewMarkers } from './markers'
+import { isConfirmed, type KvRecord, type Register, turnKey } from './record'
+import { type KeyServer, keyServer, type Seen } from './server'
 
 /** Why an attempt did not succeed. */
 export type Setback = 'conflict' | 'unreachable' | 'timeout'
@@ -38,6 +22,11 @@ export interface RoundOptions {
   readonly number: number
   /** The round's ballot is above this counter. */
   readonly counter: number
+  /**
+   * The largest accepted ballot seen so far. A larger one ends the round, because it may have healed a server that
+   * had promised this round's ballot and was then emptied.
+   */
+  readonly newest: Ballot
   readonly propose: (found: Register) => Register
   /** How long to wait for the other servers after a refusal. */
   readonly graceMs: number
@@ -46,8 +35,14 @@ export interface RoundOptions {
 export interface Attempt {
   /** Reads the key, and resolves once enough servers have answered. */
   readonly read: (withTickets: boolean) => Promise<ReadonlyMap<string, Seen> | Setback>
+  /** Writes to emptied servers before the round, which `heal` needs as proof that they were emptied before it. */
+  readonly touch: (servers: readonly string[]) => Promise<void>
   /** Runs both phases of CASPaxos, and resolves to the servers that accepted. */
   readonly round: (options: RoundOptions) => Promise<readonly string[] | Setback>
+  /** After a successful round, confirms the record on a touched server. Resolves to true if it is confirmed. */
+  readonly heal: (server: string) => Promise<boolean>
+  /** Reports each server that does not count, once it has answered. */
+  readonly findEmptied: (report: (server: string) => void) => void
   /** Resolves after `ms`, or earlier when `until` does or the attempt is cancelled. */
   readonly pause: (ms: number, until?: Promise<unknown>) => Promise<void>
   /** Returns the servers that owe an answer. */
@@ -60,45 +55,62 @@ export interface Attempt {
 /** Receives what an attempt learns about the servers, even after it has ended. */
 export interface AttemptListener {
   readonly onError: (server: string, error: unknown) => void
-  readonly onCounter: (counter: number) => void
+  readonly onRecord: (record: KvRecord) => void
 }
 
-/** After this many lost compare-and-sets, a request counts as refused. */
-const swapsMax = 4
-
-/** Returns a promise and the function that resolves it. */
-export function deferred<Value = void>(): readonly [Promise<Value>, (value: Value) => void] {
-  let resolve!: (value: Value) => void
-  return [new Promise<Value>(settle => (resolve = settle)), resolve]
-}
+const emptiedError = (): Error =>
+  new Error('The backend has lost its data, and has no vote on this key yet. Start all backends, or call repair.')
 
 /** @param timeoutMs How long to wait for the answers of each phase. */
-export function startAttempt(cluster: Cluster, key: string, timeoutMs: number, listener: AttemptListener): Attempt {
-  const { backends, system, needed, writer, now, random, sleep } = cluster
+export function startAttempt(
+  cluster: Cluster,
+  markers: Markers,
+  key: string,
+  timeoutMs: number,
+  listener: AttemptListener,
+): Attempt {
+  const { backends, needed, write, writer, now, random, sleep } = cluster
   const [cancelled, cancel] = deferred()
   let isCancelled = false
   let isRefused = false
+  /** True if too few servers count. The round then needs all servers, and all count. */
+  let needsAll = false
+  let proposer: string | undefined
   const silent = new Set<string>()
   const failed = new Set<string>()
+  const emptied = new Set<string>()
+  /** The texts that `touch` stored before the round began. */
+  const touched = new Map<string, string | undefined>()
   /** The result of each server's latest request. The next one starts from it, which saves a read. */
   const latest = new Map<string, Promise<Seen | undefined>>()
 
-  const isUnreachable = (): boolean => backends.size - failed.size < needed
+  const isUnreachable = (): boolean => failed.size > 0 && backends.size - new Set([...failed, ...emptied]).size < needed
+  const wait = (ms: number, until: Promise<unknown> = cancelled): Promise<void> => pause(cluster, ms, until, cancelled)
 
   /** Runs the requests to one server in order. */
   function send<Result extends Seen>(
     server: string,
-    request: (backend: KvBackend, seen: Seen | undefined) => Promise<Result>,
+    request: (to: KeyServer, seen: Seen) => Promise<Result>,
   ): Promise<Result> {
+    const to = keyServer(server, backends.get(server) as KvBackend, markers, key)
+    const note = (seen: Seen): Seen => {
+      listener.onRecord(seen.record)
+      return seen
+    }
     const result = (latest.get(server) ?? Promise.resolve(undefined)).then(async seen => {
       silent.add(server)
       try {
-        const next = await request(backends.get(server) as KvBackend, seen)
+        const next = await request(to, seen ?? note(await to.fetch()))
         failed.delete(server)
+        if (note(next).counts) emptied.delete(server)
+        else if (!emptied.has(server)) {
+          emptied.add(server)
+          listener.onError(server, emptiedError())
+        }
         return next
       } catch (error) {
         failed.add(server)
-        listener.onError(server, error)
+        if (!(error instanceof TooFewMarkers)) listener.onError(server, error)
         throw error
       } finally {
         silent.delete(server)
@@ -111,36 +123,9 @@ export function startAttempt(cluster: Cluster, key: string, timeoutMs: number, l
     return result
   }
 
-  async function fetchRecord(backend: KvBackend): Promise<Seen> {
-    const text = await backend.get(recordKey(key))
-    const record = decodeRecord(key, text)
-    listener.onCounter(record.promised.counter)
-    return { text, record }
-  }
-
-  async function answer(backend: KvBackend, known: Seen | undefined, ask: AcceptorAsk<Register>) {
-    let seen = known ?? (await fetchRecord(backend))
-    for (let swaps = 0; swaps < swapsMax; swaps++) {
-      const { state: record, answer } = acceptor<Register>().answer(seen.record, ask)
-      if (record === seen.record) return { ...seen, answer }
-      const text = encodeRecord(record)
-      if (await backend.compareAndSet(recordKey(key), seen.text, text)) return { text, record, answer }
-      seen = await fetchRecord(backend)
-      // A driver that resends after reconnecting reports false for a command that it had already run.
-      if (seen.text === text) return { ...seen, answer }
-    }
-    const refusal: AcceptorAnswer<Register> = { kind: 'refused', ballot: noBallot }
-    return { ...seen, answer: refusal }
-  }
-
-  async function pause(ms: number, until: Promise<unknown> = cancelled): Promise<void> {
-    const [over, end] = deferred()
-    await Promise.race([sleep(ms, over), until, cancelled]).finally(end)
-  }
-
   return {
-    pause,
-    silent: () => [...silent],
+    pause: wait,
+    silent: () => [...silent].filter(server => !markers.isWaiting(server)),
     isCancelled: () => isCancelled,
     cancel() {
       isCancelled = true
@@ -149,23 +134,42 @@ export function startAttempt(cluster: Cluster, key: string, timeoutMs: number, l
     async read(withTickets) {
       const answers = new Map<string, Seen>()
       const [decided, decide] = deferred()
-      for (const server of backends.keys()) {
-        send(server, async backend => {
-          const ticket = withTickets ? backend.get(turnKey(key)).catch(() => undefined) : undefined
-          return { ...(await fetchRecord(backend)), ticket: await ticket }
-        }).then(
-          seen => answers.set(server, seen).size >= needed && decide(),
-          () => isUnreachable() && decide(),
-        )
+      const hasQuorum = (): boolean => answers.size - emptied.size >= needed
+      const isEnough = (): boolean => hasQuorum() || answers.size === backends.size
+      for (const [server, backend] of backends) {
+        markers.refresh(server)
+        const ticket = withTickets ? backend.get(turnKey(key)).catch(() => undefined) : undefined
+        void send(server, async (_, seen) => ({ ...seen, ticket: await ticket }))
+          .then(
+            seen => answers.set(server, seen),
+            () => {},
+          )
+          .then(() => (isEnough() || isUnreachable()) && decide())
       }
-      await pause(timeoutMs, decided)
-      if (answers.size >= needed) return answers
+      await wait(timeoutMs, decided)
+      needsAll = !hasQuorum()
+      if (isEnough()) return answers
       return isUnreachable() ? 'unreachable' : 'timeout'
     },
-    async round({ number, counter, propose, graceMs }) {
+    async touch(servers) {
+      const touches = servers.map(server =>
+        send(server, async (to, seen) => {
+          if (isConfirmed(seen.text)) return seen
+          const ballot = ballotOf(seen.record.promised.counter + 1, `${writer}/${cluster.nextNumber()}`)
+          const next = await to.answer(seen, { kind: 'prepare', ballot })
+          if (proposer === undefined) touched.set(server, next.ownSince)
+          return next
+        }),
+      )
+      await wait(4 * timeoutMs, Promise.allSettled(touches))
+    },
+    async round({ number, counter, newest, propose, graceMs }) {
+      proposer = `${writer}/${number}`
+      const all = backends.size
       const operation = casPrepared(operationId(writer, number), propose, {
-        system,
-        proposer: `${writer}/${number}`,
+        // At least `write` servers promise, so that one of them still knows if fewer are emptied.
+        system: counts([...backends.keys()], needsAll ? { read: all, write: all } : { read: needed, write }),
+        proposer,
         hint: { counter },
         isPromising: false,
         attemptsMax: 1,
@@ -178,7 +182,8 @@ export function startAttempt(cluster: Cluster, key: string, timeoutMs: number, l
         removeEventListener: () => {},
       }
       const ask = async (server: string, asked: AcceptorAsk<Register>): Promise<AcceptorAnswer<Register>> => {
-        const reply = await send(server, (backend, seen) => answer(backend, seen, asked))
+        const reply = await send(server, (to, seen) => to.answer(seen, asked, newest))
+        if (!reply.counts && !needsAll) throw emptiedError()
         isRefused ||= reply.answer.kind === 'refused'
         return reply.answer
       }
@@ -186,6 +191,21 @@ export function startAttempt(cluster: Cluster, key: string, timeoutMs: number, l
       if (outcome.kind === 'ok') return outcome.by ?? []
       if (isUnreachable()) return 'unreachable'
       return isRefused ? 'conflict' : 'timeout'
+    },
+    async heal(server) {
+      let isHealed = false
+      const healing = send(server, async (to, seen) => {
+        const isUnbroken = seen.ownSince !== undefined && seen.ownSince === touched.get(server)
+        const isReady = isUnbroken && seen.record.accepted.proposer === proposer && !isConfirmed(seen.text)
+        const next = isReady ? await to.confirm(seen) : seen
+        isHealed = isConfirmed(next.text)
+        return next
+      })
+      await wait(4 * timeoutMs, Promise.allSettled([healing]))
+      return isHealed
+    },
+    findEmptied(report) {
+      for (const [server, result] of latest) void result.then(seen => seen?.counts === false && report(server))
     },
   }
 }

@@ -7,14 +7,16 @@ import { failed, ok, unknown } from '../../core/base/outcome'
 import { isWellFormed } from '../../core/clock/replica-id'
 import type { Json } from '../../core/codec/value'
 import { checkThat, checkWhole } from '../checks'
-import { counts, majorityOf } from '../counts'
+import { majorityOf } from '../counts'
 import { quorumMembersMax } from '../quorums'
 import type { AbortSignalLike, RunOutcome } from '../run-operation'
-import { type Cluster, deferred } from './attempt'
 import { guardedBackend, type KvBackend } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
+import { type Cluster, deferred, pause } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
+import { markersOf } from './markers'
 import { decodeValue, encodeValue } from './record'
+import { repair } from './repair'
 
 /** Options of `quorumKv`. All clients of the same servers must use the same `read` and `write`. */
 export interface QuorumKvOptions {
@@ -64,6 +66,17 @@ export interface QuorumKv<Value = Json> {
     change: (value: Value | undefined) => Next,
     options?: KvCallOptions,
   ) => Promise<RunOutcome<Next>>
+  /**
+   * Copies the keys to the servers that were emptied, which then count for new keys again. The outcome has their names.
+   *
+   * `keys` must include every key that was ever written or deleted. All servers must be up. The deadline is per key.
+   *
+   * @see docs/quorums.md#a-server-that-lost-its-data
+   */
+  readonly repair: (
+    keys: Iterable<string> | AsyncIterable<string>,
+    options?: Omit<KvCallOptions, 'operation'>,
+  ) => Promise<RunOutcome<readonly string[]>>
 }
 
 /** What the shell supplies. */
@@ -93,14 +106,18 @@ export function kvClient<Value>(
   const defaultDeadlineMs = deadlineOf(options.deadline ?? '10s')
   const queues = new Map<string, KeyQueue>()
   const resumable = new Map<OperationId, Call>()
+  const markers = markersOf(cluster)
+  /** The keys and servers that are being healed in the background. */
+  const healing = new Set<string>()
 
-  function newCall(method: Method, key: string, change: BatchCall['change']): Call {
+  function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {
     const call: Call = {
       id: operationId(cluster.writer, cluster.nextNumber()),
       method,
       key,
       change,
-      isRead: method === 'get',
+      heals,
+      isRead: method === 'get' || method === 'repair',
       verdicts: new Map(),
       firstPlace: Infinity,
       sinceMs: 0,
@@ -162,7 +179,7 @@ export function kvClient<Value>(
     if (signal?.aborted) abort()
     else {
       signal?.addEventListener('abort', abort)
-      const queue = queues.get(key) ?? keyQueue(cluster, key, () => queues.delete(key))
+      const queue = queues.get(key) ?? newQueue(key)
       queues.set(key, queue)
       const expire = (): unknown => call.running === running && queue.expire(call, deadlineMs)
       cluster.sleep(deadlineMs, over).then(expire, expire)
@@ -171,13 +188,54 @@ export function kvClient<Value>(
     return outcome
   }
 
+  function newQueue(key: string): KeyQueue {
+    return keyQueue(cluster, markers, key, {
+      onIdle: () => queues.delete(key),
+      onEmptied(server) {
+        const name = JSON.stringify([key, server])
+        if (healing.has(name)) return
+        healing.add(name)
+        // If this fails, the next call on the key starts it again.
+        void heal(key, server, defaultDeadlineMs).then(() => healing.delete(name))
+      },
+    })
+  }
+
+  function heal(key: string, server: string, deadlineMs: number, signal?: AbortSignalLike) {
+    const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server)
+    return start(call, deadlineMs, signal) as Promise<RunOutcome<boolean>>
+  }
+
+  async function askOne<Result>(
+    server: string,
+    request: () => Promise<Result>,
+    deadlineMs: number,
+    signal: AbortSignalLike | undefined,
+  ): Promise<RunOutcome<Result>> {
+    const [aborted, abort] = deferred()
+    let error: unknown = new Error('The backend did not answer in time.')
+    let outcome: RunOutcome<Result> | undefined
+    if (!signal?.aborted) {
+      signal?.addEventListener('abort', abort)
+      const answered = request().then(
+        result => (outcome = ok(result)),
+        cause => (error = cause),
+      )
+      await pause(cluster, deadlineMs, answered, aborted)
+      signal?.removeEventListener('abort', abort)
+    }
+    if (signal?.aborted) return failed('The call was aborted.')
+    const reason = escapeControls(`A repair needs all backends. ${server}: ${messageOf(error)}`)
+    return outcome ?? { ...failed(reason), errors: { [server]: error } }
+  }
+
   async function run<Result>(
     method: Method,
     key: string,
     { deadline = defaultDeadlineMs, signal, operation }: KvCallOptions = {},
     change: BatchCall['change'],
   ): Promise<RunOutcome<Result>> {
-    checkThat(typeof key === 'string' && isWellFormed(key), 'quorumKv: a key must be a well-formed string', key)
+    checkKey(key)
     const deadlineMs = deadlineOf(deadline)
     const call = operation === undefined ? newCall(method, key, change) : resumedCall(method, key, operation)
     return (call.final ?? call.running?.outcome ?? start(call, deadlineMs, signal)) as Promise<RunOutcome<Result>>
@@ -199,7 +257,22 @@ export function kvClient<Value>(
         return { json, result: decodeValue(json) }
       })
     },
+    async repair(keys, { deadline = defaultDeadlineMs, signal } = {}) {
+      const isList =
+        typeof keys === 'object' && (Symbol.iterator in Object(keys) || Symbol.asyncIterator in Object(keys))
+      checkThat(isList, 'quorumKv: repair needs an array or iterator of all keys', keys)
+      const deadlineMs = deadlineOf(deadline)
+      return repair([...cluster.backends.keys()], markers, keys, {
+        heal: (key, server) => heal(key, server, deadlineMs, signal),
+        ask: (server, request) => askOne(server, request, deadlineMs, signal),
+      })
+    },
   }
+}
+
+function checkKey(key: string): string {
+  checkThat(typeof key === 'string' && isWellFormed(key), 'quorumKv: a key must be a well-formed string', key)
+  return key
 }
 
 function clusterOf(
@@ -232,11 +305,10 @@ function clusterOf(
   })
   const { now = defaults.now, random = defaults.random, sleep = defaults.sleep, newId = defaults.newId } = options
   const backends = new Map(entries.map(([name, backend]) => [name, guardedBackend(backend, now)]))
-  const system = counts([...backends.keys()], { read, write })
   let number = 0
   const writer = newId()
   operationId(writer, 1)
-  return { backends, system, needed: Math.max(read, write), writer, nextNumber: () => ++number, now, random, sleep }
+  return { backends, write, needed: Math.max(read, write), writer, nextNumber: () => ++number, now, random, sleep }
 }
 
 function deadlineOf(deadline: Duration): number {

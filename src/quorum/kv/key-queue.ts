@@ -1,12 +1,17 @@
 /** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
-import { isSameBallot } from '../ballot'
-import { type Attempt, type Cluster, deferred, type Seen, type Setback, startAttempt } from './attempt'
+import { isBelow, isSameBallot, noBallot } from '../ballot'
+import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
 import type { KvBackend } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
+import { type Cluster, deferred } from './cluster'
+import type { Markers } from './markers'
 import { type Register, turnKey } from './record'
+import type { Seen } from './server'
 import { claimTurn, firstTicket, holdMsMax, isEarlier, releaseTurn } from './turn'
 
 export interface QueuedCall extends BatchCall {
+  /** The emptied server on which this call heals the key. Its result is true if that succeeded. */
+  readonly heals: string | undefined
   /** When the call joined the queue. */
   sinceMs: number
   /** The number of attempts since then that could not reach enough servers. */
@@ -36,13 +41,27 @@ const missesMax = 6
 /** A client asks for a turn after losing this many attempts in a row. */
 const lossesMax = 2
 
-/** @param onEmpty Called when the queue holds nothing any more. */
-export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): KeyQueue {
+const isGet = (call: QueuedCall): boolean => call.isRead && call.heals === undefined
+
+export interface QueueListener {
+  /** Called when the queue holds nothing any more. */
+  readonly onIdle: () => void
+  /** Called when a successful attempt has found a server on which the key needs healing. */
+  readonly onEmptied: (server: string) => void
+}
+
+export function keyQueue(
+  cluster: Cluster,
+  markers: Markers,
+  key: string,
+  { onIdle, onEmptied }: QueueListener,
+): KeyQueue {
   const { backends, needed, writer, now, random } = cluster
   const batch: Batch<QueuedCall> = { waiting: new Set(), inDoubt: new Set() }
   const { waiting, inDoubt } = batch
   let attempt: Attempt | undefined
   let counter = 0
+  let newest = noBallot
   let roundTripMs = 1
   /** The setbacks of each kind since the last success. */
   let setbacks: Record<Setback, number> = { conflict: 0, unreachable: 0, timeout: 0 }
@@ -63,9 +82,15 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
   }
 
   async function run(): Promise<void> {
-    const listener = { onError, onCounter: (seen: number) => (counter = Math.max(counter, seen)) }
+    const listener: AttemptListener = {
+      onError,
+      onRecord({ promised, accepted }) {
+        counter = Math.max(counter, promised.counter)
+        if (isBelow(newest, accepted)) newest = accepted
+      },
+    }
     while (waiting.size > 0) {
-      attempt = startAttempt(cluster, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
+      attempt = startAttempt(cluster, markers, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
       try {
         const setback = await tryOnce(attempt)
         if (setback === undefined || attempt.isCancelled()) startAfresh()
@@ -76,12 +101,12 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
     }
     startAfresh()
     attempt = undefined
-    if (inDoubt.size === 0) onEmpty()
+    if (inDoubt.size === 0) onIdle()
   }
 
   async function tryOnce(current: Attempt): Promise<Setback | undefined> {
     // 1. Read all servers. Only calls that began before the read may use its result.
-    const reads = [...waiting].filter(call => call.isRead)
+    const reads = [...waiting].filter(isGet)
     const startMs = now()
     const withTickets = reads.length < waiting.size || setbacks.conflict > 0
     const answers = await current.read(withTickets)
@@ -89,11 +114,15 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
     roundTripMs = Math.min(Math.max(1, Math.ceil(now() - startMs)), holdMsMax)
 
     // 2. If enough servers agree, reads are done without writing anything.
-    const agreed = agreedOn(answers, needed)
+    const agreed = agreedOn(answers, cluster)
     if (agreed !== undefined) {
       const json = agreed.register?.value
       for (const call of reads) call.settle({ kind: 'applied', result: call.change(json).result }, agreed.by)
-      if (!withTickets || [...waiting].every(call => call.isRead)) return undefined
+      if (!withTickets || [...waiting].every(isGet)) {
+        // Reading a key that was never written stores nothing.
+        if (agreed.register !== undefined) current.findEmptied(onEmptied)
+        return undefined
+      }
     }
     if (waiting.size === 0) return undefined
 
@@ -101,15 +130,22 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
     if (!(await takeTurn(current, answers))) return 'conflict'
 
     // 4. Propose all waiting calls. Of two simultaneous rounds, the client that has lost more often wins.
+    const healers = [...waiting].filter(call => call.heals !== undefined)
+    if (healers.length > 0) await current.touch([...new Set(healers.map(call => call.heals as string))])
     const number = cluster.nextNumber()
     const by = await current.round({
       number,
       counter: counter + setbacks.conflict,
+      newest,
       graceMs: 4 * roundTripMs,
       propose: found => propose(batch, found, writer, number),
     })
     if (typeof by === 'string') return by
-    for (const [call, verdict] of agree(batch, number)) call.settle(verdict, by)
+    for (const [call, verdict] of agree(batch, number)) if (call.heals === undefined) call.settle(verdict, by)
+
+    // 5. An emptied server may vote on the key again once it holds what the others have decided.
+    if (healers.length === 0) current.findEmptied(onEmptied)
+    for (const call of healers) call.settle({ kind: 'applied', result: await current.heal(call.heals as string) }, by)
     return undefined
   }
 
@@ -181,7 +217,7 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
       call.giveUp(`${cause} within the deadline of ${deadlineMs} ms.`)
     },
     forget(call) {
-      if (inDoubt.delete(call) && inDoubt.size === 0 && attempt === undefined) onEmpty()
+      if (inDoubt.delete(call) && inDoubt.size === 0 && attempt === undefined) onIdle()
     },
   }
 }
@@ -189,14 +225,16 @@ export function keyQueue(cluster: Cluster, key: string, onEmpty: () => void): Ke
 /**
  * Returns the register that `needed` servers have accepted with one ballot. They are a write quorum, so it was chosen.
  * They are also a read quorum, so one of them would show any later register that was chosen before the read began.
+ * Servers that do not count are left out, unless all servers agree.
  */
 function agreedOn(
   answers: ReadonlyMap<string, Seen>,
-  needed: number,
+  { backends, needed }: Cluster,
 ): { readonly register: Register | undefined; readonly by: readonly string[] } | undefined {
   for (const { record } of answers.values()) {
     const same = [...answers].filter(([, other]) => isSameBallot(other.record.accepted, record.accepted))
-    if (same.length >= needed) return { register: record.value, by: same.map(([server]) => server) }
+    const by = same.filter(([, other]) => other.counts || same.length === backends.size).map(([server]) => server)
+    if (by.length >= needed) return { register: record.value, by }
   }
   return undefined
 }

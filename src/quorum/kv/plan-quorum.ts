@@ -16,7 +16,7 @@ export interface PlanQuorumOptions {
   readonly latencies: ServerLatency | readonly ServerLatency[] | Readonly<Record<string, ServerLatency>>
   /** The number of servers that may be down while reads and writes continue, from 0 to 4. */
   readonly survive: number
-  /** The limit for the 99th percentile of reads and writes, with all servers up and no contention. */
+  /** The limit for the 99th percentile of calls on existing keys, with all servers up and no contention. */
   readonly p99: Duration
   /** The probability that one server is up, for the plan's `availability`. Default: 0.99. */
   readonly up?: number
@@ -169,7 +169,7 @@ function planOf(
     servers.forEach(({ ticket }, at) => {
       freeMs[at] = Math.max(freeMs[at] as number, ticket[trial] as number)
     })
-    const preparedMs = phase('prepare', trial, nthSmallest(freeMs, needed), read)
+    const preparedMs = phase('prepare', trial, nthSmallest(freeMs, needed), needed)
     writeMs[trial] = phase('accept', trial, preparedMs, write)
     if ((writeMs[trial] as number) > boundMs && ++slower > trials / 100) return undefined
   }

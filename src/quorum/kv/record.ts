@@ -1,7 +1,7 @@
 /**
  * The stored form of one key on one server: the state of a CASPaxos acceptor as text.
  *
- * The first line is the marker and a JSON header. The second line, absent without a value, is the value's JSON.
+ * The first line is a prefix and a JSON header. The second line, absent without a value, is the value's JSON.
  */
 import { show } from '../../core/base/error'
 import { checkValue } from '../../core/codec/check-value'
@@ -14,9 +14,16 @@ import type { CasRow, CasState } from '../cas-state'
 export type Register = CasState<string>
 export type KvRecord = AcceptorState<Register>
 
-const marker = 'meldkit-kv-1 '
+const confirmed = 'meldkit-kv-1 '
+const provisional = 'meldkit-kv-1?'
 
-/** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey`. */
+/** Returns true for a record that counts without the server's marker. See `server.ts`. */
+export const isConfirmed = (text: string | undefined): boolean => text?.startsWith(confirmed) === true
+
+/** The backend key of a server's marker. See `markers.ts`. */
+export const markerKey = '~server'
+
+/** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey` and `markerKey`. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
 
 /** Returns the backend key that holds the ticket of a user's key. See `turn.ts`. */
@@ -30,13 +37,14 @@ export function decodeValue(json: string | undefined): unknown {
   return json === undefined ? undefined : checkValue(withBytes(JSON.parse(json), malformed))
 }
 
-export function encodeRecord({ promised, accepted, value: register }: KvRecord): string {
+export function encodeRecord({ promised, accepted, value: register }: KvRecord, confirms = true): string {
   const header: unknown[] = [promised.counter, promised.proposer, accepted.counter, accepted.proposer]
   if (register !== undefined) {
     const rows = register.rows.map(row => [row.writer, row.number, row.version, row.place])
     header.push(register.version, register.places, register.dropped, rows)
   }
-  return `${marker}${JSON.stringify(header)}${register?.value === undefined ? '' : `\n${register.value}`}`
+  const prefix = confirms ? confirmed : provisional
+  return `${prefix}${JSON.stringify(header)}${register?.value === undefined ? '' : `\n${register.value}`}`
 }
 
 /** Reads what a backend holds for a key. Throws for any other data, which is therefore never overwritten. */
@@ -53,8 +61,8 @@ export function decodeRecord(key: string, text: string | undefined): KvRecord {
 
 function parseRecord(text: string): KvRecord {
   const [first = '', value, ...rest] = text.split('\n', 3)
-  if (!first.startsWith(marker) || rest.length > 0) malformed()
-  const header = list(JSON.parse(first.slice(marker.length)))
+  if (!(isConfirmed(first) || first.startsWith(provisional)) || rest.length > 0) malformed()
+  const header = list(JSON.parse(first.slice(confirmed.length)))
   const promised = ballotOf(count(header[0]), name(header[1]))
   const accepted = ballotOf(count(header[2]), name(header[3]))
   if (header.length === 4 && accepted.counter === 0 && value === undefined)

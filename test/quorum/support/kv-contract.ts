@@ -2,7 +2,7 @@
 
 import { type KvBackend, quorumKv } from 'meldkit/quorum'
 import { expect } from 'vitest'
-import { type Backends, okValue, seeded, upTo } from './kv'
+import { type Backends, okValue, seeded, upTo, without } from './kv'
 
 export async function comparesAndSets({ get, compareAndSet }: KvBackend): Promise<void> {
   expect([await get('cas'), await compareAndSet('cas', '', 'x')]).toEqual([undefined, false])
@@ -19,11 +19,45 @@ export async function keepsKeysAndValues(backends: Backends): Promise<void> {
   const long = upTo(1000)
     .map(() => random().toString(36))
     .join('')
-  const keys = ['', 'k', 'K', 'k\0', 'k\0x', '~turn:k', '~~turn:k', '__proto__', "'; --", 'é', 'e\u0301', '🔑', long]
+  const keys = [
+    '',
+    'k',
+    'K',
+    'k\0',
+    'k\0x',
+    '~turn:k',
+    '~~turn:k',
+    '~server',
+    '__proto__',
+    "'; --",
+    'é',
+    'e\u0301',
+    '🔑',
+    long,
+  ]
   const odd = JSON.parse('{"__proto__":{"$bytes":"AQ"},"text":"\\u0000\\n\\ufeff日本😀"}')
   const valueAt = (at: number) => [null, '', 0, false, Uint8Array.of(0, 255), odd, long, [{ at }]][Math.min(at, 7)]
   const kv = quorumKv(backends)
   for (const [at, key] of keys.entries()) okValue(await kv.put(key, valueAt(at)))
   const reader = quorumKv(backends)
   for (const [at, key] of keys.entries()) expect(okValue(await reader.get(key))).toEqual(valueAt(at))
+}
+
+/** Writes while c is down, and empties a. Every call has a new client, which remembers nothing. */
+export async function survivesEmptying(backends: readonly KvBackend[], emptyFirst: () => unknown): Promise<void> {
+  const servers = { a: backends[0]!, b: backends[1]!, c: backends[2]! }
+  const kv = (down = '') => quorumKv(without(servers, down))
+  expect(okValue(await kv().repair([]))).toEqual([])
+  for (const key of ['read', 'unread']) okValue(await kv('c').put(key, 'kept'))
+  await emptyFirst()
+
+  const lost = { kind: 'failed', errors: { a: { message: expect.stringContaining('has lost its data') } } }
+  await expect.poll(() => kv('b').get('read')).toMatchObject(lost)
+  expect(okValue(await kv().get('read'))).toBe('kept')
+  await expect.poll(() => kv('b').get('read')).toMatchObject({ value: 'kept' })
+
+  expect(await kv('b').put('new', 1)).toMatchObject({ kind: 'failed' })
+  expect(okValue(await kv().repair(['read', 'unread']))).toEqual(['a'])
+  expect(okValue(await kv('b').get('unread'))).toBe('kept')
+  okValue(await kv('b').put('new', 1))
 }

@@ -58,6 +58,25 @@ export const faulty =
     return fault === 5 ? never() : answer
   }
 
+/** Backends in memory that can lose their data. The mutant keeps its marker, so clients never notice. */
+export function emptiable(count = 3, { keepsMarker = false } = {}) {
+  const held = new Map([...'abcde'.slice(0, count)].map(name => [name, new Map<string, string>()]))
+  const backendOf = (texts: Map<string, string>): KvBackend => ({
+    get: async key => texts.get(key),
+    compareAndSet: async (key, expected, next) => texts.get(key) === expected && Boolean(texts.set(key, next)),
+  })
+  const servers: Backends = Object.fromEntries([...held].map(([name, texts]) => [name, backendOf(texts)]))
+  function empty(server: string): void {
+    const texts = held.get(server)!
+    for (const key of texts.keys()) if (!keepsMarker || key !== '~server') texts.delete(key)
+  }
+  return { servers, empty }
+}
+
+/** Returns backends of which those named in `down` reject every request. */
+export const without = (servers: Backends, down: string, error: unknown = new Error('The server is down.')): Backends =>
+  routed(servers, (send, server) => (down.includes(server) ? Promise.reject(error) : send()))
+
 /** The mutant: a compare-and-set that is a plain SET. */
 export function withPlainSet(): KvBackend {
   const texts = new Map<string, string>()

@@ -1,0 +1,175 @@
+/**
+ * The marker that each server keeps under a reserved key, by which a client tells an emptied server from a new one.
+ *
+ * Every marker lists the servers that have joined. A server joins before its first vote, so one that is listed but
+ * has no marker of its own was emptied.
+ */
+import { show } from '../../core/base/error'
+import type { KvBackend } from './backend'
+import { type Cluster, deferred, pause } from './cluster'
+import { markerKey } from './record'
+
+/** A marker starts as `undecided`, and becomes `original` or `emptied`. `repair` turns `emptied` into `restored`. */
+const states = ['undecided', 'original', 'emptied', 'restored'] as const
+
+export interface Marker {
+  /** Unique. Once the marker is decided, it changes only when the server is emptied. */
+  readonly id: string
+  readonly state: (typeof states)[number]
+  readonly joined: readonly string[]
+}
+
+export interface Markers {
+  /** Reads a server's marker, which is never `undecided`. The server joins first if it has to. */
+  readonly check: (server: string) => Promise<Marker>
+  /** Returns the id of the last `restored` marker that was read from a server. */
+  readonly restoredId: (server: string) => string | undefined
+  /** Brings a server's list up to date in the background, unless it is known to be. */
+  readonly refresh: (server: string) => void
+  /** Marks a server as `restored`. Resolves to false if it was emptied again since its marker had this id. */
+  readonly restore: (server: string, id: string) => Promise<boolean>
+  /** Returns true while a server's check waits for the other servers. */
+  readonly isWaiting: (server: string) => boolean
+}
+
+/** Thrown when a server cannot join through no fault of its own. */
+export class TooFewMarkers extends Error {}
+
+const prefix = 'meldkit-server-1 '
+/** How long to wait for the last servers before a server is taken for new. One of them might list it. */
+const graceMs = 200
+/** Calls share a task for this long. After that it may be stuck on a lost request, and another one starts. */
+const sharedMs = 500
+/** A marker changes only a few times, so a working backend never loses this many compare-and-sets. */
+const swapsMax = 32
+
+const encodeMarker = ({ id, state, joined }: Marker): string => prefix + JSON.stringify([id, state, ...joined])
+
+/** Reads what a backend holds under `markerKey`. Throws for any other data, which is therefore never overwritten. */
+export function decodeMarker(text: string): Marker {
+  try {
+    const parts: unknown = text.startsWith(prefix) && JSON.parse(text.slice(prefix.length))
+    if (Array.isArray(parts) && parts.every(part => typeof part === 'string')) {
+      const [id = '', name, ...joined] = parts
+      const state = states.find(each => each === name)
+      if (state !== undefined) return { id, state, joined }
+    }
+  } catch {
+    // Reported below.
+  }
+  throw new Error(`The key ${show(markerKey)} holds data that quorumKv did not write. Use another prefix or table.`)
+}
+
+export function markersOf(cluster: Cluster): Markers {
+  const { backends, needed, now } = cluster
+  /** For each server that has joined, the servers whose markers were seen to list it. */
+  const listedBy = new Map<string, Set<string>>()
+  const restoredIds = new Map<string, string>()
+  const waiting = new Set<string>()
+
+  function learn(server: string, marker: Marker): Marker {
+    for (const name of marker.joined) listedBy.set(name, (listedBy.get(name) ?? new Set<string>()).add(server))
+    if (marker.state === 'restored') restoredIds.set(server, marker.id)
+    return marker
+  }
+
+  /** Atomically changes a marker, and adds all servers that are known to have joined. Creates it if it is missing. */
+  async function update(server: string, change = (marker: Marker): Marker => marker): Promise<Marker> {
+    const backend = backends.get(server) as KvBackend
+    for (let swaps = 0; swaps < swapsMax; swaps++) {
+      const text = await backend.get(markerKey)
+      const marker = change(text === undefined ? newMarker('undecided') : learn(server, decodeMarker(text)))
+      const next = { ...marker, joined: [...new Set([...marker.joined, ...listedBy.keys()])] }
+      const nextText = encodeMarker(next)
+      if (nextText === text || (await backend.compareAndSet(markerKey, text, nextText))) return learn(server, next)
+    }
+    throw new Error(`The backend's compareAndSet keeps refusing to change the key ${show(markerKey)}.`)
+  }
+
+  function newMarker(state: Marker['state']): Marker {
+    return { id: `${cluster.writer}/${cluster.nextNumber()}`, state, joined: [] }
+  }
+
+  /** A listed name that this client does not have may be the server's former name. */
+  const isNew = (server: string): boolean => [...listedBy.keys()].every(name => name !== server && backends.has(name))
+
+  const hasJoined = (server: string, { state }: Marker): boolean =>
+    state === 'emptied' || (state !== 'undecided' && (listedBy.get(server)?.size ?? 0) >= needed)
+
+  /** Exchanges lists with enough servers on behalf of one. */
+  async function exchange(server: string): Promise<void> {
+    const [decided, decide] = deferred<boolean>()
+    let [done, failed] = [0, 0]
+    const updates = [...backends.keys()].map(other =>
+      update(other).then(
+        () => ++done === needed && decide(true),
+        () => backends.size - ++failed < needed && decide(false),
+      ),
+    )
+    waiting.add(server)
+    const isDone = await decided
+    if (isDone && isNew(server)) await pause(cluster, graceMs, Promise.all(updates))
+    waiting.delete(server)
+    if (!isDone) throw new TooFewMarkers('Too few other backends answered.')
+  }
+
+  // The marker exists before the lists are read, and only that marker receives the verdict. So a request that arrives
+  // after the server was emptied cannot make it `original`.
+  const join = shared(now, async server => {
+    const { id, state } = await update(server)
+    if (state === 'undecided') await exchange(server)
+    const verdict = state === 'undecided' ? newMarker(isNew(server) ? 'original' : 'emptied') : {}
+    // A decided marker may still lack this client's name for the server.
+    await update(server, found =>
+      found.id === id ? { ...found, ...verdict, joined: [...found.joined, server] } : found,
+    )
+    await exchange(server)
+  })
+
+  const refreshed = new Set<string>()
+  const isBehind = (server: string): boolean => [...listedBy.values()].some(servers => !servers.has(server))
+  const refresh = shared(now, async server => {
+    await update(server)
+    // Its list may have had names that the others lack.
+    await Promise.all([...refreshed.add(server)].filter(isBehind).map(other => update(other)))
+  })
+
+  async function readJoined(server: string): Promise<Marker | undefined> {
+    const text = await (backends.get(server) as KvBackend).get(markerKey)
+    const marker = text === undefined ? undefined : learn(server, decodeMarker(text))
+    return marker !== undefined && hasJoined(server, marker) ? marker : undefined
+  }
+
+  return {
+    restoredId: server => restoredIds.get(server),
+    isWaiting: server => waiting.has(server),
+    async check(server) {
+      const marker = (await readJoined(server)) ?? (await join(server).then(() => readJoined(server)))
+      if (marker === undefined) throw new Error(`The backend has lost the key ${show(markerKey)} again.`)
+      return marker
+    },
+    refresh(server) {
+      if (refreshed.has(server) && !isBehind(server)) return
+      // The next call tries again, and reports what is wrong with the server.
+      refresh(server).catch(() => {})
+    },
+    async restore(server, id) {
+      const marker = await update(server, found => (found.id === id ? { ...found, state: 'restored' } : found))
+      return marker.id === id
+    },
+  }
+}
+
+/** Lets concurrent calls for one server share a run of the task. */
+function shared(now: () => number, task: (server: string) => Promise<unknown>): typeof task {
+  const runs = new Map<string, { readonly sinceMs: number; readonly result: Promise<unknown> }>()
+  return server => {
+    const run = runs.get(server)
+    if (run !== undefined && Math.abs(now() - run.sinceMs) < sharedMs) return run.result
+    const result: Promise<unknown> = task(server).finally(
+      () => runs.get(server)?.result === result && runs.delete(server),
+    )
+    runs.set(server, { sinceMs: now(), result })
+    return result
+  }
+}
