@@ -51,6 +51,12 @@ export default {
     'InitialNode',
     'LeafContent',
     'Marks',
+    'ValueOf',
+    'Source',
+    'AnyRows',
+    'KeyOf',
+    'Callback',
+    'RowOf',
   ],
   validation: { notExported: true, invalidLink: true, notDocumented: false },
 }

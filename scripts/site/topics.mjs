@@ -40,7 +40,7 @@ const primitives = [
   {
     title: 'Clocks',
     summary: 'Order events with vector clocks, version vectors, and Lamport, hybrid and interval tree clocks.',
-    guide: 'docs/imports.md',
+    guide: 'docs/clocks.md',
     first: ['vectorClock', 'vectorClockTick', 'vectorClockReceive', 'compareVectorClocks', 'hlcTick'],
     pattern: /^meldkit\/clocks |src\/core\/clock\/|dotted-values/,
     subtopics: {
@@ -187,7 +187,7 @@ const testing = [
   {
     title: 'Check invariants and laws',
     summary: 'Test your rules, data types and engines with generated histories.',
-    guide: 'docs/laws.md',
+    guide: 'docs/invariants.md, docs/laws.md',
     first: ['checkInvariant', 'assertInvariant', 'assertLaws', 'lawTests'],
     pattern: /^meldkit\/laws /,
     subtopics: {

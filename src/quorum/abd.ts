@@ -12,6 +12,7 @@ import type { Tag } from './versioning'
 
 /** Options of `abdWrite`. */
 export interface AbdWriteOptions<Value> extends AbdOptions {
+  /** The value to write. */
   readonly value: Value
   /**
    * Resumes an `unknown` write, which must have the same id and value.

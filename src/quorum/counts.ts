@@ -6,7 +6,9 @@ import { type QuorumSystem, systemOf } from './quorums'
 
 /** The number of answers that a read and a write need. */
 export interface ReadWrite {
+  /** The number of answers that a read needs, or their total weight. */
   readonly read: number
+  /** The number of answers that a write needs, or their total weight. */
   readonly write: number
 }
 

@@ -24,6 +24,7 @@ export type QuorumLevel = 'stale' | 'regular' | 'monotonic' | 'linearizable'
 
 /** The setup that `levelOf` evaluates. */
 export interface LevelOptions {
+  /** The read and write quorums. */
   readonly system: Pick<QuorumSystem, 'reads' | 'writes'>
   /**
    * The source of versions.

@@ -61,6 +61,7 @@ export interface PlacedMember {
  * @see docs/quorums.md#placing-keys
  */
 export function placement(options: {
+  /** The servers, each with an id and optionally a weight and a zone. */
   readonly members: readonly PlacementMember[]
   readonly replicas: number
 }): Placement {

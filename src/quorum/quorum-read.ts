@@ -9,6 +9,7 @@ import type { Versioning } from './versioning'
 /** Options of `quorumRead`. */
 export interface QuorumReadOptions<V> {
   readonly id: OperationId
+  /** The key to read. */
   readonly key: string
   readonly plan: QuorumPlan
   readonly join: Versioning<V>

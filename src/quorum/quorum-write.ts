@@ -8,6 +8,7 @@ import type { Versioning } from './versioning'
 /** Options of `quorumWrite`. */
 export interface QuorumWriteOptions<V> {
   readonly id: OperationId
+  /** The key to write. */
   readonly key: string
   readonly plan: QuorumPlan
   readonly join: Versioning<V>

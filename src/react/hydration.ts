@@ -14,6 +14,7 @@ export interface HydrationProps<S extends object> {
   readonly store: S
   /** A store with the same schema that contains only the data exported by the server. */
   readonly server: S
+  /** The components that read the store. */
   readonly children?: ReactNode
 }
 

@@ -68,10 +68,11 @@ export interface LawTest {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * checkLaws(counter, { histories: 20 }).issues // => []
  * ```
  *
@@ -126,10 +127,11 @@ function noteSkips(idle: Map<Law, string | undefined>, world: World): void {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { assertLaws } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * assertLaws(counter, { histories: 20 })
  * assertLaws({ ...counter, oracle: () => 7 }, { histories: 20 }) // => throws InvariantError
  * ```
@@ -148,10 +150,11 @@ export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, optio
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { lawTests } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * const tests = lawTests(counter, { histories: 20 })
  * tests.map(test => test.name).includes('commutative') // => true
  * for (const test of tests) test.run()
@@ -182,10 +185,11 @@ export function lawTests<T extends AnyCrdt, Op>(
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws, issueText } from 'meldkit/laws'
  *
- * const wrong = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by), oracle: () => 7 }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const wrong = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply, oracle: () => 7 }
  * const report = checkLaws(wrong, { histories: 5 })
  * issueText(report, report.issues[0]).startsWith('counter breaks the law "oracle"') // => true
  * ```

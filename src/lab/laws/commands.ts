@@ -44,10 +44,11 @@ export interface ReplicaOptions {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { healReplicas, replicaCommands, replicaSetup } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * const property = fc.property(fc.commands(replicaCommands(counter)), commands => {
  *   const setup = replicaSetup(counter)
  *   fc.modelRun(() => setup, commands)
@@ -107,10 +108,11 @@ export function replicaCommands<T extends AnyCrdt, Op>(
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { assertReplicas } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * assertReplicas(counter, { runs: 20 })
  * assertReplicas({ ...counter, oracle: () => 7 }, { runs: 20 }) // => throws InvariantError
  * ```

@@ -21,8 +21,11 @@ export interface EngineFaults {
 
 /** An engine under test. Each capability is a function that creates a new client of the same server. */
 export interface EngineSubject {
+  /** Creates a strong engine to test. */
   readonly strong?: () => StrongEngine
+  /** Creates a relay engine to test. */
   readonly relay?: () => RelayEngine
+  /** Creates a cache engine to test. */
   readonly cache?: () => CacheEngine
   /** The fault controls. Without them, the tests of network failures are skipped. */
   readonly faults?: EngineFaults

@@ -37,14 +37,14 @@ export interface ExhaustiveReport {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { enableWinsFlag } from 'meldkit'
+ * import { type Edit, type EnableWinsFlag, enableWinsFlag } from 'meldkit'
  * import { exhaustive } from 'meldkit/laws'
  *
  * const flag = {
  *   name: 'flag',
  *   type: enableWinsFlag(),
  *   edits: fc.boolean(),
- *   apply: (edit, on) => (on ? edit.enable() : edit.disable()),
+ *   apply: (edit: Edit<EnableWinsFlag>, on: boolean) => (on ? edit.enable() : edit.disable()),
  * }
  * exhaustive(flag, [true, false], { edits: 2 }) // => { executions: 14 }
  * ```

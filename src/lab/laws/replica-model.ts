@@ -59,10 +59,11 @@ export interface ReplicaSetup {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { replicaSetup } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * replicaSetup(counter).real.replicas.map(replica => replica.id) // => ['west', 'central', 'east']
  * ```
  */
@@ -149,10 +150,11 @@ export function start(model: ReplicaModel, real: ReplicaReal, at: number, what: 
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { healReplicas, replicaSetup } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * healReplicas(replicaSetup(counter))
  * ```
  */

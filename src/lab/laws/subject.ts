@@ -10,7 +10,9 @@ import type { Verbs } from './verbs'
  * @see docs/laws.md
  */
 export interface Subject<T extends AnyCrdt, Op> {
+  /** The name of the type in reports. */
   readonly name: string
+  /** The data type to test. */
   readonly type: T
   /** A fast-check arbitrary of edits as plain data. */
   readonly edits: Arbitrary<Op>

@@ -49,10 +49,11 @@ export interface Trial {
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { interpret, trialOf } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * const world = interpret(counter, { steps: [{ kind: 'edit', at: 0, ops: [5] }], delivery: 'any', seed: 0 })
  * trialOf(world).changes.length // => 1
  * ```

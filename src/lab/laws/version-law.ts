@@ -29,10 +29,11 @@ import { textOfBytes } from './view-text'
  * @example
  * ```ts
  * import fc from 'fast-check'
- * import { pnCounter } from 'meldkit'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws, twoVersions } from 'meldkit/laws'
  *
- * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply: (edit, by) => edit.increment(by) }
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
  * checkLaws(counter, { laws: [twoVersions], histories: 5 }).issues // => []
  * ```
  */

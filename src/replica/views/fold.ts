@@ -12,8 +12,11 @@ import { resultsOf } from './rows'
 
 /** A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its identity. */
 export interface Fold<Value, Sum, Key extends Scalar = string> {
+  /** The result for an empty map. */
   readonly zero: Sum
+  /** Maps one entry to a result. */
   readonly of: (value: Value, key: Key) => Sum
+  /** Combines two results. It must be associative. */
   readonly plus: (a: Sum, b: Sum) => Sum
 }
 
