@@ -103,7 +103,9 @@ test.each(rows.map(row => [row.what, row] as const))('%s: within its budget', as
   expect(bytes).toBeLessThanOrEqual(budget)
 })
 
-const primitives = readFileSync(`${root}README.md`, 'utf8').matchAll(/^\| \[(.+?)\].*? `(.+?)` \| `meldkit.*?` \| (\d+) KB/gm)
+const primitives = readFileSync(`${root}README.md`, 'utf8').matchAll(
+  /^\| \[(.+?)\].*? `(.+?)` \| `meldkit.*?` \| (\d+) KB/gm,
+)
 
 test('README.md has the size of the line that it shows for each primitive', async () => {
   const [stated, measured] = [new Map<string, number>(), new Map<string, number>()]

@@ -12,9 +12,14 @@ import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 
 /**
- * The shared object. Spreading and freezing keep it. A structured clone of it keeps the property, and JSON drops it.
+ * The shared object. Spreading and freezing keep it, and a copy of it tells what happened to stored bytes:
+ *
+ * - A structured clone keeps `keepsBytes`, and JSON drops it.
+ * - JSON of the original is a number. JSON of a clone is an object, and its bytes look like `{ 0: 1, 1: 255 }`.
  */
-export const origin: object = { keepsBytes: undefined }
+export const origin: object = /* @__PURE__ */ Object.defineProperty({ keepsBytes: undefined }, 'toJSON', {
+  value: () => 1,
+})
 
 /** A value that can tell if it is a copy. */
 interface Marked {
@@ -71,7 +76,9 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
     if (isBytes(value)) return copyBytes(value)
     if (Array.isArray(value)) return Object.freeze(value.map(stored))
     // After JSON, this may have been bytes or a record of the application.
-    if ('$bytes' in (value as object) && !('keepsBytes' in { ...holder.origin })) refuse()
+    const [first = '0'] = Object.keys(value as object)
+    if (!('keepsBytes' in { ...holder.origin }) && first === (typeof holder.origin === 'object' ? '0' : '$bytes'))
+      refuse()
     return Object.freeze(Object.fromEntries(Object.entries(value as object).map(([key, part]) => [key, stored(part)])))
   }
   const nextValue = (): unknown => stored(next())

@@ -222,6 +222,12 @@ describe('a copy that has lost data is refused', () => {
     expect(view(Files, clone(files)).get('a')).toEqual({ content: Uint8Array.of(1, 255) })
   })
 
+  test.each([Uint8Array.of(1, 255), new Uint8Array()])('the bytes %s after structuredClone and then JSON', content => {
+    const [one] = change(Files, replica(Files, 'ann'), map => map.set('a', { content }))
+    expect(() => view(Files, json(clone(one)))).toThrow(remedy)
+    expect(() => view(Files, clone(json(one)))).toThrow(remedy)
+  })
+
   test('a record that looks like bytes after JSON, but not after structuredClone', () => {
     const [odd] = change(Files, files, map => map.set('a', { $bytes: 'AA' }))
     expect(() => view(Files, json(odd))).toThrow(remedy)
