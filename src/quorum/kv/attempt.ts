@@ -100,7 +100,7 @@ export function startAttempt(
     const result = (latest.get(server) ?? Promise.resolve(undefined)).then(async seen => {
       silent.add(server)
       try {
-        const next = await request(to, seen ?? note(await to.fetch()))
+        const next = await request(to, seen ?? note(await to.load()))
         failed.delete(server)
         if (note(next).counts) emptied.delete(server)
         else if (!emptied.has(server)) {

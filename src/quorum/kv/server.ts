@@ -28,7 +28,7 @@ export interface Seen {
 }
 
 export interface KeyServer {
-  readonly fetch: () => Promise<Seen>
+  readonly load: () => Promise<Seen>
   /** Runs a request. A `prepare` is refused if the server has accepted a ballot above `newest`. */
   readonly answer: (
     seen: Seen,
@@ -44,7 +44,7 @@ const swapsMax = 4
 const refusal: AcceptorAnswer<Register> = { kind: 'refused', ballot: noBallot }
 
 export function keyServer(server: string, backend: KvBackend, markers: Markers, key: string): KeyServer {
-  async function fetch(): Promise<Seen> {
+  async function load(): Promise<Seen> {
     const restoredId = markers.restoredId(server)
     const text = await backend.get(recordKey(key))
     const record = decodeRecord(key, text)
@@ -52,14 +52,14 @@ export function keyServer(server: string, backend: KvBackend, markers: Markers, 
     const { id, state } = await markers.check(server)
     if (state === 'emptied') return { text, record, counts: false }
     // A restored server vouches only for what was read after its repair.
-    return state === 'restored' && id !== restoredId ? fetch() : { text, record, counts: true, markerId: id }
+    return state === 'restored' && id !== restoredId ? load() : { text, record, counts: true, markerId: id }
   }
 
   /** Resolves to what the server holds afterwards, which has `ownSince` if the record was stored. */
   async function store(seen: Seen, record: KvRecord, confirms: boolean): Promise<Seen> {
     const text = encodeRecord(record, confirms)
     if (!(await backend.compareAndSet(recordKey(key), seen.text, text))) {
-      const found = await fetch()
+      const found = await load()
       // A driver that resends after reconnecting reports false for a command that it had already run.
       if (found.text !== text) return found
     }
@@ -70,7 +70,7 @@ export function keyServer(server: string, backend: KvBackend, markers: Markers, 
   }
 
   return {
-    fetch,
+    load,
     confirm: seen => store(seen, seen.record, true),
     async answer(known, ask, newest) {
       let seen = known
