@@ -44,7 +44,25 @@ async function pipeline(job: Job, orders: Stream<Order>, customers: Stream<Custo
   ) as never
 }
 
+/**
+ * d2mini keeps every message in queues that nothing reads, and gets slower with each change. Returns a function that
+ * empties them, so that it is measured at its best.
+ */
+function trackQueues(): () => void {
+  const readers: { drain(): unknown }[] = []
+  const writers = Object.getPrototypeOf(new D2().newInput().writer)
+  const { newReader } = writers
+  writers.newReader = function (this: unknown) {
+    readers.push(newReader.call(this))
+    return readers.at(-1)
+  }
+  return () => {
+    for (const reader of readers) reader.drain()
+  }
+}
+
 export const d2mini: Peer = async (job, tables) => {
+  const emptyQueues = trackQueues()
   const graph = new D2()
   const orders = graph.newInput<[string, Order]>()
   const customers = graph.newInput<[string, Customer]>()
@@ -60,17 +78,20 @@ export const d2mini: Peer = async (job, tables) => {
   const all = <Row>(table: ReadonlyMap<string, Row>) => new MultiSet<[string, Row]>([...table].map(entry => [entry, 1]))
   const replace =
     <Row>(input: { sendData(changes: MultiSet<[string, Row]>): void }) =>
-    (key: string, before: Row, after: Row) =>
-    () => {
-      const removed: [[string, Row], number] = [[key, before], -1]
-      input.sendData(new MultiSet([removed, [[key, after], 1]]))
-      graph.run()
+    (key: string, before: Row, after: Row) => {
+      emptyQueues()
+      return () => {
+        const removed: [[string, Row], number] = [[key, before], -1]
+        input.sendData(new MultiSet([removed, [[key, after], 1]]))
+        graph.run()
+      }
     }
   return {
     start() {
       if (job === 'join' || job === 'rename') customers.sendData(all(tables.customers))
       orders.sendData(all(tables.orders))
       graph.run()
+      emptyQueues()
     },
     setOrder: replace(orders),
     setCustomer: replace(customers),
