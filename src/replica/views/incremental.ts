@@ -24,7 +24,7 @@ interface Computed<State> {
   readonly state: State
 }
 
-/** The newest input is used without looking further if it differs in fewer nodes than this. */
+/** The newest input is used without looking further if it differs in fewer nodes than this, or if the maps are smaller. */
 const nearEnough = 256
 
 /** Creates a view of one input. `start` runs once for each series, and returns the function for its maps. */
@@ -87,8 +87,9 @@ export function incremental<Maps extends [AnyChamp] | [AnyChamp, AnyChamp], Stat
 
 /** Returns the candidate that differs less from `maps`. The search costs at most four times the smaller difference. */
 function nearer<State>(a: Computed<State>, b: Computed<State>, maps: readonly AnyChamp[]): Computed<State> {
+  if (a === b || maps.every(map => map.size < nearEnough)) return a
   for (let limit = nearEnough; ; limit *= 2) {
-    if (a === b || isWithin(a.maps, maps, limit)) return a
+    if (isWithin(a.maps, maps, limit)) return a
     if (isWithin(b.maps, maps, limit)) return b
   }
 }

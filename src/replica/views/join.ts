@@ -9,7 +9,7 @@ import { eachChange, newSeries, updateResults } from './rows'
 
 interface Joined {
   readonly cells: Champ<Scalar, Cell>
-  /** The keys of the left rows, grouped by the right key that they refer to. */
+  /** The left rows, grouped by the right key that they refer to. */
   readonly index: Grouping
 }
 
@@ -81,7 +81,7 @@ function joinSeries(
       let cells = updateResults(before.cells, left, oldLefts, lefts, (row, key, old) => {
         const named = row === undefined ? undefined : keyOf(left.value(row, key), key)
         const rightKey = named === undefined ? undefined : checkedKey('join', named, key)
-        moveRow(index, key, rightKey, true)
+        moveRow(index, key, rightKey, row)
         return replace(row, key, old, matchIn(rights, rightKey))
       })
 
@@ -89,8 +89,8 @@ function joinSeries(
       if (oldLefts.size > 0)
         eachChange(right, oldRights, rights, (row, rightKey) => {
           const match = row === undefined ? undefined : [row, rightKey]
-          champEach(champGet(index.groups, rightKey)?.rows ?? emptyChamp(), (_, key) => {
-            cells = champUpdate(cells, key, old => replace(champGet(lefts, key), key, old, match), index.owner)
+          champEach(champGet(index.groups, rightKey)?.rows ?? emptyChamp(), (leftRow, key) => {
+            cells = champUpdate(cells, key, old => replace(leftRow, key, old, match), index.owner)
           })
         })
       return { cells, index }
