@@ -60,7 +60,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/reasons',
       'types/shape',
       'types/named-fields',
-      ...['carried', 'looks-same', 'record-fields', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'dot-fun', 'looks-same', 'presence', 'record-fields', 'view-source'].map(file => `types/${file}`),
       'types/sequences',
       'types/versions',
     ],

@@ -8,16 +8,7 @@ import { checkValue } from '../core/codec/check-value'
 import { frozenMap } from '../core/codec/frozen-map'
 import type { Json } from '../core/codec/value'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
-import {
-  type DotEntry,
-  type DotFun,
-  dotFunType,
-  emptyDotFun,
-  isLive,
-  liveEntries,
-  overwrite,
-  removeLive,
-} from './dot-fun'
+import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'
 
 /** The state of `presence`: the filled slots, each with the timestamp of its last write. */
 export type PresenceState<T> = DotFun<T>
@@ -78,43 +69,6 @@ export function presence<T extends Json>(): Presence<T> {
   })
 }
 
-/**
- * Returns the presence values that were set at or after `sinceMs`, without changing the replica.
- *
- * It returns the same map as long as the replica and the matching entries are the same. If no entry is older, that is the
- * replica's view itself. It costs O(entries).
- *
- * @param sinceMs Milliseconds since 1970, such as `Date.now() - 10_000`.
- * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` when it is in 2074
- * or later.
- *
- * @example
- * ```ts
- * import { change, presence, presentSince, replica } from 'meldkit'
- *
- * const Cursors = presence<number>()
- * const [alice] = change(Cursors, replica(Cursors, 'alice'), cursors => cursors.set(12), { now: 1000 })
- * presentSince(Cursors, alice, 500) // => { alice: 12 }
- * presentSince(Cursors, alice, 5000).size // => 0
- * ```
- */
-export function presentSince<T extends Json>(
-  type: Presence<T>,
-  version: { readonly state: PresenceState<T> },
-  sinceMs: number,
-): ReadonlyMap<ReplicaId, T> {
-  const { state } = version
-  const since = firstStamp(sinceMs)
-  let oldest: DotEntry<T> | undefined
-  let isAll = true
-  for (const entry of liveEntries(state)) {
-    if (entry.stamp < since) isAll = false
-    else if (oldest === undefined || entry.stamp < oldest.stamp) oldest = entry
-  }
-  if (isAll) return type.view(state)
-  return type.view(oldest === undefined ? type.bottom : (notOlder(state)(oldest) as PresenceState<T>))
-}
-
 const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
   <T>(state: PresenceState<T>) => {
     // Entries ascend by id, then counter, so the newest of an id comes last and takes the place of the first.
@@ -122,13 +76,8 @@ const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__P
   },
 )
 
-/** The slots of a state that are not older than one of them. That one says which they are, so each set is made once. */
-const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) =>
-  memoByIdentity((oldest: DotEntry<unknown>) => state.filter(entry => entry.stamp >= oldest.stamp)),
-)
-
-/** The first stamp of a millisecond. */
-function firstStamp(ms: number): Stamp {
+/** Returns the first stamp of a millisecond. */
+export function firstStamp(ms: number): Stamp {
   return hlcTick(stamp(0), ms)
 }
 

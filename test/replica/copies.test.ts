@@ -26,6 +26,8 @@ import {
   openStruct,
   overhead,
   pnCounter,
+  presence,
+  presentSince,
   type Replica,
   reconcile,
   record,
@@ -226,6 +228,13 @@ describe('a copy that has lost data is refused', () => {
     const [one] = change(Files, replica(Files, 'ann'), map => map.set('a', { content }))
     expect(() => view(Files, json(clone(one)))).toThrow(remedy)
     expect(() => view(Files, clone(json(one)))).toThrow(remedy)
+  })
+
+  test('bytes in presentSince', () => {
+    const Avatars = presence<Uint8Array>()
+    const [ann] = change(Avatars, replica(Avatars, 'ann'), own => own.set(Uint8Array.of(1)), { now: 1000 })
+    expect(() => presentSince(Avatars, json(ann), 0)).toThrow(remedy)
+    expect([...presentSince(Avatars, clone(ann), 0).values()]).toEqual([Uint8Array.of(1)])
   })
 
   test('a record that looks like bytes after JSON, but not after structuredClone', () => {
