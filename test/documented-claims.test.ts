@@ -20,6 +20,7 @@ import {
 } from 'meldkit'
 import { open } from 'meldkit/store'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { systemClock } from '../src/store/platform'
 import { root } from './support/source'
 
 describe('docs/types/README.md: bytes per character', () => {
@@ -51,10 +52,12 @@ describe('docs/types/README.md: bytes per character', () => {
 describe('docs/limits.md: bytes per writer of a store with one counter', () => {
   async function bytesPerWriter(optionsOf: (number: number) => { replica?: string }): Promise<number> {
     const schema = { likes: eventual(pnCounter()) }
-    const all = await open(schema)
+    const all = await open(schema, { clock: { ...systemClock, wallMs: () => 1_800_000_000_000 } })
     const sizes: number[] = []
     for (let number = 100; number <= 140; number++) {
-      const writer = await open(schema, optionsOf(number))
+      // Timestamps and generated ids are part of the size.
+      const clock = { ...systemClock, wallMs: () => 1_800_000_000_000 + number }
+      const writer = await open(schema, { ...optionsOf(number), clock })
       writer.likes.change(likes => likes.increment())
       all.import(writer.export())
       await writer.close()
