@@ -1,6 +1,6 @@
 // `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside d2mini. Prints the table of docs/views.md.
 
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { buildSync } from 'esbuild'
@@ -19,9 +19,19 @@ const chosen = Object.entries(jobs).filter(([job]) => positionals.length < 2 || 
 const libraries = ['meldkit', 'd2mini']
 const columns = { warm: 'change, µs', cold: 'cold change, µs', first: 'first result, ms', heap: 'memory, MB' }
 
+const limitMs = 60_000
+const timedOut = new Set<string>()
+
+/** Returns no figures if the run takes too long, and then skips its other rounds. */
 function measure(library: string, job: string, rows: string): Record<string, number> {
   const words = ['--expose-gc', '--max-old-space-size=8192', values.side, library, job, rows]
-  return JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' }))
+  if (timedOut.has(words.join())) return {}
+  const { status, stdout, stderr, error } = spawnSync(process.execPath, words, { encoding: 'utf8', timeout: limitMs })
+  if (status === 0) return JSON.parse(stdout)
+  if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ETIMEDOUT')
+    throw new Error(`${library}, ${job}: ${stderr}`)
+  timedOut.add(words.join())
+  return {}
 }
 
 function gzippedBytes(contents: string): number {
@@ -30,9 +40,9 @@ function gzippedBytes(contents: string): number {
   return gzipSync(outputFiles[0]?.contents ?? '', { level: 9 }).length
 }
 
-const figure = (value = Number.NaN): string => value.toLocaleString('en', { maximumSignificantDigits: 2 })
+const figure = (value?: number): string => value?.toLocaleString('en', { maximumSignificantDigits: 2 }) ?? '–'
 
-console.log('Each cell is Meldkit / d2mini.\n')
+console.log(`Each cell is Meldkit / d2mini. A dash marks a run that took over ${limitMs / 1000} s.\n`)
 console.log(`| view | rows | ${Object.values(columns).join(' | ')} |\n|---|--:|--:|--:|--:|--:|`)
 for (const [job, title] of chosen)
   for (const rows of values.sizes.split(',')) {
