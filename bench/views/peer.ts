@@ -1,11 +1,11 @@
 /** The data and the jobs of the views benchmark, and what a library must offer to take part. */
 
-export interface Order {
+export type Order = {
   readonly customer: string
   readonly cents: number
 }
 
-export interface Customer {
+export type Customer = {
   readonly name: string
 }
 

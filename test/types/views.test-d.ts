@@ -30,6 +30,23 @@ test('a query infers the rows of a type, a field and a store', () => {
     )
     .sortBy(cents => cents)
   expectTypeOf(useView(shop, sorted)).toEqualTypeOf<Sorted<string | null, number>>()
+  const label = (order: Order, name?: string) => `${name} ${order.cents}`
+  const orders = query(shop, all => all.orders)
+  orders.join(
+    all => all.names,
+    order => order.customer,
+    label,
+  )
+  orders.join(
+    all => all.sizes,
+    order => order.cents,
+    (_, size) => expectTypeOf(size).toEqualTypeOf<number | undefined>(),
+  )
+  orders.join(
+    all => all.orders,
+    order => order.customer,
+    (_, other) => expectTypeOf(other).toEqualTypeOf<Order | undefined>(),
+  )
   const groups = query(shop.sizes).groupBy(size => size > 1)
   expectTypeOf(groups(shop.sizes.value)).toEqualTypeOf<ReadonlyMap<boolean, ReadonlySet<number>>>()
   // @ts-expect-error An order has no title.

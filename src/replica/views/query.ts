@@ -3,7 +3,7 @@ import type { Scalar } from '../../core/collections/key'
 import type { AnyCrdt, Value } from '../../types/contract'
 import { count, type Fold, fold, sum } from './fold'
 import { groupBy } from './group-by'
-import type { KeyOfEntries } from './incremental'
+import type { Entries, KeyOfEntries } from './incremental'
 import { join } from './join'
 import { filter, mapValues } from './map-values'
 import { type Rank, type Sorted, type SortOptions, sortBy } from './sort-by'
@@ -23,10 +23,10 @@ export interface Query<Input, Rows> {
   /** Computes a value for each row when it is read, like {@link mapValues}. */
   mapValues<Result>(compute: Callback<Rows, Result>): Query<Input, ReadonlyMap<KeyOf<Rows>, Result>>
   /** Combines each row with a row of the map that `pick` returns, like {@link join}. */
-  join<Other extends AnyRows, Result>(
-    pick: (input: Input) => Other,
-    keyOf: Callback<Rows, KeyOf<Other> | null | undefined>,
-    combine: (row: RowOf<Rows>, match: RowOf<Other> | undefined, key: KeyOf<Rows>) => Result,
+  join<Match, Result>(
+    pick: (input: Input) => Entries<Scalar, Match>,
+    keyOf: Callback<Rows, Scalar | undefined>,
+    combine: (row: RowOf<Rows>, match: Match | undefined, key: KeyOf<Rows>) => Result,
   ): Query<Input, ReadonlyMap<KeyOf<Rows>, Result>>
   /** Groups the rows, like {@link groupBy}. `inGroup` runs once, and returns the view to apply to each group. */
   groupBy<GroupKey extends Scalar, Result = Rows>(
