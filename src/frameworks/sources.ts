@@ -6,10 +6,9 @@ import { kept } from './kept'
 export type Sources = Live<unknown> | readonly [] | readonly Live<unknown>[]
 
 /** The arguments of a selector: the value of each source. */
-export type ValuesOf<S> =
-  S extends Live<infer V>
-    ? [value: V]
-    : { -readonly [I in keyof S]: S[I] extends Live<infer V> ? V : never } & unknown[]
+export type ValuesOf<S extends Sources> = S extends readonly unknown[]
+  ? { -readonly [I in keyof S]: S[I] extends Live<infer V> ? V : never }
+  : [value: S extends Live<infer V> ? V : never]
 
 /** Returns the sources as an array. */
 export function listOf(sources: Sources): readonly Live<unknown>[] {
