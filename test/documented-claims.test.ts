@@ -49,14 +49,18 @@ describe('docs/types/README.md: bytes per character', () => {
   })
 })
 
-describe('docs/limits.md: bytes per writer of a store with one counter', () => {
+// A writer's id is longer if its process has run for a while.
+describe.each([
+  [200, 39],
+  [300_000, 42],
+])('docs/limits.md: bytes per writer of a store with one counter, after %i ms', (uptimeMs, overhead) => {
   async function bytesPerWriter(optionsOf: (number: number) => { replica?: string }): Promise<number> {
     const schema = { likes: eventual(pnCounter()) }
     const all = await open(schema, { clock: { ...systemClock, wallMs: () => 1_800_000_000_000 } })
     const sizes: number[] = []
     for (let number = 100; number <= 140; number++) {
       // Timestamps and generated ids are part of the size.
-      const clock = { ...systemClock, wallMs: () => 1_800_000_000_000 + number }
+      const clock = { ...systemClock, wallMs: () => 1_800_000_000_000 + number, monotonicMs: () => uptimeMs }
       const writer = await open(schema, { ...optionsOf(number), clock })
       writer.likes.change(likes => likes.increment())
       all.import(writer.export())
@@ -71,8 +75,8 @@ describe('docs/limits.md: bytes per writer of a store with one counter', () => {
     expect(Math.abs((await bytesPerWriter(() => ({}))) - 54)).toBeLessThan(3)
   })
 
-  test('39 plus the length of a given name', async () => {
-    expect(Math.abs((await bytesPerWriter(number => ({ replica: `till-${number}` }))) - (39 + 8))).toBeLessThan(2)
+  test('39 to 42 plus the length of a given name', async () => {
+    expect(Math.abs((await bytesPerWriter(number => ({ replica: `till-${number}` }))) - (overhead + 8))).toBeLessThan(1)
   })
 })
 
