@@ -114,6 +114,16 @@ test.each<readonly [Model<never>, object, string]>([
   expect(() => checkLinearizable(model, inTurn(operation))).toThrow(message)
 })
 
+test('a single cas may lack its output, and counts as swapped if its old value matched', () => {
+  const swaps = [
+    { name: 'cas', input: [null, 1], output: true },
+    { name: 'cas', input: [1, 2] },
+  ]
+  const kindWith = (output: number) =>
+    checkLinearizable(casRegisterModel(), inTurn(...swaps, { name: 'read', output })).kind
+  expect([kindWith(2), kindWith(1)]).toEqual(['ok', 'violation'])
+})
+
 test('a custom model needs outputs only if it checks them', () => {
   const seat: Model<boolean> = {
     name: 'seat',

@@ -36,7 +36,8 @@ export function evidenceOf<State>(model: Model<State>, history: History): readon
  * operations have results, so it is asked with made-up ones, once for each name.
  */
 function requireOutputs<State>(model: Model<State>, operations: readonly Operation[]): void {
-  const asked = new Set<string>()
+  // A retried `cas` can end without knowing if it swapped. So only a history in which none has an output is a mistake.
+  const asked = new Set<string>(operations.some(one => one.name === 'cas' && one.output !== undefined) ? ['cas'] : [])
   for (const operation of operations) {
     if (operation.outcome !== 'ok' || 'output' in operation || asked.has(operation.name)) continue
     if (model.isOutputOptional?.(operation) === true || model.step(model.initial, operation) === illegal) continue

@@ -1,6 +1,6 @@
 /** Sequential models of registers and of a key-value store. */
 
-import { inputOf, refuseIncomplete, resultOf } from './completeness'
+import { inputOf, resultOf } from './completeness'
 import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { sameValue, valueText } from './value-text'
@@ -68,8 +68,6 @@ export function casRegisterModel(initial: unknown = null): Model<unknown> {
         return notOf('compare-and-set register', 'read, write and cas with [from, to]', operation)
       const holds = sameValue(value, operation.input[0])
       const answer = answerOf(operation)
-      if (answer === undefined && operation.outcome === 'ok')
-        refuseIncomplete(operation, 'succeeded but has no output', 'Record true if it swapped, and false if it did not')
       if (answer !== undefined && answer !== holds) return illegal
       return holds ? operation.input[1] : value
     },
