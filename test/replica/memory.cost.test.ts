@@ -55,9 +55,14 @@ test('a map that was read has no spare room behind the write of each key', () =>
   })
   const bytes = encode(Rows, rows)
   decode(Rows, bytes)
-  const before = heapUsed()
-  const copy = decode(Rows, bytes)
-  expect((heapUsed() - before) / copy.state.size).toBeLessThan(240)
+  // The median, because code that the engine compiles or discards meanwhile also counts as heap.
+  const copies: unknown[] = []
+  const sizes = [0, 1, 2].map(() => {
+    const before = heapUsed()
+    copies.push(decode(Rows, bytes))
+    return (heapUsed() - before) / rows.state.size
+  })
+  expect(sizes.sort((a, b) => a - b)[1]).toBeLessThan(240)
 })
 
 describe('maps of 10^5 entries', () => {
