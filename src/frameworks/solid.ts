@@ -38,7 +38,9 @@ export function createField<V>(field: Live<V> | (() => Live<V>)): () => V {
 }
 
 /**
- * Returns an accessor for a value selected from a store, a field or an array of fields. It triggers only when the result changes.
+ * Returns an accessor for a value selected from a store, a field or an array of fields.
+ *
+ * It triggers only when the result changes.
  *
  * @example
  * ```ts

@@ -34,7 +34,7 @@ export function combined(caller: string, fields: readonly Live<unknown>[]): Live
       const deliver = (): void => {
         if (delivered === undefined || delivered === read()) return
         delivered = values
-        // A field reports no change that is reverted within its batch, but we may have read it. So check again afterwards.
+        // A field reports no change that is reverted within its batch, but we may have read it. So check again.
         if (fields.length > 1) void Promise.resolve().then(deliver)
         listener(delivered)
       }

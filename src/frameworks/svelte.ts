@@ -41,7 +41,9 @@ export function readableField<V>(field: Live<V>): SvelteReadable<V> {
 }
 
 /**
- * Returns a Svelte store with a value selected from a Meldkit store, a field or an array of fields. It notifies only when the result changes.
+ * Returns a Svelte store with a value selected from a Meldkit store, a field or an array of fields.
+ *
+ * It notifies only when the result changes.
  *
  * @example
  * ```ts

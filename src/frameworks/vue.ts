@@ -38,7 +38,9 @@ export function useField<V>(field: MaybeRefOrGetter<Live<V>>): ComputedRef<V> {
 }
 
 /**
- * Returns a read-only ref with a value selected from a store, a field or an array of fields. It triggers only when the result changes.
+ * Returns a read-only ref with a value selected from a store, a field or an array of fields.
+ *
+ * It triggers only when the result changes.
  *
  * @example
  * ```ts

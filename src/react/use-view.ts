@@ -110,7 +110,7 @@ export function useView<R>(sources: Sources, selector: (...values: never) => R):
   return result
 }
 
-/** Returns the array of the last committed render if it has the same items, so that an inline array does not resubscribe. */
+/** Returns the last committed array if it has the same items, so that an inline array does not resubscribe. */
 function useStable<Item>(items: readonly Item[]): readonly Item[] {
   const committed = useRef(items)
   const stable = kept(committed.current, items)
@@ -145,7 +145,7 @@ function useLive<R>({ subscribe }: Live<unknown>, read: () => R, readServer: () 
   return result
 }
 
-/** Runs the selector once for each value. Reuses the previous or the rendered result if the new one is shallowly equal. */
+/** Runs the selector once per value. Reuses the previous or rendered result if the new one is shallowly equal. */
 function selection<R>(
   source: Live<unknown[]>,
   selector: (...values: never) => R,

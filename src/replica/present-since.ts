@@ -9,12 +9,12 @@ import { usable } from './copies'
 /**
  * Returns the presence values that were set at or after `sinceMs`, without changing the replica.
  *
- * It returns the same map as long as the replica and the matching entries are the same. If no entry is older, that is the
- * replica's view itself. It costs O(entries).
+ * It returns the same map as long as the replica and the matching entries are the same. If no entry is older,
+ * that is the replica's view itself. It costs O(entries).
  *
  * @param sinceMs Milliseconds since 1970, such as `Date.now() - 10_000`.
- * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` when it is in 2074
- * or later.
+ * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` when it
+ * is in 2074 or later.
  *
  * @example
  * ```ts

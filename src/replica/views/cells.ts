@@ -1,4 +1,4 @@
-/** The rows of `mapValues` and `join`. A cell computes its result on the first read, and versions share unchanged cells. */
+/** The rows of `mapValues` and `join`. A cell is computed on its first read, and versions share unchanged cells. */
 import type { Scalar } from '../../core/collections/key'
 import type { AnyShow } from './incremental'
 import { hasSameValue } from './rows'

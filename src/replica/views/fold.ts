@@ -1,8 +1,8 @@
 /**
  * Reduces all entries of a map or set to one value: a sum, a count or any other monoid.
  *
- * Each node of the trie caches the sum of its subtree. So a floating-point sum depends only on the content. A running sum,
- * which subtracts old values, would also depend on earlier versions.
+ * Each node of the trie caches the sum of its subtree. So a floating-point sum depends only on the content.
+ * A running sum, which subtracts old values, would also depend on earlier versions.
  */
 import { memoByIdentity } from '../../core/base/memo'
 import { type AnyChamp, dataLength } from '../../core/collections/champ'

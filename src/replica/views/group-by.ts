@@ -30,8 +30,8 @@ export function editGrouping(before?: Grouping): Grouping {
  *
  * `keyOf` must be pure. Each group is a map or set that other views accept, and an unchanged group keeps its identity.
  *
- * @throws InvariantError `argument` if the input is not a replicated map or set, or if `keyOf` does not return a string,
- * number, boolean or `null`.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, or if `keyOf` does not return
+ * a string, number, boolean or `null`.
  *
  * @example
  * ```ts

@@ -24,7 +24,7 @@ interface Computed<State> {
   readonly state: State
 }
 
-/** The newest input is used without looking further if it differs in fewer nodes than this, or if the maps are smaller. */
+/** The newest input is always used if it differs in fewer nodes than this, or if the maps are smaller. */
 const nearEnough = 256
 
 /** Creates a view of one input. `start` runs once for each series, and returns the function for its maps. */
@@ -57,8 +57,8 @@ export function inputOf(input: object): Behind<Scalar, unknown, unknown> {
 /**
  * Creates a memoized function of one or two maps. `empty` is its state for empty maps.
  *
- * `advance` continues from the closer of the two newest inputs. There are two because applications often alternate between
- * confirmed and optimistic versions. Older states stay cached while their inputs are alive.
+ * `advance` continues from the closer of the two newest inputs. There are two because applications often alternate
+ * between confirmed and optimistic versions. Older states stay cached while their inputs are alive.
  */
 export function incremental<Maps extends [AnyChamp] | [AnyChamp, AnyChamp], State>(
   empty: State,

@@ -65,7 +65,7 @@ export function resultsOf<Result>(
   )
 }
 
-/** Maps the entries of a trie without hashing their keys. It omits `undefined` results, and keeps the canonical shape. */
+/** Maps the entries of a trie without hashing their keys. Omits `undefined`, and keeps the canonical shape. */
 function copyTrie(node: AnyChamp, resultOf: (row: unknown, key: Scalar) => unknown): AnyChamp {
   const pairs: unknown[] = []
   const children: AnyChamp[] = []
