@@ -50,20 +50,23 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
   return writer.copy()
 }
 
-/** The body of a welcome: what the peer may do, and that this side knows the short forms of messages. Earlier releases pass over the latter. */
+/** What a release can do: 1 adds the short forms of messages, and 2 the room and the tables of writers. */
+const ownLevel = 2
+
+/** The body of a welcome: the peer's permissions, then the level of this release. Earlier releases ignore what they do not know. */
 export function encodeWelcome(grant: Grant | undefined): Uint8Array {
   const permissions = encodeGrant(grant)
   const bytes = new Uint8Array(permissions.length + 1)
   bytes.set(permissions)
-  bytes[permissions.length] = 1
+  bytes[permissions.length] = ownLevel
   return bytes
 }
 
-/** Whether whoever sent a welcome knows the short forms. Throws `DecodeError`. */
-export function knowsShort(welcome: Uint8Array): boolean {
+/** Returns the level of the release that sent a welcome. Throws `DecodeError`. */
+export function levelOf(welcome: Uint8Array): number {
   const reader = byteReader(welcome, 0, welcome.length)
   reader.value()
-  return reader.offset() < welcome.length && reader.uint() >= 1
+  return reader.offset() < welcome.length ? reader.uint() : 0
 }
 
 /**

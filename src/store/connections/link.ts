@@ -19,7 +19,7 @@ import {
   frameWriter,
   type Received,
 } from './frame'
-import { decodeGrant, encodeGrant, encodeWelcome, type Grant, isRefusal, knowsShort, type Refusal } from './grant'
+import { decodeGrant, encodeGrant, encodeWelcome, type Grant, isRefusal, levelOf, type Refusal } from './grant'
 import { type Beating, type Heartbeat, type HeartbeatTimers, heartbeat } from './heartbeat'
 import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import { type Inbox, inbox, type Reader } from './inbox'
@@ -98,6 +98,8 @@ export interface Link {
   readonly given: () => Grant | undefined
   /** Returns this node's permissions at the peer, or undefined if the peer sent none. */
   readonly received: () => Grant | undefined
+  /** The level of the peer's release, from its welcome (`grant.ts`). */
+  readonly level: number
   /** Changes the peer's permissions and notifies it. */
   readonly permit: (given: Grant) => void
   readonly close: (reason: string, code?: CloseCode) => void
@@ -140,6 +142,7 @@ class PeerLink implements Link, Beating, Reader {
   private isWelcome = false
   /** Whether the peer knows permissions: earlier releases end a connection at an unknown frame. */
   private isTold = false
+  level = 0
   private encoding: ConnectionCodec
   private lastHeardMs: number
   private cancelHandshake: (() => void) | undefined
@@ -357,7 +360,8 @@ class PeerLink implements Link, Beating, Reader {
       this.isTold = body.length > 0
       if (this.isTold) {
         this.allowed = decodeGrant(body)
-        this.encoding = this.context.codec(knowsShort(body))
+        this.level = levelOf(body)
+        this.encoding = this.context.codec(this.level >= 1)
       }
       this.openIfReady()
     } else if (kind === 'message' && this.stage === 'open') this.context.message(this, body)
