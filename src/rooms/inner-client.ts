@@ -57,6 +57,7 @@ export async function hasSaved({ store, context }: Opened): Promise<boolean> {
 function innerTransport(lobby: Lobby, room: string): Transport {
   return {
     label: `room ${room}`,
+    role: 'client',
     async start(host) {
       let cancelRetry = (): void => {}
       let isStopped = false

@@ -56,6 +56,7 @@ const authorize = (connection: Connection): Permissions => (connection as Admitt
 
 class LocalRoom implements Room, Transport {
   readonly label = 'room'
+  readonly role = 'server'
   opened = undefined as unknown as Opened
   private host: TransportHost | undefined = undefined
 

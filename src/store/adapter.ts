@@ -79,6 +79,13 @@ export interface Transport {
   /** A description for status and messages, such as `websocket ws://127.0.0.1:8080`. */
   readonly label: string
   /**
+   * The store's role on every connection of this transport. Omit it between equals, such as tabs.
+   *
+   * - `client`: the transport connects this store to a server. Its connections have `isIncoming: false`.
+   * - `server`: the transport accepts clients. Its connections have `isIncoming: true`.
+   */
+  readonly role?: 'client' | 'server'
+  /**
    * Starts listening or connecting. Resolves to a function that stops the transport and closes its connections.
    *
    * It does not wait for the first connection.

@@ -87,6 +87,7 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
   let listening: Server | undefined
   return {
     label,
+    role: 'server',
     address() {
       const address = listening?.address()
       return typeof address === 'object' && address !== null ? { host: address.address, port: address.port } : undefined

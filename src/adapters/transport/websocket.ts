@@ -111,6 +111,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
   const running = new Set<Attempts>()
   return {
     label: `websocket ${publicAddress(url)}`,
+    role: 'client',
     reconnect() {
       for (const attempts of running) attempts.now()
     },
