@@ -30,7 +30,6 @@ export default {
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
     'test/node/check-nodes.ts',
-    'test/node/soak-retiring.ts',
     'test/simulate/golden-program.ts',
     'test/simulate/soak.ts',
     'test/servers/*.test.ts',

@@ -1,7 +1,7 @@
 /** Meldkit's own store over its WebSocket transports and its LevelDB storage. */
 import { eventual, pnCounter } from 'meldkit'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
-import { open, type Receipt, type Store, type StoreOptions } from 'meldkit/store'
+import { open, type Receipt, type Store } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { WebSocket } from 'ws'
@@ -10,7 +10,6 @@ import type { Copy, GrowthLibrary } from './peer'
 import { visits } from './visits'
 
 const schema = { ...document, visits: eventual(pnCounter()) }
-const options: StoreOptions = { limits: { writersMax: 1_000_000 } }
 
 function copyOf(store: Store<typeof schema>): Copy {
   const { visits, notes, rows } = store
@@ -37,7 +36,6 @@ function copyOf(store: Store<typeof schema>): Copy {
 
 export const serve: GrowthLibrary['serve'] = async (server, folder) => {
   const store = await open(schema, {
-    ...options,
     replica: 'server',
     members: ['server'],
     peers: [webSocketServer({ server })],
@@ -52,6 +50,6 @@ export const serve: GrowthLibrary['serve'] = async (server, folder) => {
 
 export const connect: GrowthLibrary['connect'] = async url => {
   const peers = [webSocket(url, { WebSocket: WebSocket as never })]
-  const store = await open(schema, { ...options, replica: `browser-${crypto.randomUUID()}`, peers })
+  const store = await open(schema, { replica: `browser-${crypto.randomUUID()}`, peers })
   return copyOf(store)
 }

@@ -4,7 +4,6 @@ import { pause } from '../store/clock'
 import { median, medians } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import type { Goal } from './peer'
-import { growthPeers } from './peers'
 import {
   fillFolder,
   folderBytes,
@@ -53,9 +52,6 @@ function makeViews(run: GrowthRun, folder: string, { views, letters }: Goal): Pr
   return fillFolder(run, folder, async (server, url) => {
     await server.call('visit', run.isReal ? 1 : views, isTyping)
     if (run.isReal) await withProcesses(run, 1, visitors => visitors.call('browse', url, views - 1, isTyping, together))
-    const { quietMs = 0 } = growthPeers.find(({ name }) => name === run.peer) ?? {}
-    // The letters of the text stay, and so do their writers.
-    if (!isTyping) await pause(quietMs)
   })
 }
 

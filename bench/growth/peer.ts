@@ -39,7 +39,5 @@ export interface GrowthPeer {
   /** What it is made of: packages in bench/package.json. */
   readonly packages: readonly string[]
   readonly about: string
-  /** How long a server runs on after its last visitor, if it tidies up then. */
-  readonly quietMs?: number
   readonly load: () => Promise<GrowthLibrary>
 }

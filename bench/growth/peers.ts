@@ -6,10 +6,7 @@ export const growthPeers: readonly GrowthPeer[] = [
     name: 'meldkit',
     title: 'Meldkit',
     packages: [],
-    about:
-      'An eventual `pnCounter`, `text` and `lwwMap`, with `classicLevelStorage` on the server. `writersMax` is raised from 100,000 to 1,000,000.',
-    // Writers are retired after a minute of silence, and looked for once a minute.
-    quietMs: 130_000,
+    about: 'An eventual `pnCounter`, `text` and `lwwMap`, with `classicLevelStorage` on the server.',
     load: () => import('./meldkit'),
   },
   {

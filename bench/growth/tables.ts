@@ -133,7 +133,7 @@ A page view is a new client that connects, increments a counter and closes. “W
 
 Real clients would take hours, so each library's core generated the data. Meldkit's visitors came in concurrent groups of 500, sequential within a group; Yjs's were all sequential. With 400 real clients (\`--real\`, December 2026), Meldkit's traffic and heaps matched within 12%, but disk use was five times higher.
 
-Meldkit's server then idled for two minutes to [retire writers](internals/editions.md), and restarted from disk. Times are medians of three new processes, or fewer above 5 s.
+Meldkit's server then restarted from disk. Times are medians of three new processes, or fewer above 5 s.
 
 - **Server start**: from loaded modules until the server has the counter and listens.
 - **First sync**: until an empty client has everything. “Warm” is three more clients in the last process.
@@ -141,7 +141,7 @@ Meldkit's server then idled for two minutes to [retire writers](internals/editio
 - **Change**: connected increments with a listener for 1 s, half of it warm-up; the lower of CPU and elapsed time.
 - **Idle**: ten clients for 30 s, in the busier direction.
 
-Writers stay in a text as long as their characters. Each adds about 250 bytes to a first sync. A starting server reads 80 bytes per retired writer, because returning clients may refer to them.
+Every writer [stays in the history](limits.md#what-grows), and adds to a first sync.
 
 ${peers.join('\n')}
 

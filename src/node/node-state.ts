@@ -33,12 +33,6 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly compactMs?: number
   /** From how many newly stable dots on it is done; 1,000 if left out. */
   readonly compactDots?: number
-  /** Classes whose writers are never retired: session tokens name them, or an engine carries their changes. */
-  readonly lasting?: readonly DataClass[]
-  /** How long a writer must have been silent before it is retired; default 60,000. */
-  readonly retireMs?: number
-  /** How many such writers there must be, and at least a quarter of all; default 200, and none are retired where messages may be lost. */
-  readonly retireMin?: number
   /** What the data may take in memory. */
   readonly limits?: StoreLimits
   /** Decides about every change of others, before anything of it is applied; all are allowed if left out. */
@@ -146,7 +140,7 @@ export interface StoreLimits extends Limits {
   readonly fieldBytesMax?: number
   /** The approximate memory limit of all fields together, in bytes. Default: 384 MiB. */
   readonly storeBytesMax?: number
-  /** The maximum number of writers in the history. Each run of a store that changes something adds one. Default: 100,000. */
+  /** The maximum number of writers in the history. Each run of a store that changes something adds one. Default: 1,000,000. */
   readonly writersMax?: number
 }
 
@@ -156,7 +150,7 @@ export type HeldLimits = Required<Pick<StoreLimits, 'fieldBytesMax' | 'storeByte
 const defaults: HeldLimits = {
   fieldBytesMax: 256 * 1024 * 1024,
   storeBytesMax: 384 * 1024 * 1024,
-  writersMax: 100_000,
+  writersMax: 1_000_000,
 }
 
 /** The limits of memory that options ask for. */

@@ -28,8 +28,6 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
   readonly isVolatile: boolean
   readonly isFiltered: boolean
   readonly fitting: number
-  /** Whether an engine brings changes as well. */
-  readonly isStreamed: boolean
 }
 
 /** Nodes differ in their names and change filters alone: what they are made of is there once for each plan. */
@@ -55,12 +53,10 @@ export function nodeMaker(
   const { sync, limits, connections } = options
   // The rest is for what stands around the data.
   const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
-  const isStreamed = options.engine?.relay !== undefined
   const how: NodeLimits = {
     isVolatile,
     isFiltered: changeFilter !== undefined,
     fitting,
-    isStreamed,
     ...(sync && { sync }),
     ...(limits && { limits }),
   }
@@ -128,7 +124,7 @@ const replicatedCode: ReplicatedCode = {
 
 function nodeOptions(
   plan: Plan,
-  { isVolatile, fitting, isStreamed, sync, limits }: NodeLimits,
+  { isVolatile, fitting, sync, limits }: NodeLimits,
   changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
@@ -139,7 +135,6 @@ function nodeOptions(
     isOrdered: plan.isOrdered,
     groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
     isVolatile,
-    lasting: isStreamed ? ['eventual', 'causal'] : plan.guarantees.includes('session') ? ['causal'] : [],
     ...(limits && { limits }),
     sync: {
       isReliable: true,

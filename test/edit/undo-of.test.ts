@@ -189,7 +189,7 @@ test.each([false, true])(
 )
 
 test(
-  'stored steps stay right when the server compacts and retires writers',
+  'stored steps stay right when the server compacts',
   inWorld(async ({ open, pass, wait }) => {
     const [hub, storage] = [inProcessHub(), memoryStorage()]
     const peersOf = (name: string): Transport[] => [
@@ -207,24 +207,22 @@ test(
       storage: memoryStorage(),
       peers: peersOf('server'),
     })
-    for (let i = 0; i < 210; i++) {
-      const visitor = await open()
-      visitor.likes.change(likes => likes.increment())
-      server.import(visitor.export())
-      await wait(visitor.close())
-    }
+    server.likes.change(likes => likes.increment(210))
     append(server, 'x'.repeat(5000))
     const client = () => open({ replica: 'me', storage, peers: peersOf('me') })
     const shop = await client()
     undoOf(shop, ['likes', 'notes'])
     await pass(1000)
-    const size = shop.export().length
     for (const by of [1, 10]) {
       shop.likes.change(likes => likes.increment(by))
       shop.notes.change(notes => notes.delete(0, by))
+      server.notes.change(notes => [notes.insert(100, 'y'.repeat(1000)), notes.delete(100, 1000)])
+      await pass(1000)
+      const before = shop.export()
       await pass(130_000)
+      // Only a compaction changes the data meanwhile.
+      expect(shop.export()).not.toEqual(before)
     }
-    expect(shop.export().length).toBeLessThan(size / 2)
     const again = await wait(shop.close()).then(client)
     const shown = [1, 2].map(
       () => undoOf(again, ['likes', 'notes']).undo() && [again.likes.value, again.notes.value.length],

@@ -1,4 +1,4 @@
-// Initial content at a server that retires writers.
+// Initial content at an old server that retires writers.
 
 import { change, type Edit, openStruct, replica, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { templates } from './support'
 
 test('a fresh client neither restores nor doubles it', () => {
   const Doc = openStruct({ tags: templates.tags, page: templates.page })
-  const net = network({ eventual: Doc, causal: openStruct({}), strong: [], sync: { isReliable: true } })
+  const net = network({ eventual: Doc, causal: openStruct({}), strong: [], sync: { isReliable: true }, retireMin: 200 })
   const held = (name: string) => net.state(name).eventual.sync.replica
   net.start('server', ['server'])
   for (let page = 0; page < 300; page++) {

@@ -25,11 +25,11 @@ import {
   finishedWriters,
   part,
   restored,
-  summaryWriter,
   summed,
   translated,
 } from '../../src/node/replicated/edition'
 import { deltaOf } from '../../src/replica/replica'
+import { summaryWriter } from './support/old-server'
 
 const Page = openStruct({
   visits: pnCounter(),
@@ -87,7 +87,7 @@ describe('an edition', () => {
           }
         }
         run(before)
-        const writers = finishedWriters(type, server, Number.MAX_SAFE_INTEGER)
+        const writers = finishedWriters(type, server)
         const parted = part(type, server, writers)
         const copy = summed(type, parted, summaryWriter(2)) as Delta<AnyCrdt>
         expect(view(type, copy)).toEqual(view(type, server))

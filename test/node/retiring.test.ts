@@ -1,9 +1,9 @@
-// A server that forgets writers who are gone, again and again, while clients restart and lose their connections: what each of them did counts
+// An old server that forgets writers who are gone, again and again, while clients restart and lose their connections: what each of them did counts
 // exactly once, what was removed stays removed, and all end with the same bytes.
 
 import { change, pnCounter, replica } from 'meldkit'
 import { runSchedule, scheduleOf, usualFaults } from 'meldkit/simulate'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
 import { type MeshOptions, runMesh } from './support/mesh'
 import { network } from './support/pair'
@@ -94,37 +94,48 @@ test.each([
   expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()
 })
 
-test('a server retires its visitors two minutes after the last one, also those it finds on its disk', () => {
+describe('a server whose storage has two editions', () => {
   const Visits = pnCounter()
-  const net = network({ eventual: Visits, causal: Visits, strong: [], sync: { isReliable: true } })
-  const shown = () => {
-    const { seen, state } = net.state('server').eventual.sync.replica
-    return [seen.ids.length, Visits.view(state as never)]
-  }
-  const visit = (from: number, to: number) => {
-    for (let page = from; page < to; page++) {
+  function upgraded(alter: (disk: Map<string, Uint8Array>) => void = () => {}) {
+    const options = { eventual: Visits, causal: Visits, strong: [], sync: { isReliable: true } }
+    const old = network({ ...options, retireMin: 200 })
+    old.start('server', ['server'])
+    for (let page = 0; page < 600; page++) {
       const [, delta] = change(Visits, replica(Visits, `page-${page}`), visits => visits.increment())
-      net.ask('server', { kind: 'join', of: 'eventual', delta })
+      old.ask('server', { kind: 'join', of: 'eventual', delta })
+      if (page % 300 === 299) old.run(130_000)
     }
+    expect(old.state('server').eventual.sync.replica.seen.ids).toHaveLength(1)
+    const net = network(options)
+    net.start('server', ['server'])
+    net.stop('server')
+    for (const [key, value] of old.disk('server')) net.disk('server').set(key, value)
+    alter(net.disk('server'))
+    net.start('server', ['server'])
+    const shown = () => {
+      const { seen, state } = net.state('server').eventual.sync.replica
+      return { writers: seen.ids.length, visits: Visits.view(state as never) }
+    }
+    return { net, shown }
   }
-  net.start('server', ['server'])
-  visit(0, 300)
-  net.run(30_000)
-  net.stop('server')
-  net.start('server', ['server'])
-  expect(shown()).toEqual([300, 300])
-  net.run(130_000)
-  expect(shown()).toEqual([1, 300])
-  visit(300, 600)
-  net.run(130_000)
-  expect(shown()).toEqual([1, 600])
-  // Each edition replaces the one before on disk.
-  expect([...net.disk('server').keys()].filter(key => key.startsWith('eventual/whole/'))).toHaveLength(1)
-  // A peer that is no client brings all writers back, and may return: retiring pauses.
-  for (const kind of ['connected', 'disconnected'] as const) net.happen('server', { kind, peer: 'other' })
-  visit(600, 601)
-  net.run(300_000)
-  expect(shown()[0]).toBeGreaterThan(600)
+
+  test('restores all writers when it starts, saves them, and retires none', () => {
+    const { net, shown } = upgraded()
+    expect(shown()).toEqual({ writers: 600, visits: 600 })
+    net.run(300_000)
+    net.stop('server')
+    for (const key of net.disk('server').keys()) if (key.includes('/past/')) net.disk('server').delete(key)
+    net.start('server', ['server'])
+    expect(shown()).toEqual({ writers: 600, visits: 600 })
+  })
+
+  test('keeps its counts and reports the damage if it cannot read the retired writers', () => {
+    const { net, shown } = upgraded(disk => {
+      for (const [key, value] of disk) if (key.includes('/past/')) disk.set(key, value.slice(0, 100))
+    })
+    expect(shown()).toEqual({ writers: 1, visits: 600 })
+    expect(net.state('server').damaged).toEqual(['eventual/past/'])
+  })
 })
 
 test('messages that are lost, crashes, and disks that forget', () => {

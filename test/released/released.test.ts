@@ -112,7 +112,7 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
     }
   })
 
-  test('page views, whose writers are retired', async () => {
+  test('page views, whose writers stay', async () => {
     const copy = mkdtempSync(join(tmpdir(), 'meldkit-released-'))
     cpSync(join(folder, version, 'visits'), copy, { recursive: true })
     const session = await classicLevelStorage(copy).open()
@@ -132,8 +132,7 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
     }
     expect(shown()).toEqual({ writers: 300, visits: 450, title: 'title 200' })
     net.run(130_000)
-    // The three titles are concurrent, and so stay with their writers.
-    expect(shown()).toEqual({ writers: 4, visits: 450, title: 'title 200' })
+    expect(shown()).toEqual({ writers: 300, visits: 450, title: 'title 200' })
   })
 
   test('an export', async () => {

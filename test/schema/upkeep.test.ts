@@ -18,7 +18,14 @@ import {
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { recordKey } from '../../src/node/replicated/disk'
+import { part, summed } from '../../src/node/replicated/edition'
+import { load } from '../../src/node/replicated/load'
+import { planOf } from '../../src/store/make-plan'
+import { versionsOf } from '../../src/store/versions'
 import { namedForm } from '../../src/types/named-fields'
+import { schemasWith } from '../../src/types/versions/version-reader'
+import { summaryWriter } from '../node/support/old-server'
 import { address } from './servers'
 import { withVersions } from './support'
 
@@ -31,7 +38,7 @@ const versions = {
 const members = ['server']
 
 /** Returns an export with enough writers to retire them. One has left a tag, so it must stay. */
-function visits(of: 'eventual' | 'causal' = 'eventual'): Uint8Array {
+function visits(): Uint8Array {
   const All = openStruct({ stats: Stats, likes: pnCounter(), tags: Tags })
   const empty = replica(All, 'nobody')
   let all = change(All, replica(All, 'tagger'), ({ tags }) => tags.add('kept'))[0]
@@ -39,10 +46,27 @@ function visits(of: 'eventual' | 'causal' = 'eventual'): Uint8Array {
     all = change(All, replica(All, `v${i}`, all), ({ stats, likes }) =>
       [stats.views, stats.shares, likes].map(count => count.increment()),
     )[0]
-  const parts = (of === 'eventual' ? [all, empty] : [empty, all]).map(part => encode(namedForm(All), part))
+  const parts = [all, empty].map(part => encode(namedForm(All), part))
   const head = Buffer.from('MX\x01    ')
   head.writeUInt32BE(parts[0]!.length, 3)
   return new Uint8Array(Buffer.concat([head, ...parts]))
+}
+
+/** Retires the visitors in the storage of a closed store, as release 0ea9a66 did. */
+async function retire(storage: ReturnType<typeof memoryStorage>, schema: keyof typeof versions) {
+  const plan = planOf(versions[schema])
+  const type = plan.eventual
+  const { version, disk } = load(type, 'eventual', storage.records(), [], schemasWith([], versionsOf(plan).translator))
+  const visitors = version.seen.ids.filter(id => /^v\d/.test(id))
+  expect(visitors).toHaveLength(210)
+  const parted = part(type, version, visitors)
+  const session = await storage.open()
+  if (!('records' in session)) throw new Error('The storage is in use.')
+  await session.write([
+    { key: 'eventual/past/2', value: encode(type, parted.past) },
+    { key: recordKey('eventual', disk.next, true), value: encode(type, summed(type, parted, summaryWriter(2))!) },
+  ])
+  await session.close()
 }
 
 test.each([
@@ -51,7 +75,7 @@ test.each([
   ['new', 'old'],
   ['new', 'new'],
 ] as const)(
-  'writers that the %s server retires count once, when clients return to the %s one through an edge server',
+  'writers that the %s server has retired count once, when clients return to the %s one through an edge server',
   withVersions(async ({ start, stop, pass }, retiring, later) => {
     const [net, edgeNet] = [address(), address()]
     const [storage, annDisk, bobDisk] = [memoryStorage(), memoryStorage(), memoryStorage()]
@@ -71,11 +95,12 @@ test.each([
     for (const { likes } of away) likes.change(count => count.increment())
     await stop(...away)
     server.import(away[0]!.export())
-    await pass(62_000)
-    expect(live.export().length).toBeLessThan(500)
     await stop(server)
+    await retire(storage, retiring)
+    for (const disk of [annDisk, bobDisk]) await retire(disk, 'new')
 
     const next = await serve(later)
+    expect(next.export().length).toBeGreaterThan(5000)
     await start(versions.old, 'edge', { members, peers: [net.dial('edge'), edgeNet.listen()] })
     await pass(100)
     net.heal('guest')
@@ -95,17 +120,6 @@ test.each([
   }),
 )
 
-test(
-  'an old server keeps the writers of unknown causal fields, which session tokens may name',
-  withVersions(async ({ start, pass }) => {
-    const server = await start({ other: eventual(Tags) }, 'server', { members, storage: memoryStorage(), on: [] })
-    server.import(visits('causal'))
-    const before = server.export()
-    await pass(62_000)
-    expect(server.export()).toEqual(before)
-  }),
-)
-
 test.each([
   ['old', 'new'],
   ['new', 'old'],
@@ -115,14 +129,18 @@ test.each([
     const [net, storage] = [address(), memoryStorage()]
     const server = await start(versions.new, 'server', { members, storage: memoryStorage(), peers: [net.listen()] })
     server.import(visits())
-    const one = await start(versions[holder], 'ann', { storage, peers: [net.dial('one')] })
+    const earlier = await start(versions[holder], 'ann', { storage, peers: [net.dial('earlier')] })
+    await pass(100)
+    await stop(earlier)
+    await retire(storage, holder)
+    const one = await start(versions[holder], 'ann', { storage, on: [] })
     const two = await start(versions[waiter], 'ann', { storage, peers: [net.dial('two')] })
     await pass(100)
     net.cut('two')
     const other = await start(versions.new, 'other', { on: [] })
     other.transaction('eventual', ({ stats, likes }) => [stats.shares.increment(), likes.increment()])
     two.import(other.export())
-    await pass(62_000)
+    await pass(100)
     await stop(one)
     await pass(10)
     await stop(two)

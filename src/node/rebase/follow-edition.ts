@@ -1,9 +1,9 @@
 /**
- * The client's side of retiring writers: it follows its server to the new edition.
+ * A client follows its server to another edition: that of an earlier release, or back to the restored writers.
  *
  * Mostly the client has all changes of the retired writers. Then it retires the same writers, and fetches nothing. Otherwise it fetches the
  * server's snapshot and merges its own changes into it. Until then it exchanges no data with the server, and the application reads and
- * edits as before. Left out: when a server retires writers (`retire.ts`), and its answers (`node/replicated/retired-queries.ts`).
+ * edits as before. The server's answers are in `replicated/retired-queries.ts`.
  */
 
 import {
@@ -142,7 +142,7 @@ function followServer(
   const base = isAll ? deltaOf(replica) : withoutPending(type, sync, known)
   if (base === undefined || !contextLeq(gone, base.seen)) return false
   // Who wrote something that still stands here: its removal is on its way.
-  const finished = new Set(finishedWriters(type, base, Number.POSITIVE_INFINITY))
+  const finished = new Set(finishedWriters(type, base))
   if (!gone.ids.every(id => finished.has(id))) return false
   const parted = part(type, base, gone.ids)
   const version = summed(type, parted, editionOf(seen) as ReplicaId)

@@ -17,7 +17,7 @@ import {
   receivePartial,
   receiveWithheld,
 } from './partial-peers'
-import { beginEdition, beginPlanned, followMembers, planEdition, rememberAll } from './retire'
+import { beginEdition, followMembers } from './restore-writers'
 import { receiveForRetake, receiveRejection, tellFetching } from './take-snapshot'
 
 /** The functions that the replicated part calls. */
@@ -27,10 +27,7 @@ export const rebase = {
   receiveForRetake,
   tellFetching,
   // Retired writers
-  planEdition,
-  beginPlanned,
   beginEdition,
-  rememberAll,
   followMembers,
   follow,
   followAny,

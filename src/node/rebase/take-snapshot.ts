@@ -351,7 +351,7 @@ export function begin(context: StepContext, settings: ClassSettings, beginning: 
     givenUp: [...beginning.givenUp, ...done].slice(-givenUpMax),
     row,
     told,
-    retired: { ...retired, planned: undefined, apart: new Map() },
+    retired: { ...retired, apart: new Map() },
   }
   const { epoch } = context.members
   tell(context, settings, {

@@ -45,8 +45,6 @@ export interface ClassSettings {
   readonly isVolatile: boolean
   /** See `SyncOptions`. */
   readonly isReliable: boolean
-  /** Whether its writers are never retired. */
-  readonly isLasting: boolean
   /** True with causal delivery. */
   readonly isOrdered: boolean
 }
@@ -183,11 +181,9 @@ const none: readonly never[] = []
 const noEntries: ReadonlyMap<never, never> = new Map<never, never>()
 const nobodyRetired: ClassState<AnyCrdt>['retired'] = {
   pasts: noEntries,
-  planned: undefined,
   apart: noEntries,
   isMet: false,
   coming: undefined,
-  waitsMs: 0,
   owed: undefined,
   aside: none,
 }

@@ -29,20 +29,16 @@ export interface ClassState<T extends AnyCrdt> {
   readonly retired: Retired
 }
 
-/** The state of retiring writers. See `edition.ts`. */
+/** What is known about writers that an earlier release has retired. See `edition.ts`. */
 export interface Retired {
   /** The retired parts, encoded, by the number of the edition that retired them. */
   readonly pasts: ReadonlyMap<number, Uint8Array>
-  /** The edition that starts once its retired part is on disk. */
-  readonly planned: PlannedEdition | undefined
   /** Connected peers with another edition, and their handshakes: they exchange no data with this replica. */
   readonly apart: ReadonlyMap<string, Hello>
   /** Whether a peer has connected since the start, and may have received changes. */
   readonly isMet: boolean
   /** The peer whose data a new replica receives first, and what that includes: until then it has the edition of these data. */
   readonly coming: { readonly peer: string; readonly seen: CausalContext } | undefined
-  /** Retires no writer before this time of the monotonic clock: a peer cannot follow. */
-  readonly waitsMs: number
   /** The restored version, which the next members must save before the joint epoch ends. */
   readonly owed: VersionVector | undefined
   readonly aside: readonly Aside[]
@@ -56,15 +52,6 @@ export interface Aside {
 }
 
 export type Hello = Extract<SyncMessage, { kind: 'hello' }>
-
-/** An edition that has not started yet. */
-export interface PlannedEdition {
-  readonly token: number
-  readonly summary: ReplicaId
-  readonly writers: CausalContext
-  /** The version in which nothing of them was visible. */
-  readonly seen: CausalContext
-}
 
 /** How many changes were rejected in a row for one reason, of the same fields. */
 export interface RejectedRow {

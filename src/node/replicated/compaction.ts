@@ -61,11 +61,6 @@ export function followGrowth(
 ): void {
   const isSame = context.eventual.sync.replica === before.eventual.sync.replica
   if (isSame && context.causal.sync.replica === before.causal.sync.replica) return
-  compactLater(context, compactMs)
-}
-
-/** Sets the timer, unless it runs. */
-export function compactLater(context: StepContext, compactMs: number): void {
   if (context.isCompacting) return
   context.isCompacting = true
   setTimer(context, ['replicated', 'compact'], compactMs)

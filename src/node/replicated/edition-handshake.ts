@@ -8,7 +8,6 @@ import { countReplicas } from '../../core/clock/replica-map'
 import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
-import { isAlone } from '../members'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import type { Replicated } from '../rebase/rebase'
@@ -19,7 +18,7 @@ import type { SyncState } from '../sync/sync-state'
 import type { Told } from './class-data'
 import { tell } from './class-data'
 import type { ClassState, Hello } from './class-state'
-import { editionOf, retirePauseMs } from './edition'
+import { editionOf } from './edition'
 import { copyFor, peersOf, roleAt, syncWith } from './partial-state'
 
 /** Returns whether a message is dropped because its sender has another edition. A client then follows its server to the new edition. */
@@ -34,13 +33,7 @@ export function isApart(
   const { retake, retired } = context[of]
   const { peers, session } = syncWith(context, of, from)
   const life = 'by' in message ? message.by : message.session
-  if (retake?.peer !== from && retired.apart.get(from)?.session === life) {
-    // A program that knows editions sends nothing before it has taken the copy.
-    const isData = 'bytes' in message && message.to === session
-    if (isData && peers.get(from)?.role === 'client' && isAlone(context))
-      replicated.rebase().rememberAll(context, replicated[of])
-    return true
-  }
+  if (retake?.peer !== from && retired.apart.get(from)?.session === life) return true
   if (!('to' in message) || peers.get(from)?.out?.life === life) return false
   // Data came before the handshake that names their edition: they will be sent again.
   if (retake?.peer !== from || message.to === session) sendHandshake(context, replicated, of, from)
@@ -121,7 +114,7 @@ export function followFirst(context: StepContext, replicated: Replicated, of: Da
   const restart =
     hasOthers && (isGone || editionOf(coming.seen) !== '' || apart.size > 0) ? replicated.rebase() : undefined
   if (!isGone && !contextLeq(coming.seen, sync.replica.seen)) return
-  if (restart !== undefined) restart.beginEdition(context, replicated[of], deltaOf(sync.replica), retired)
+  if (restart !== undefined) restart.beginEdition(context, replicated[of], deltaOf(sync.replica))
   else context[of] = { ...context[of], retired: { ...retired, coming: undefined } }
 }
 
@@ -141,12 +134,4 @@ export function isUnsent({ sync, retired }: ClassState<AnyCrdt>): boolean {
 /** Whether a peer has nothing but its own changes: then the edition does not matter. */
 function isNew(seen: CausalContext, name: string): boolean {
   return countReplicas(seen) === 1 && replicaIdParts(seen.ids[0] as ReplicaId).name === name
-}
-
-/** Before a peer connects that is not a client, and so would not follow: it never sees an edition. */
-export function meetEqual(context: StepContext, replicated: Replicated, of: DataClass): void {
-  if (!isAlone(context)) return
-  const { retired, sync } = context[of]
-  if (editionOf(sync.replica.seen) !== '') replicated.rebase().rememberAll(context, replicated[of])
-  else context[of] = { ...context[of], retired: { ...retired, waitsMs: context.moment.monotonicMs + retirePauseMs } }
 }

@@ -1,8 +1,8 @@
 /**
- * Retires writers of whose changes only counts remain visible: one *summary writer* replaces them.
+ * Release 0ea9a66 retired writers of whose changes only counts remained visible: one *summary writer* replaced them.
  *
  * Both versions have the same value, but they belong to different *editions*. Versions of two editions are never merged directly: without
- * the retired writers, a removed element looks like one that has not arrived. Left out: when to retire writers (`retire.ts`).
+ * the retired writers, a removed element looks like one that has not arrived.
  */
 
 import {
@@ -13,7 +13,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { isInitialWriter } from '../../core/clock/initial-writer'
-import { type ReplicaId, replicaId, replicaIdParts } from '../../core/clock/replica-id'
+import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { firstReplica, getOf, mapReplicas, type ReplicaMap, setOf } from '../../core/clock/replica-map'
 import { collectIds } from '../../core/codec/id-collector'
 import { joinChains } from '../../replica/chain'
@@ -25,11 +25,6 @@ import { placesOf } from '../sync/leaf-fields'
 
 /** The name of all summary writers. */
 const summaryName = '~retired'
-
-/** A new summary writer. Its number names one edition of a class of data. */
-export function summaryWriter(number: number): ReplicaId {
-  return replicaId(summaryName, number)
-}
 
 /** The number of an edition. */
 export function editionNumber(summary: ReplicaId): number {
@@ -46,23 +41,13 @@ export function isSummary(id: ReplicaId): boolean {
   return replicaIdParts(id).name === summaryName
 }
 
-/**
- * The writers that can be retired: all their changes are here, the last one was made before `stamp`, and only counts of theirs remain
- * visible. O(w) if there are fewer than `least`, else O(n).
- */
-export function finishedWriters(
-  type: AnyCrdt,
-  version: Delta<AnyCrdt>,
-  stamp: number,
-  least = 1,
-): readonly ReplicaId[] {
+/** The writers that a client can retire after its server: all their changes are here, and only their counts are visible. O(n). */
+export function finishedWriters(type: AnyCrdt, version: Delta<AnyCrdt>): readonly ReplicaId[] {
   const { seen, ahead, chains, state } = version
   const quiet = seen.ids.filter((_, i) => {
     const runs = seen.values[i] as readonly number[]
-    const last = chains.values[i]?.at(-1)
-    return runs.length === 2 && runs[0] === 1 && last !== undefined && last.stamp < stamp
+    return runs.length === 2 && runs[0] === 1 && chains.values[i]?.at(-1) !== undefined
   })
-  if (quiet.length < least) return []
   const named = new Set<ReplicaId>(ahead.ids)
   for (const place of placesOf(type, state))
     if (!isFoldable(place.type)) collectIds(named, writer => place.type.write(writer, place.get(state)))
@@ -192,6 +177,3 @@ function withCounts(
 function hasWriter({ seen }: Delta<AnyCrdt>, id: ReplicaId): boolean {
   return getOf(seen, id) !== undefined
 }
-
-/** How long no writer is retired after a peer was connected that cannot follow. */
-export const retirePauseMs = 30 * 24 * 3_600_000

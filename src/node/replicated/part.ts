@@ -6,7 +6,6 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, ok, unknown } from '../../core/base/outcome'
-import { countReplicas } from '../../core/clock/replica-map'
 import { attest, change } from '../../replica/change'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -25,7 +24,7 @@ import type { MachineName } from './class-data'
 import { changeClass, hear, joinClass, offerAgain, rewrite, saved, startClass, tell, write } from './class-data'
 import { compactClass, followGrowth } from './compaction'
 import { askAboutAside, joinsOf, loadAside, setAside, takeAside } from './deferred-merge'
-import { followFirst, isApart, meetEqual, setApart, tellFor } from './edition-handshake'
+import { followFirst, isApart, setApart, tellFor } from './edition-handshake'
 import { findWriters, leaveWriters, takeOver } from './handover'
 import { followWriters, joinable, lackingProblem, startPartial } from './hidden-fields'
 import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
@@ -259,11 +258,7 @@ function syncTimerOut(
 
 function compactAll(context: StepContext, settings: Replicated): void {
   context.isCompacting = false
-  for (const of of classes) {
-    compactClass(context, settings[of], settings)
-    if (countReplicas(context[of].sync.replica.seen) >= settings.retireMin)
-      settings.rebase().planEdition(context, settings[of], settings)
-  }
+  for (const of of classes) compactClass(context, settings[of], settings)
 }
 
 function savedUpTo(context: StepContext, settings: Replicated, token: number): void {
@@ -273,8 +268,6 @@ function savedUpTo(context: StepContext, settings: Replicated, token: number): v
     if (context.partial.copies.size > 0 && context[of].disk !== disk)
       settings.rebase().tellCopies(context, settings, of, { kind: 'saved', seen: context[of].disk.saved })
   }
-  for (const of of classes)
-    if (context[of].retired.planned !== undefined) settings.rebase().beginPlanned(context, settings[of])
   takeOver(context, settings, token)
 }
 
@@ -282,7 +275,6 @@ function connected(context: StepContext, settings: Replicated, event: Extract<Pe
   const { peer, role, hidden = [], denied = role === 'server' ? hidden : undefined } = event
   // Loaded now, so that the first client of a server does not wait for a timer.
   if (role === 'client') settings.sync.broadcast()
-  else for (const of of classes) meetEqual(context, settings, of)
   if (isPlain(context) && hidden.length + (denied?.length ?? 0) === 0) {
     if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
     for (const of of classes) tell(context, settings[of], { kind: 'connected', peer, role })

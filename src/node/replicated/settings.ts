@@ -21,8 +21,6 @@ export interface ReplicatedSettings {
   readonly groups: Groups
   readonly compactMs: number
   readonly compactDots: number
-  readonly retireMs: number
-  readonly retireMin: number
   /** See `SyncOptions`. */
   readonly isReliable: boolean
   readonly messageBytes: number | undefined
@@ -32,16 +30,7 @@ export interface ReplicatedSettings {
 }
 
 export function settingsOf(options: NodeOptions, extensions: SyncExtensions): ReplicatedSettings {
-  const {
-    eventual,
-    causal,
-    groupMs = 0,
-    isVolatile = false,
-    compactMs = 60_000,
-    compactDots = 1000,
-    retireMs = 60_000,
-    retireMin = options.sync?.isReliable === true ? 200 : Number.POSITIVE_INFINITY,
-  } = options
+  const { eventual, causal, groupMs = 0, isVolatile = false, compactMs = 60_000, compactDots = 1000 } = options
   const { sync: how = {}, changeFilter } = options
   const limits = heldLimits(options.limits)
   const classOf = (of: DataClass, type: AnyCrdt, delivery: 'arrival' | 'causal'): ClassSettings => {
@@ -65,9 +54,8 @@ export function settingsOf(options: NodeOptions, extensions: SyncExtensions): Re
         extensions,
       )
     }
-    const isLasting = options.lasting?.includes(of) === true
     const isReliable = how.isReliable === true
-    return { of, type, machine: machineOf(type), machineOf, isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isLasting, isOrdered: delivery === 'causal' } // biome-ignore format: one line
+    return { of, type, machine: machineOf(type), machineOf, isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
   }
   return {
     eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),
@@ -75,8 +63,6 @@ export function settingsOf(options: NodeOptions, extensions: SyncExtensions): Re
     groups: options.groups ?? {},
     compactMs,
     compactDots,
-    retireMs,
-    retireMin,
     isReliable: how.isReliable === true,
     messageBytes: how.messageBytes,
     limits,

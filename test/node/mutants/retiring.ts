@@ -1,13 +1,10 @@
 // Mistakes with writers who are forgotten.
 
-import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
+import { type CausalContext, joinContexts } from 'meldkit'
 import { mapReplicas } from '../../../src/core/clock/replica-map'
 import type { RetiredMessage } from '../../../src/node/node-message'
-import type { Retired } from '../../../src/node/replicated/class-state'
 import { isSummary } from '../../../src/node/replicated/edition'
-import type { NodeMessage, NodeState } from '../support/full-node'
-import type { Mistake } from '../support/reliable-run'
-import type { Feature } from '../support/retiring-run'
+import type { NodeMessage } from '../support/full-node'
 import type { RuledMachine, RuleOptions } from '../support/rule-cluster'
 import type { RejectionMutant } from './rejections'
 
@@ -29,20 +26,6 @@ function hearing(hear: (message: NodeMessage, state: RuledMachine['initial']) =>
           state,
           event.kind === 'message' ? ({ ...event, message: hear(event.message, state) } as Event) : event,
         ),
-    }),
-  }
-}
-
-/** A node whose state of retiring is changed after each step. */
-function keeping(change: (retired: Retired) => Retired): Mistake {
-  const changed = (data: NodeState['eventual']) => ({ ...data, retired: change(data.retired) })
-  return {
-    wrap: machine => ({
-      initial: machine.initial,
-      step(before, event) {
-        const { state, effects } = machine.step(before, event)
-        return { state: { ...state, eventual: changed(state.eventual), causal: changed(state.causal) }, effects }
-      },
     }),
   }
 }
@@ -73,24 +56,3 @@ export const retiringMutants: readonly RejectionMutant[] = [
     }),
   },
 ]
-
-/** The same and more for `retiringRun`, each with the features that it needs. */
-export const retiringRunMutants: readonly (readonly [name: string, mistake: Mistake, features: readonly Feature[]])[] =
-  [
-    ...retiringMutants.map(({ name, machine }) => [name, { wrap: machine } as unknown as Mistake, []] as const),
-    [
-      'an edition starts before the changes of its retired writers are saved',
-      keeping(retired => ({ ...retired, planned: retired.planned && { ...retired.planned, seen: emptyContext() } })),
-      [],
-    ],
-    [
-      'a member is replaced before the next ones have the restored writers',
-      keeping(retired => ({ ...retired, owed: undefined })),
-      ['members'],
-    ],
-    [
-      'a new replica takes data of any edition',
-      keeping(retired => ({ ...retired, coming: undefined })),
-      ['tabs', 'edge'],
-    ],
-  ]

@@ -34,6 +34,7 @@ import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
 import * as wire from '../../../src/node/wire/wire'
 import type { AnyCrdt } from '../../../src/types/contract'
+import { oldServer, type Retiring } from './old-server'
 
 export type NodeMessage =
   | ReplicatedMessage
@@ -66,7 +67,8 @@ export type NodeMachine<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt
 >
 
 export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt>
-  extends states.NodeOptions<E, C> {
+  extends states.NodeOptions<E, C>,
+    Retiring {
   readonly strong: readonly string[]
   readonly weak?: readonly WeakTimes[]
   readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
@@ -91,7 +93,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
     changeFilter,
     code = all => all,
   } = options
-  return kernel(
+  return (options.retireMin === undefined ? kernel : oldServer)(
     options,
     code({
       parts: [

@@ -1,4 +1,4 @@
-// A server retires writers again and again, while nodes crash, connections break, clients return after several editions, and members
+// An old server retires writers again and again, while nodes crash, connections break, clients return after several editions, and members
 // change. A seed is a schedule. In the end all nodes must have the same bytes and the right value, and be quiet.
 
 import { operationId } from 'meldkit'
@@ -32,8 +32,10 @@ const features = [
   'promotion',
   /** A node goes on with what it had in memory, and its own disk or that of another tab. */
   'takeover',
+  /** The servers are upgraded at one of their restarts, and restore the writers. */
+  'upgrade',
 ] as const
-export type Feature = (typeof features)[number]
+type Feature = (typeof features)[number]
 
 /** Most runs take a few thousand steps. */
 const stepsMax = 100_000
@@ -77,12 +79,18 @@ export function retiringRun(
   /** Questions about retired writers get no answer, and are repeated later: a large snapshot takes as long. */
   let isDelaying = false
   let isRestricted = true
+  let isUpgraded = false
   const judging = draw(3) === 0 && { changeFilter: () => undefined }
   const net = connections({
     draw,
     hidden: name => (name === guest && isRestricted ? Object.values(tagsIn) : []),
     diskMs: pick([1, 3, 25]),
-    options: name => ({ ...common, ...(!clients.includes(name) && judging), isVolatile: volatile.includes(name) }),
+    options: name => ({
+      ...common,
+      ...(!clients.includes(name) && judging),
+      ...((isUpgraded || clients.includes(name)) && { retireMin: undefined }),
+      isVolatile: volatile.includes(name),
+    }),
     wrap({ initial, step }, name) {
       const machine: NodeMachine = {
         initial,
@@ -142,6 +150,7 @@ export function retiringRun(
     // Two limits of hidden fields, see docs/limits.md: a server must not lose what its guest has, nor a guest what it has made again.
     const mustSave = has('guest') && (name === guest || !clients.includes(name))
     while (mustSave && isWriting(net.state(name)) && net.problems.length === 0) net.run(1)
+    isUpgraded ||= has('upgrade') && name === 'one' && net.notes.has('writers retired')
     edits.stopped(name)
     net.stop(name)
     if (volatile.includes(name) || (name === 'edge' && !mustSave && draw(2) === 0)) net.wipe(name)
