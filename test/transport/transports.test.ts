@@ -20,6 +20,11 @@ test('in-process', async () => {
   await behavesAsTransport({ a: hub.transport('a'), b: hub.transport('b') })
 })
 
+test('in-process, a client and its server', async () => {
+  const hub = inProcessHub({ reconnectMs: 2 })
+  await behavesAsTransport({ a: hub.server('a'), b: hub.client('b', 'a') })
+})
+
 test('in-process, slowly', async () => {
   const hub = inProcessHub({ reconnectMs: 2, delayMs: 3 })
   await behavesAsTransport({ a: hub.transport('a'), b: hub.transport('b') })

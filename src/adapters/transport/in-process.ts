@@ -17,8 +17,29 @@ export interface InProcessOptions {
 
 /** A simulated network within one process. */
 export interface InProcessHub {
-  /** Returns a transport that connects to all other participants. Each participant needs a unique name. */
+  /** Returns a transport that connects to all others from `transport`. Each participant needs a unique name. */
   readonly transport: (name: string) => Transport
+  /** Returns a transport that accepts the clients of `name`, like `webSocketServer`. */
+  readonly server: (name: string) => Transport
+  /**
+   * Returns a transport that connects only to one server, like `webSocket`. It reconnects when the server restarts.
+   *
+   * After a refusal with `retry: false`, it stays disconnected until `heal` is called.
+   *
+   * @example
+   * ```ts
+   * import { eventual, text } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   * import { inProcessHub } from 'meldkit/transport/in-process'
+   *
+   * const [schema, hub] = [{ body: eventual(text()) }, inProcessHub()]
+   * const server = await open(schema, { peers: [hub.server('server')] })
+   * const alice = await open(schema, { peers: [hub.client('alice', 'server')] })
+   * hub.cut('alice', 'server')
+   * await Promise.all([alice.close(), server.close()])
+   * ```
+   */
+  readonly client: (name: string, server: string) => Transport
   /** Sets the delivery time of later frames, in milliseconds. */
   readonly setDelay: (delayMs: number) => void
   /**
@@ -42,7 +63,13 @@ export interface InProcessHub {
 
 /** Two ends, and what the hub knows of the way between them. */
 interface Way {
+  /** A server comes before its client. */
   readonly names: readonly [string, string]
+  readonly hasServer: boolean
+  /** The running transport of the client, if the way has one. */
+  client: TransportHost | undefined
+  /** True if the client was refused for good. */
+  isFinal: boolean
   state: 'whole' | 'cut' | 'stalled'
   /** Undefined while there is no connection. */
   close: ((reason: string) => void) | undefined
@@ -69,31 +96,74 @@ interface Way {
  */
 export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions = {}): InProcessHub {
   const hosts = new Map<string, TransportHost>()
+  const servers = new Map<string, TransportHost>()
   const ways = new Map<string, Way>()
   const delay = { ms: delayMs }
   const backoff = { firstMs: reconnectMs, mostMs: 100 * reconnectMs }
 
-  function wayOf(a: string, b: string): Way {
-    const names = a < b ? ([a, b] as const) : ([b, a] as const)
-    const key = JSON.stringify(names)
+  function wayOf(a: string, b: string, hasServer = false): Way {
+    const names = hasServer || a < b ? ([a, b] as const) : ([b, a] as const)
+    const key = JSON.stringify([names, hasServer])
     const known = ways.get(key)
     if (known !== undefined) return known
-    const way: Way = { names, state: 'whole', close: undefined, failures: 0, timer: undefined }
+    const unused = { client: undefined, isFinal: false, close: undefined, failures: 0, timer: undefined }
+    const way: Way = { names, hasServer, state: 'whole', ...unused }
     ways.set(key, way)
     return way
   }
 
+  /** Two participants may be equals, and either may be the other's server. */
+  const waysBetween = (a: string, b: string) => [wayOf(a, b), wayOf(a, b, true), wayOf(b, a, true)]
+  const waysTo = (server: string) => [...ways.values()].filter(way => way.hasServer && way.names[0] === server)
+
   function connect(way: Way): void {
-    const [a, b] = way.names.map(name => hosts.get(name))
-    if (a === undefined || b === undefined || way.state === 'cut' || way.close !== undefined) return
-    way.close = openPair(way, [a, b], delay, () => {
+    const [a, b] = way.hasServer ? [servers.get(way.names[0]), way.client] : way.names.map(name => hosts.get(name))
+    if (a === undefined || b === undefined || way.state === 'cut' || way.close !== undefined || way.isFinal) return
+    way.close = openPair(way, [a, b], delay, code => {
       way.close = undefined
+      way.isFinal = code === 'final' && way.client === b
       way.failures++
       way.timer = later(() => connect(way), backoffMs(way.failures, a.random(), backoff))
     })
   }
 
+  /** Connects a transport that has just started. It replaces an earlier one of its name, which may have crashed. */
+  function restart(way: Way): void {
+    way.failures = 0
+    clearTimeout(way.timer)
+    way.close?.('closed')
+    connect(way)
+  }
+
   return {
+    server: name => ({
+      label: `in-process ${name}`,
+      role: 'server',
+      async start(host) {
+        servers.set(name, host)
+        waysTo(name).forEach(restart)
+        return async () => {
+          if (servers.get(name) !== host) return
+          servers.delete(name)
+          for (const way of waysTo(name)) way.close?.('closed')
+        }
+      },
+    }),
+    client: (name, server) => ({
+      label: `in-process ${name}`,
+      role: 'client',
+      async start(host) {
+        const way = wayOf(server, name, true)
+        way.client = host
+        way.isFinal = false
+        restart(way)
+        return async () => {
+          if (way.client !== host) return
+          way.client = undefined
+          way.close?.('closed')
+        }
+      },
+    }),
     transport: name => ({
       label: `in-process ${name}`,
       async start(host) {
@@ -102,7 +172,7 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
         return async () => {
           hosts.delete(name)
           for (const way of ways.values()) {
-            if (!way.names.includes(name)) continue
+            if (way.hasServer || !way.names.includes(name)) continue
             clearTimeout(way.timer)
             way.close?.('closed')
           }
@@ -113,19 +183,22 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
       delay.ms = ms
     },
     cut(a, b) {
-      const way = wayOf(a, b)
-      way.state = 'cut'
-      way.close?.('cut')
+      for (const way of waysBetween(a, b)) {
+        way.state = 'cut'
+        way.close?.('cut')
+      }
     },
     stall(a, b) {
-      wayOf(a, b).state = 'stalled'
+      for (const way of waysBetween(a, b)) way.state = 'stalled'
     },
     heal(a, b) {
-      const way = wayOf(a, b)
-      way.state = 'whole'
-      way.failures = 0
-      clearTimeout(way.timer)
-      connect(way)
+      for (const way of waysBetween(a, b)) {
+        way.state = 'whole'
+        way.isFinal = false
+        way.failures = 0
+        clearTimeout(way.timer)
+        connect(way)
+      }
     },
   }
 }
@@ -149,7 +222,7 @@ function openPair(
   way: Way,
   hosts: readonly [TransportHost, TransportHost],
   delay: { readonly ms: number },
-  onClosed: () => void,
+  onClosed: (code: CloseCode) => void,
 ): (reason: string) => void {
   const ends = [newEnd(), newEnd()] as const
   let isOpen = true
@@ -162,7 +235,7 @@ function openPair(
     queueMicrotask(() => {
       isOpen = false
       for (const { handlers } of ends) handlers?.closed(reason, code)
-      onClosed()
+      onClosed(code)
     })
   }
 
@@ -177,6 +250,7 @@ function openPair(
   const connectionOf = (from: End, to: End, label: string): Connection => ({
     label: `in-process ${label}`,
     info: { name: label },
+    ...(way.hasServer && { isIncoming: from === ends[0] }),
     bufferedBytes: () => from.sentBytes,
     close,
     send(frame) {
