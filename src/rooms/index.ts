@@ -5,6 +5,7 @@
  */
 
 export type { TextDifference, VersionDifference } from './compare'
+export { forgetRoom, withoutRoom } from './forget-room'
 export type {
   ClientFilter,
   RoomAdmission,

@@ -70,14 +70,15 @@ class LocalRoom implements Room, Transport {
   async open(): Promise<void> {
     const { kind, name, storage } = this
     const { onOpen, onChange, onRefused = ignore } = kind
-    this.opened = await openWithParts(kind.schema, {
+    const options: StoreOptions = {
       storage,
       peers: [this],
       authorize,
       onError: error => kind.onError(error, name),
       onRefused: (_, reason) => onRefused({ room: name, reason }),
       ...kind.options,
-    })
+    }
+    this.opened = await openWithParts(kind.schema, options, name)
     try {
       storage.importInto?.(this.opened.store)
       if (onChange !== undefined) followChanges(this.opened.context, fields => this.call(onChange, { fields }))

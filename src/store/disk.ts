@@ -11,6 +11,8 @@ import type { RecordChange, StorageSession } from './adapter'
 export interface Disk {
   /** Writes a record; undefined deletes it. `token` comes back with `saved`. */
   readonly put: (key: string, value: Uint8Array | undefined, token: number) => void
+  /** Writes a record that is not the node's, no later than anything that is put after it. */
+  readonly keep: (record: RecordChange) => void
   /** Begins to write what was put since the last write; does nothing while one is under way. */
   readonly flush: () => void
   /** Why nothing is saved any more. */
@@ -80,6 +82,11 @@ class StorageDisk implements Disk, UndoRecords {
     this.gathered().set(key, value)
     this.token = this.latest = token
     if (isVote(key)) this.found.hurry?.()
+  }
+
+  keep({ key, value }: RecordChange): void {
+    this.put(key, value, this.latest)
+    this.flush()
   }
 
   write(): void {
@@ -188,6 +195,8 @@ class MemoryDisk implements Disk {
     this.token = undefined
     this.host.saved(upTo)
   }
+
+  keep(): void {}
 
   problem(): undefined {}
 

@@ -31,6 +31,7 @@ import { FewMap, FewSet } from './few'
 import { nodeMaker } from './make-node'
 import type { CredentialsSource, StoreOptions } from './options'
 import { membersFor } from './own-name'
+import type { OwnRoom } from './own-room'
 import type { PageEvents } from './page-events'
 import type { Plan } from './plan'
 import { afterTurn, type Clock } from './platform'
@@ -81,7 +82,7 @@ export function startInstance(
   parts: InstanceHost,
   name: string,
   session: StorageSession | undefined,
-  host: Pick<DiskHost, 'failed'>,
+  host: Pick<DiskHost, 'failed'> & OwnRoom,
 ): NodeInstance {
   const instance = new RunningNode(parts, name, session, host)
   const { options, plan } = parts
@@ -115,7 +116,7 @@ class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
     private readonly parts: InstanceHost,
     readonly name: string,
     session: StorageSession | undefined,
-    private readonly host: Pick<DiskHost, 'failed'>,
+    private readonly host: Pick<DiskHost, 'failed'> & OwnRoom,
   ) {
     this.clock = parts.clock
     this.random = parts.random
@@ -127,7 +128,7 @@ class RunningNode implements NodeInstance, PeerHost, ShellOptions, AccessParts {
     const { node, codecs } = nodeMaker(parts.plan, parts.options, session === undefined, this.access.changeFilter)
     this.node = node({ id: name })
     this.shell = shell(this)
-    this.links = nodeLinks(linksOptions(parts, name, this, codecs, peerEvents(parts, this)))
+    this.links = nodeLinks(linksOptions(parts, name, this, codecs, peerEvents(parts, this)), host)
     this.disk = session === undefined ? memoryDisk(this) : openDisk(session, this)
     this.network = network(this.links, parts)
   }

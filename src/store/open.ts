@@ -75,8 +75,8 @@ export interface Opened {
   readonly supervisor: Supervisor
 }
 
-/** Does the work of `open`. */
-export async function openWithParts(schema: Schema, given: StoreOptions): Promise<Opened> {
+/** Does the work of `open`. A server of rooms passes the name of the `room`. */
+export async function openWithParts(schema: Schema, given: StoreOptions, room?: string): Promise<Opened> {
   const plan = planOf(schema)
   checkOptions(given)
   const onError = given.onError ? quietly(given.onError) : reportQuietly
@@ -91,7 +91,7 @@ export async function openWithParts(schema: Schema, given: StoreOptions): Promis
   const parts = new OpenStore(plan, options, onError)
   // The check is no operation of the application, so it uses the engine without the observer.
   if (copy.engine?.strong) await parts.engines.strong?.checkTypes(versionsOf(plan), copy.engine.strong)
-  await parts.supervisor.begin()
+  await parts.supervisor.begin(room)
   parts.context.undoRecords = parts.supervisor.current().disk.undo
   await parts.engines.begin()?.catch(async error => {
     await parts.close().catch(onError)

@@ -16,6 +16,7 @@ import { StorageError } from './adapter'
 import { withCode } from './lazy'
 import { type InstanceHost, type NodeInstance, resumeRequests, saved, startInstance } from './node-instance'
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
+import { type OwnRoom, roomRecord, storedRoom } from './own-room'
 import { type PageLifecycle, pageLifecycle } from './page-lifecycle'
 import type { Plan } from './plan'
 import { labelOf } from './plan'
@@ -31,8 +32,8 @@ const retryMsMax = 30_000
 /** The instance that goes on, and what was before and comes after. */
 export interface Supervisor {
   readonly current: () => NodeInstance
-  /** Takes the storage, or a place in the queue for it, and connects. */
-  readonly begin: () => Promise<void>
+  /** Takes the storage, or a place in the queue for it, and connects. A room's own store passes its `room`. */
+  readonly begin: (room?: string) => Promise<void>
   /** Saves what can be saved and ends everything. */
   readonly end: () => Promise<void>
   readonly storage: () => StorageStatus
@@ -48,7 +49,8 @@ export function supervisor(parts: SupervisorHost): Supervisor {
   return new NodeSupervisor(parts)
 }
 
-class NodeSupervisor implements Supervisor {
+class NodeSupervisor implements Supervisor, OwnRoom {
+  room: string | undefined = undefined
   /** The name of this store once it is known: without `replica` the storage may have one. */
   private own: string | undefined
   private instance: NodeInstance | undefined = undefined
@@ -60,7 +62,7 @@ class NodeSupervisor implements Supervisor {
   private cancelConnect = nothing
   private isEnding = false
   private isOver = false
-  /** Why a storage was given back that had become free. */
+  /** Why the storage cannot be used: it was given back when it became free, or it did not reopen. */
   private refused: string | undefined = undefined
   private readonly page: PageLifecycle
 
@@ -80,7 +82,8 @@ class NodeSupervisor implements Supervisor {
   }
 
   /** The first change of instances: a storage that becomes free, or fails, meanwhile is looked at after it. */
-  async begin(): Promise<void> {
+  async begin(room?: string): Promise<void> {
+    this.room = room
     const begun = this.changing.then(async () => {
       await this.startOrClose(await this.take())
       await this.current().network.start()
@@ -112,7 +115,7 @@ class NodeSupervisor implements Supervisor {
     await new Promise<void>(afterTurn)
     await network.stop('closed')
     await atMost(clock, saved(this.current()))
-    if (this.current().disk.problem() !== undefined || this.waiting !== undefined) {
+    if (this.storage().kind === 'failing' || this.waiting !== undefined) {
       await atMost(clock, this.lastTry().catch(nothing))
       await atMost(clock, saved(this.current()))
     }
@@ -142,6 +145,13 @@ class NodeSupervisor implements Supervisor {
     this.retryMs = Math.min(this.retryMs * 2, retryMsMax)
   }
 
+  /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
+  adopt(room: string, isFromClient: boolean): void {
+    if (isFromClient && !this.parts.options.peers?.some(({ role }) => role === 'client')) return
+    this.room = room
+    this.current().disk.keep(roomRecord(room))
+  }
+
   private enqueue(run: () => Promise<void>): void {
     this.changing = this.changing.then(run).catch(this.parts.onError)
   }
@@ -149,7 +159,7 @@ class NodeSupervisor implements Supervisor {
   private async goOn(): Promise<void> {
     const before = this.current()
     this.stopWaiting()
-    if (this.parts.options.storage !== undefined) await this.regain()
+    if (this.parts.options.storage !== undefined) await this.regain(true)
     // Without a storage, or while it cannot be had, the same instance goes on.
     if (before === this.instance) await this.connect(before, retryMsMin)
   }
@@ -173,10 +183,18 @@ class NodeSupervisor implements Supervisor {
   /** An instance with a storage, or without one, in place of the instance before. */
   private start(session: StorageSession | undefined): void {
     const { parts, instance } = this
+    const stored = session && storedRoom(session, this.room, parts.options)
     const name = this.nameOf(session)
     const next = startInstance(parts, name, session, this)
     // Not before: of a storage that this schema does not fit nothing is changed.
     if (session !== undefined && this.own !== undefined) keepName(session, this.own)
+    this.refused = undefined
+    this.room ??= stored
+    if (this.room !== undefined && stored === undefined) {
+      // A new room's first changes must not queue behind this write, which `save` delays.
+      if (instance === undefined) session?.write([roomRecord(this.room)]).catch(nothing)
+      else next.disk.keep(roomRecord(this.room))
+    }
     const said = instance === undefined ? [] : resumeRequests(instance)
     // Under another name it would seem to be there twice. The next instance tells others in one message that the one has gone and the other come.
     if (instance !== undefined && instance.name !== name) {
@@ -245,12 +263,20 @@ class NodeSupervisor implements Supervisor {
     try {
       await this.replace(session)
     } catch (error) {
-      this.refused = error instanceof Error ? error.message : String(error)
-      throw error
+      this.refuse(error)
+      this.parts.settled()
     }
   }
 
-  private async regain(): Promise<void> {
+  /** Reports why the storage cannot be used. `onError` is called once, until the storage has worked again. */
+  private refuse(error: unknown): void {
+    const isNew = this.refused === undefined
+    this.refused = error instanceof Error ? error.message : String(error)
+    if (isNew) this.parts.onError(error)
+  }
+
+  /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
+  private async regain(isRestored = false): Promise<void> {
     if (this.isEnding || this.page.isAway()) return
     this.cancelRetry()
     await this.current().disk.close().catch(nothing)
@@ -260,7 +286,8 @@ class NodeSupervisor implements Supervisor {
       this.retryMs = retryMsMin
       if (this.isEnding) await session?.close()
       else await this.replace(session)
-    } catch {
+    } catch (error) {
+      if (isRestored || this.refused !== undefined) this.refuse(error)
       this.failed()
     }
   }

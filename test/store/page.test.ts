@@ -66,6 +66,60 @@ describe.each([
   })
 })
 
+describe('a storage that does not reopen when the page is restored', () => {
+  async function restored() {
+    const [disk, { page, say }, { clock, pass }] = [memoryStorage('page'), fakePage(), ownTime()]
+    const errors: unknown[] = []
+    const door = { problem: undefined as Error | undefined, attempts: 0 }
+    const open: MemoryStorage['open'] = whenFree => {
+      door.attempts++
+      return door.problem === undefined ? disk.open(whenFree) : Promise.reject(door.problem)
+    }
+    const storage = { label: disk.label, open }
+    const tab = await enter('tab', { clock, page, storage, onError: error => errors.push(error) })
+    const kinds: string[] = [tab.status().storage.kind]
+    tab.subscribeStatus(({ storage }) => storage.kind === kinds.at(-1) || kinds.push(storage.kind))
+    say('hide')
+    await pass(0)
+    door.problem = new Error('The database is gone.')
+    say('show')
+    return { tab, disk, door, errors, kinds, pass, say }
+  }
+  const failing = { kind: 'failing', label: 'page', reason: 'The database is gone.' }
+
+  test.each([
+    ['without a change', false],
+    ['after a change', true],
+  ])('is reported once, %s, and retried until it saves again', async (_, isChanged) => {
+    const { tab, disk, door, errors, kinds, pass } = await restored()
+    if (isChanged) tab.cart.change(cart => cart.add('salt'))
+    await pass(0)
+    expect([tab.status().storage, kinds, errors]).toEqual([failing, ['open', 'failing'], [door.problem]])
+    tab.cart.change(cart => cart.add('milk'))
+    await pass(5000)
+    expect(door.attempts).toBeGreaterThan(4)
+    expect([tab.status().storage, errors.length]).toEqual([failing, 1])
+    door.problem = undefined
+    await pass(30_000)
+    expect([kinds, errors.length]).toEqual([['open', 'failing', 'open'], 1])
+    disk.crash()
+    expect((await enter('tab', { storage: disk })).cart.value.size).toBe(isChanged ? 2 : 1)
+  })
+
+  test('is reported again if it fails after it has recovered', async () => {
+    const { door, errors, pass, say } = await restored()
+    await pass(0)
+    door.problem = undefined
+    await pass(1000)
+    say('hide')
+    await pass(0)
+    door.problem = new Error('The database is gone again.')
+    say('show')
+    await pass(0)
+    expect(errors).toEqual([new Error(failing.reason), door.problem])
+  })
+})
+
 test('a page that goes gives its storage to the tab that waits, with all that was changed, and waits for it when it is restored', async () => {
   const storage = memoryStorage()
   const { hub, clock, tab, say, soon } = await tabAndFriend({ storage })

@@ -12,7 +12,7 @@ import { DecodeError } from '../../core/codec/decode-error'
 export type FrameKind = (typeof frameKinds)[number]
 
 /** By their number on the wire. */
-const frameKinds = ['hello', 'welcome', 'message', 'part', 'ping', 'pong', 'permissions'] as const
+const frameKinds = ['hello', 'welcome', 'message', 'part', 'ping', 'pong', 'permissions', 'room'] as const
 
 const frameVersion = 2
 const kindsMax = 16

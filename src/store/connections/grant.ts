@@ -50,23 +50,36 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
   return writer.copy()
 }
 
-/** What a release can do: 1 adds the short forms of messages, and 2 the room and the tables of writers. */
+/** What a release can do: 1 adds the short forms of messages, and 2 room names and tables of writers. */
 const ownLevel = 2
 
-/** The body of a welcome: the peer's permissions, then the level of this release. Earlier releases ignore what they do not know. */
-export function encodeWelcome(grant: Grant | undefined): Uint8Array {
-  const permissions = encodeGrant(grant)
-  const bytes = new Uint8Array(permissions.length + 1)
-  bytes.set(permissions)
-  bytes[permissions.length] = ownLevel
-  return bytes
+/**
+ * The body of a welcome: the peer's permissions, the level of this release, and the sender's room if it has one.
+ * Earlier releases ignore what they do not know.
+ */
+export function encodeWelcome(grant: Grant | undefined, room?: string): Uint8Array {
+  const writer = byteWriter()
+  writer.value((grant ?? null) as unknown as Json)
+  writer.uint(ownLevel)
+  if (room !== undefined) writer.value(room)
+  return writer.copy()
 }
 
-/** Returns the level of the release that sent a welcome. Throws `DecodeError`. */
-export function levelOf(welcome: Uint8Array): number {
+/** Returns the level of the release that sent a welcome, and the sender's room. Throws `DecodeError`. */
+export function senderOf(welcome: Uint8Array): readonly [level: number, room: string | undefined] {
   const reader = byteReader(welcome, 0, welcome.length)
   reader.value()
-  return reader.offset() < welcome.length ? reader.uint() : 0
+  const level = reader.offset() < welcome.length ? reader.uint() : 0
+  return [level, reader.offset() < welcome.length ? checkedRoom(reader.value()) : undefined]
+}
+
+/** Room names are ASCII. This leaves space for a suffix, as the room of versions has. */
+export const roomLengthMax = 256
+
+/** Returns the name of a room that a peer has sent. Throws `DecodeError`. */
+export function checkedRoom(name: unknown): string {
+  if (typeof name === 'string' && name.length <= roomLengthMax && /^[\w.~-]+$/.test(name)) return name
+  throw new DecodeError('malformed', 0, 'the name of a room', name)
 }
 
 /**

@@ -19,7 +19,17 @@ import {
   frameWriter,
   type Received,
 } from './frame'
-import { decodeGrant, encodeGrant, encodeWelcome, type Grant, isRefusal, levelOf, type Refusal } from './grant'
+import {
+  checkedRoom,
+  decodeGrant,
+  encodeGrant,
+  encodeWelcome,
+  type Grant,
+  isRefusal,
+  type Refusal,
+  roomLengthMax,
+  senderOf,
+} from './grant'
 import { type Beating, type Heartbeat, type HeartbeatTimers, heartbeat } from './heartbeat'
 import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import { type Inbox, inbox, type Reader } from './inbox'
@@ -35,6 +45,8 @@ export interface LinkContext {
   readonly helloFor: (connection: Connection) => Hello | Promise<Hello>
   /** Authorizes a peer after its hello. Returns its permissions or a refusal. */
   readonly admit: (connection: Connection, hello: Hello) => Admitted | Promise<Admitted>
+  /** Returns this node's room, or undefined if it has none. It may first adopt the room of the link's peer. */
+  readonly roomBeside: (link: Link, theirs?: string) => string | undefined
   readonly timers: LinkClock
   /** Called when frames are queued. The owner must then call `turn`. */
   readonly waiting: (link: Link) => void
@@ -102,6 +114,8 @@ export interface Link {
   readonly level: number
   /** Changes the peer's permissions and notifies it. */
   readonly permit: (given: Grant) => void
+  /** Closes the link and returns false if the peer has another room. Otherwise ensures that the peer knows this node's. */
+  readonly compareRooms: () => boolean
   readonly close: (reason: string, code?: CloseCode) => void
   readonly handlers: ConnectionHandlers
 }
@@ -143,6 +157,8 @@ class PeerLink implements Link, Beating, Reader {
   /** Whether the peer knows permissions: earlier releases end a connection at an unknown frame. */
   private isTold = false
   level = 0
+  private theirRoom: string | undefined = undefined
+  private toldRoom: string | undefined = undefined
   private encoding: ConnectionCodec
   private lastHeardMs: number
   private cancelHandshake: (() => void) | undefined
@@ -240,6 +256,23 @@ class PeerLink implements Link, Beating, Reader {
   permit(given: Grant): void {
     this.grant = given
     this.tell()
+  }
+
+  compareRooms(): boolean {
+    const { theirRoom: theirs, isAsked } = this
+    const own = this.context.roomBeside(this, theirs)
+    if (own === undefined || own === theirs) return true
+    if (theirs !== undefined) {
+      const [kept, other] = isAsked ? [theirs, own] : [own, theirs]
+      const reason = `data of the room "${kept}" cannot sync with the room "${other}": use one storage and one channel per room`
+      // An equal, such as a tab, may return with another room.
+      this.stop(reason, this.connection.isIncoming === undefined ? 'refused' : 'final', true)
+      return false
+    }
+    // Frames keep their order, so the peer learns the room before it receives any of its data.
+    if (this.level >= 2 && own !== this.toldRoom) this.write('room', new TextEncoder().encode(own))
+    this.toldRoom = own
+    return true
   }
 
   close(reason: string, code?: CloseCode): void {
@@ -360,7 +393,7 @@ class PeerLink implements Link, Beating, Reader {
       this.isTold = body.length > 0
       if (this.isTold) {
         this.allowed = decodeGrant(body)
-        this.level = levelOf(body)
+        ;[this.level, this.theirRoom] = senderOf(body)
         this.encoding = this.context.codec(this.level >= 1)
       }
       this.openIfReady()
@@ -368,6 +401,9 @@ class PeerLink implements Link, Beating, Reader {
     else if (kind === 'permissions' && this.stage === 'open') {
       this.allowed = decodeGrant(body)
       this.context.permitted(this)
+    } else if (kind === 'room' && this.stage === 'open' && this.theirRoom === undefined) {
+      this.theirRoom = checkedRoom(String.fromCharCode(...body.subarray(0, roomLengthMax + 1)))
+      this.compareRooms()
     } else if (kind !== 'pong') throw new DecodeError('malformed', 1, 'a frame that is valid at this stage', kind)
   }
 
@@ -401,7 +437,8 @@ class PeerLink implements Link, Beating, Reader {
     this.told = answer
     const welcome = (): void => {
       this.forgetStranger()
-      this.write('welcome', encodeWelcome(answer))
+      this.toldRoom = this.context.roomBeside(this)
+      this.write('welcome', encodeWelcome(answer, this.toldRoom))
       this.resume('welcome')
     }
     if (this.isAsked) this.sendHello(welcome)
@@ -409,7 +446,7 @@ class PeerLink implements Link, Beating, Reader {
   }
 
   private openIfReady(): void {
-    if (this.stage !== 'welcome' || !this.isWelcome || this.isTooOld()) return
+    if (this.stage !== 'welcome' || !this.isWelcome || this.isTooOld() || !this.compareRooms()) return
     this.stage = 'open'
     this.cancelHandshake?.()
     this.cancelHandshake = undefined

@@ -8,6 +8,7 @@
 import { type ConnectionCodec, connectionCodec, lastShort } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../few'
+import type { OwnRoom } from '../own-room'
 import { systemClock } from '../platform'
 import { repeating } from '../timers'
 import type { Permissions, Refusal } from './grant'
@@ -141,7 +142,7 @@ export function links(options: LinksOptions): Links {
 }
 
 /** The same for a store, of which a server may have thousands. */
-export const nodeLinks = (options: LinksOptions): Links => new NodeLinks(options)
+export const nodeLinks = (options: LinksOptions, own?: OwnRoom): Links => new NodeLinks(options, own)
 
 class NodeLinks implements Links, LinkContext {
   readonly self: Hello
@@ -160,7 +161,10 @@ class NodeLinks implements Links, LinkContext {
   /** Whether what is being closed was refused after it had opened. */
   private isRefusing = false
 
-  constructor({ self, authorize, credentials, events, limits, timers, codec }: LinksOptions) {
+  constructor(
+    { self, authorize, credentials, events, limits, timers, codec }: LinksOptions,
+    private readonly own: OwnRoom | undefined,
+  ) {
     const { after, nowMs = systemClock.monotonicMs, every = (ms, run) => repeating(timers, ms, run) } = timers
     this.self = self
     this.limits = limits === undefined ? linkLimits : { ...linkLimits, ...limits }
@@ -262,6 +266,14 @@ class NodeLinks implements Links, LinkContext {
     }
     const answer = authorize?.(connection, hello)
     return isPromise(answer) ? Promise.resolve(answer).then(judged) : judged(answer)
+  }
+
+  roomBeside(link: Link, theirs?: string): string | undefined {
+    const { own } = this
+    if (own === undefined || own.room !== undefined || theirs === undefined) return own?.room
+    own.adopt(theirs, link.connection.isIncoming === true)
+    if (own.room !== undefined) for (const each of [...this.all]) if (each.isOpen()) each.compareRooms()
+    return own.room
   }
 
   opened(link: Link): void {
