@@ -2,7 +2,8 @@
 // work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and runs them with their
 // `// =>` values. Its stores also sync with today's (released-mix.mjs).
 
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { build } from 'esbuild'
@@ -17,32 +18,36 @@ const { assertClaims } = await importTs('test/support/claims.ts')
 const versions = readdirSync(join(root, 'test', 'released'), { withFileTypes: true }).filter(entry =>
   entry.isDirectory(),
 )
+/** The commands that are running. They end with this process. */
+const children = new Set()
+process.on('exit', () => children.forEach(child => child.kill()))
 for (const { name: commit } of versions) {
   // Below the project and without a package.json, so that `meldkit` resolves through our `exports` to dist/.
   const folder = join(root, '.generated', 'released', commit)
-  extract(commit, folder)
-  await checkMix(folder)
+  await extract(commit, folder)
   allowChanges(commit, folder)
   const { paths, ...options } = ts.readConfigFile(join(folder, 'tsconfig.json'), ts.sys.readFile).config.compilerOptions
   const names = writeNames(folder, paths)
-  compile(folder, options)
-  const examples = await runExamples(folder)
+  // Examples and stores wait much of the time, so they run beside the compiler.
+  const [examples] = await Promise.all([runExamples(folder), compile(folder, options), checkMix(folder, paths)])
   console.log(
     `${commit}: its stores sync with today's, its ${names} names are exported, and its ${examples} examples compile and run.`,
   )
 }
 
-function extract(commit, folder) {
+async function extract(commit, folder) {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   const args = ['archive', '-o', join(folder, 'files.tar'), commit, 'examples', 'scripts', 'src', 'tsconfig.json']
-  run(
+  await run(
     'git',
     args,
     root,
     `Commit ${commit} cannot be read. Use a git clone with its history: \`git fetch --unshallow\`.`,
   )
-  run('tar', ['-xf', 'files.tar'], folder, `The files of ${commit} cannot be unpacked.`)
+  await run('tar', ['-xf', 'files.tar'], folder, `The files of ${commit} cannot be unpacked.`)
+  // The starter project would look for an installed `meldkit`.
+  rmSync(join(folder, 'examples', 'starter', 'package.json'), { force: true })
 }
 
 /**
@@ -75,20 +80,24 @@ function writeNames(folder, paths) {
     }),
   )
   writeFileSync(join(folder, 'names.ts'), lines.join(''))
-  rmSync(join(folder, 'src'), { recursive: true })
   return lines.length
 }
 
+/** Compiles without the version's `paths`, so that its own src/ is not what `meldkit` means. */
 function compile(folder, options) {
   const compilerOptions = {
     ...options,
+    strict: true,
     lib: ['ES2023', 'DOM', 'DOM.Iterable'],
     types: ['node'],
     allowImportingTsExtensions: true,
   }
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['names.ts', 'examples'] }))
+  const project = join(folder, 'tsconfig.dist.json')
+  // The Expo packages are not installed.
+  const include = ['names.ts', 'examples', join(root, 'test', 'expo', 'modules.d.ts')]
+  writeFileSync(project, JSON.stringify({ compilerOptions, include }))
   const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
-  run(process.execPath, [compiler, '-p', folder], root, 'Released programs no longer compile.')
+  return run(process.execPath, [compiler, '-p', project], root, 'Released programs no longer compile.')
 }
 
 /** Runs names.ts and the examples that are single files, one after another in one process. Returns the number of examples. */
@@ -113,18 +122,25 @@ async function runExamples(folder) {
     platform: 'node',
     format: 'esm',
     packages: 'external',
+    // The version's own tsconfig.json would map `meldkit` to its src/.
+    tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', verbatimModuleSyntax: true } },
     plugins: [{ name: 'claims', setup: claims }],
   })
   const imports = files.map(file => `await import('${file.replace(/\.tsx?$/, '.js')}')\n`)
   writeFileSync(join(folder, 'all.js'), imports.join(''))
-  run(process.execPath, ['all.js'], folder, 'A released program fails.')
+  await run(process.execPath, ['all.js'], folder, 'A released program fails.')
   return examples.length
 }
 
 /** Prints the output only if the command fails, or has not ended after five minutes. */
-function run(command, args, cwd, complaint) {
-  const { status, error, stdout, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 300_000 })
+async function run(command, args, cwd, complaint) {
+  const child = spawn(command, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'], timeout: 300_000 })
+  const output = []
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => output.push(chunk))
+  children.add(child)
+  const [status] = await once(child, 'close').catch(error => [error.message])
+  children.delete(child)
   if (status === 0) return
-  console.error([stdout, stderr, error?.message, `check:released: ${complaint}`].filter(Boolean).join('\n'))
+  console.error(`${Buffer.concat(output)}\ncheck:released: ${complaint} (${command}: ${status ?? 'killed'})`)
   process.exit(1)
 }

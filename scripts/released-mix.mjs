@@ -5,20 +5,21 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import { checkServers, serverEntries } from './released-servers.mjs'
+import { deadline, eventually, ok } from './released-support.mjs'
 
-const entries = [
+const commonEntries = [
   'meldkit',
   'meldkit/store',
   'meldkit/engine/memory',
   'meldkit/storage/memory',
   'meldkit/transport/in-process',
 ]
-const deadline = { deadline: '30s' }
 const trimming = { stream: { gatherMs: 0, snapshotMessages: 4 } }
 const opened = []
 
-/** `folder` holds the version's src/ and tsconfig.json. Throws if a scenario fails. */
-export async function checkMix(folder) {
+/** Bundles entry points of the version whose src/ and tsconfig.json are in `folder`, and returns their exports. */
+async function libraryIn(folder, entries) {
   const outfile = join(folder, 'library.mjs')
   const stdin = { contents: entries.map(entry => `export * from '${entry}'`).join('\n'), resolveDir: folder }
   await build({
@@ -27,9 +28,17 @@ export async function checkMix(folder) {
     bundle: true,
     platform: 'node',
     format: 'esm',
+    external: ['ws'],
     tsconfig: join(folder, 'tsconfig.json'),
   })
-  const released = await import(pathToFileURL(outfile))
+  return import(pathToFileURL(outfile))
+}
+
+/** `paths` has the version's entry points. Throws if a scenario fails. */
+export async function checkMix(folder, paths) {
+  const isFirst = paths['meldkit/rooms'] === undefined
+  const entries = isFirst ? commonEntries : [...commonEntries, ...serverEntries]
+  const released = await libraryIn(folder, entries)
   const current = Object.assign({}, ...(await Promise.all(entries.map(entry => import(entry)))))
   const [old, same, wider] = [program(released), program(current), program(current, unwritten(current))]
   // Connections within a process do not keep it alive.
@@ -45,8 +54,10 @@ export async function checkMix(folder) {
     }
   await run(initialThroughServer, old)
   await run(weakThroughServer, old)
-  await run(streamWithNewRecords, old)
   await run(catchingUp, released)
+  // Only the first release cannot read records with new fields, and has no rooms and no rules.
+  if (isFirst) await run(streamWithNewRecords, old)
+  else await checkServers(released, current)
   clearInterval(alive)
 }
 
@@ -82,23 +93,6 @@ function program(m, more) {
     voted: m.quorum(records),
     ...more,
   })
-}
-
-/** Repeats a check until it passes, for up to 30 s. */
-async function eventually(check) {
-  for (let tries = 0; tries < 3000; tries++) {
-    try {
-      return await check()
-    } catch {
-      await sleep(10)
-    }
-  }
-  return check()
-}
-
-function ok(outcome) {
-  deepStrictEqual(outcome.kind, 'ok', JSON.stringify(outcome))
-  return outcome.value
 }
 
 const vote = records => void records.at('a').votes.increment()

@@ -1,7 +1,7 @@
 // What released versions have written opens completely. A folder for each version with another format, named after its first commit:
 // the storages of three members, in written.json what they showed, an export, and encoded replicas and deltas, and in visits the storage of
 // a server with 300 page views. stream.json has a snapshot of an engine's stream and the messages after it, with the data of the export and,
-// last, a change that gives a field another type.
+// last, a change that gives a field another type. Only 4cafbd4 has visits and stream.json. shop.test.ts opens the rest of 0ea9a66.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -28,31 +28,15 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { type Clock, systemClock } from '../../src/store/platform'
 import { network } from '../node/support/pair'
 import { root } from '../support/source'
+import { plain } from './plain'
 import { changedSchema, schema, todoFields, types } from './schema'
 
 const folder = join(root, 'test/released')
 const versions = readdirSync(folder, { withFileTypes: true }).filter(entry => entry.isDirectory())
+const writtenBy = (version: string) => JSON.parse(readFileSync(join(folder, version, 'written.json'), 'utf8'))
+/** The first release, which recorded no schema with its data. */
+const first = '4cafbd4'
 const bytes = (text: string) => new Uint8Array(Buffer.from(text, 'base64'))
-
-interface Shown extends Iterable<unknown> {
-  readonly get?: unknown
-  readonly has?: unknown
-  readonly map?: unknown
-  readonly entries?: () => Iterable<readonly [unknown, unknown]>
-}
-
-/** JSON of what a handle shows, in a stable order: `{ map }` and `{ set }` for views of maps and sets. */
-function plain(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value ?? null
-  const { get, has, map, entries } = value as Shown
-  if (typeof get === 'function' && typeof entries === 'function') {
-    const pairs = [...(value as Required<Shown>).entries()].map(([key, item]) => [key, plain(item)])
-    return { map: pairs.sort(([a], [b]) => (String(a) < String(b) ? -1 : 1)) }
-  }
-  if (typeof has === 'function') return { set: [...(value as Shown)].map(plain).sort() }
-  if (typeof map === 'function') return [...(value as Shown)].map(plain)
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item)]))
-}
 
 /** What the guarantees of the schema need of their handles. */
 interface Handle {
@@ -72,7 +56,7 @@ async function shownBy(handle: Handle, name: string): Promise<unknown> {
 }
 
 describe.each(versions.map(({ name }) => name))('version %s', version => {
-  const { shown, exported, encoded } = JSON.parse(readFileSync(join(folder, version, 'written.json'), 'utf8'))
+  const { shown, encoded } = writtenBy(version)
 
   test.each(Object.keys(encoded))('encoded %s', name => {
     const type = types[name as keyof typeof types] as AnyCrdt
@@ -111,7 +95,9 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
       rmSync(copy, { recursive: true, force: true })
     }
   })
+})
 
+describe.each([first])('version %s', version => {
   test('page views, whose writers stay', async () => {
     const copy = mkdtempSync(join(tmpdir(), 'meldkit-released-'))
     cpSync(join(folder, version, 'visits'), copy, { recursive: true })
@@ -134,6 +120,11 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
     net.run(130_000)
     expect(shown()).toEqual({ writers: 300, visits: 450, title: 'title 200' })
   })
+})
+
+describe.each(versions.map(({ name }) => name))('version %s', version => {
+  const { shown, exported } = writtenBy(version)
+  const isFirst = version === first
 
   test('an export', async () => {
     const store = await open(schema)
@@ -183,7 +174,9 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
     },
   }
 
-  describe.each(Object.entries(sources))('%s under another schema', (_, source) => {
+  const written = Object.entries(sources).filter(([name]) => isFirst || name !== 'stream')
+
+  describe.each(written)('%s under another schema', (_, source) => {
     const local = Object.keys(shown).filter(name => /^(eventual|causal) (?!presence)/.test(name))
     const withRecords = local.filter(name => / (orMap|struct|listOfStructs)$/.test(name))
     const showsAll = (store: object, names = local) => {
@@ -213,11 +206,13 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
       })
     })
 
-    test('records that lose a field are refused until the old schema was opened once', async () => {
+    test(`records that lose a field ${isFirst ? 'are refused until the old schema was opened once' : 'keep it'}`, async () => {
       const session = await source()
       const narrow = changedSchema({ title: todoFields.title })
-      await expect(session(narrow, () => {})).rejects.toMatchObject({ code: expect.stringMatching(/schema|type/) })
-      await session(schema, showsAll)
+      if (isFirst) {
+        await expect(session(narrow, () => {})).rejects.toMatchObject({ code: expect.stringMatching(/schema|type/) })
+        await session(schema, showsAll)
+      }
       await session(narrow, store => {
         expect(handleOf(store, 'eventual struct').value).toEqual({ title: shown['eventual struct'].title })
         added(store).change(counter => counter.increment())
