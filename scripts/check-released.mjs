@@ -4,7 +4,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { build } from 'esbuild'
 import ts from 'typescript'
@@ -100,11 +100,15 @@ function compile(folder, options) {
   return run(process.execPath, [compiler, '-p', project], root, 'Released programs no longer compile.')
 }
 
-/** Runs names.ts and the examples that are single files, one after another in one process. Returns the number of examples. */
+/**
+ * Runs names.ts, the examples that are single files and the demo of `npm start`, one after another in one process. The other folders
+ * need servers or a browser, or take minutes. Returns the number of examples.
+ */
 async function runExamples(folder) {
   const examples = ['examples', 'examples/which']
     .flatMap(path => readdirSync(join(folder, path)).map(file => `./${path}/${file}`))
-    .filter(file => /\.tsx?$/.test(file))
+    .concat('./examples/flights/demo/main.ts')
+    .filter(file => /\.tsx?$/.test(file) && existsSync(join(folder, file)))
   const files = ['./names.ts', ...examples]
   const claims = ({ onLoad, onResolve }) => {
     onResolve({ filter: /claims-runtime\.ts$/ }, () => ({ path: join(root, 'test', 'support', 'claims-runtime.ts') }))

@@ -17,7 +17,7 @@ export interface InProcessOptions {
 
 /** A simulated network within one process. */
 export interface InProcessHub {
-  /** Returns a transport that connects to all others from `transport`. Each participant needs a unique name. */
+  /** Returns a transport that connects to every peer with such a transport. Each participant needs a unique name. */
   readonly transport: (name: string) => Transport
   /** Returns a transport that accepts the clients of `name`, like `webSocketServer`. */
   readonly server: (name: string) => Transport
