@@ -286,7 +286,7 @@ export function namedSeen(seen: CausalContext): Seen {
 /** The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences keep their tombstones. */
 export type Horizon = CausalContext & {
   readonly isOpen?: boolean
-  /** Deleted rows that a late edit could restore are kept if their deletion has a larger stamp. @internal */
+  /** Writes and deletions with a larger stamp are kept, because changes of offline clients may compete with them. @internal */
   readonly keepsAfter?: number
 }
 

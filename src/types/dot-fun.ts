@@ -13,7 +13,16 @@ import { type CausalContext, hasSeen } from '../core/clock/causal-context'
 import { compareDots, type Dot, dotText } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { goneStamp, type Reader, type Writer } from '../core/codec/format'
-import { type Contribution, type Crdt, emitClear, type Gap, keepsShared, type Scope, type Seen } from './contract'
+import {
+  type Contribution,
+  type Crdt,
+  emitClear,
+  type Gap,
+  type Horizon,
+  keepsShared,
+  type Scope,
+  type Seen,
+} from './contract'
 
 /** One write in a dot store. `stamp` is -1 for a tombstone, and 0 in types without timestamps. */
 export interface DotEntry<Value> {
@@ -350,7 +359,11 @@ export interface DotFunParts<Payload, Value, Edit> {
   readonly stamped: boolean
   writeValue(writer: Writer, value: Payload): void
   readValue(reader: Reader): Payload
-  /** Drops entries that are no longer needed once all replicas have seen `horizon`. Default: drops nothing. */
+  /**
+   * Drops entries that are no longer needed once all replicas have seen `horizon`. Default: drops nothing.
+   *
+   * Clients may be offline, so a store calls it only for stamped entries that are all 30 days old.
+   */
   compact?(state: DotFun<Payload>, horizon: CausalContext): DotFun<Payload>
 }
 
@@ -393,7 +406,10 @@ export function dotFunType<Payload, Value, Edit>(
     edit: parts.edit,
     clear: removeLive,
     alive: hasLive,
-    compact(state, horizon) {
+    compact(state, horizon: Horizon) {
+      // A write of an offline client may compete with these entries. Without stamps, that never ends.
+      const { isOpen, keepsAfter = Number.POSITIVE_INFINITY } = horizon
+      if (isOpen && (!parts.stamped || state.some(entry => entry.stamp > keepsAfter))) return state
       const kept = parts.compact?.(state, horizon) ?? state
       return kept.length === 0 ? bottom : kept
     },

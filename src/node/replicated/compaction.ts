@@ -22,8 +22,8 @@ import type { ReplicatedSettings } from './settings'
 /** A member that was not heard for so long does not count as the one that compacts. */
 const heardWithinMs = 10_000
 
-/** How long a deleted row waits for the edits of offline clients: 30 days. */
-const rowsKeptMs = 2_592_000_000
+/** How long deletions and losing writes wait for the changes of offline clients: 30 days. */
+const keptMs = 2_592_000_000
 
 /** Compacts, if this node is to do it and enough has become stable since the last time. */
 export function compactClass(
@@ -47,8 +47,8 @@ export function compactClass(
 }
 
 /** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
-function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
-  const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - rowsKeptMs))
+export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
+  const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - keptMs))
   const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true, keepsAfter })
   return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
 }

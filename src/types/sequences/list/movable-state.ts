@@ -7,7 +7,7 @@
  * stands if and only if a position names it. Hence the elements alone tell which slots are hidden.
  * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
-import { addRange, type CausalContext, emptyContext, hasSeen } from '../../../core/clock/causal-context'
+import { addRange, type CausalContext, emptyContext } from '../../../core/clock/causal-context'
 import { type Dot, dotText } from '../../../core/clock/dot'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import type { ConflictRule } from '../../conflict-rule'
@@ -16,6 +16,7 @@ import { type DotEntry, type DotFun, dotFunType, emptyDotFun, isLive, latestEntr
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-map'
 import { type ProductParts, type ProductState, productParts } from '../../product'
 import { isCreated, isExpired, isPresent, marksType } from '../../row-marks'
+import { isSettled } from '../../settled'
 import { valueContent } from '../content'
 import { type Editor, edit, finish, runsOf } from '../editor'
 import { findRun } from '../run-index'
@@ -132,7 +133,7 @@ function withoutLosers(
   champEach(elements, (part, key) => {
     const position = positionOf(part)
     const isOver = isExpired(part, horizon)
-    const stable = position.filter(entry => isLive(entry) && (isOver || hasSeen(horizon, entry.id, entry.counter)))
+    const stable = position.filter(entry => isLive(entry) && (isOver || isSettled(horizon, entry)))
     const winner = isCreated(part) && !isOver ? latestEntry(stable) : undefined
     const losers = stable.filter(entry => entry !== winner)
     if (losers.length === 0 && !isOver) return

@@ -5,10 +5,11 @@
  * stable operation of its name covers wholly never shows again; and an unmark that is older than all that may still come, with
  * no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
  */
-import { type CausalContext, hasSeen } from '../../../core/clock/causal-context'
+import type { CausalContext } from '../../../core/clock/causal-context'
 import { type Dot, dotText } from '../../../core/clock/dot'
 import { champDelete } from '../../../core/collections/champ'
 import type { DotEntry } from '../../dot-fun'
+import { isSettled } from '../../settled'
 import { compactSequence } from '../compact'
 import { type MarkOp, type MarkState, opsOf } from './mark-op'
 import { countLeading, type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
@@ -26,7 +27,7 @@ function anchoredIn(marks: MarkState): Dot[] {
 }
 
 function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind: RichKind): MarkState {
-  const isStable = ({ id, counter }: Dot): boolean => hasSeen(horizon, id, counter)
+  const isStable = (op: DotEntry<MarkOp>): boolean => isSettled(horizon, op)
   const gone = endedMarks(marks, isStable)
   const index = kind.indexOf(marks)
   const byName = new Map<string, number[]>()
@@ -42,7 +43,7 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind
 }
 
 /** Marks that are ended for all, and what ends a mark that is not there any more. */
-function endedMarks(marks: MarkState, isStable: (dot: Dot) => boolean): Dot[] {
+function endedMarks(marks: MarkState, isStable: (op: DotEntry<MarkOp>) => boolean): Dot[] {
   const ops = opsOf(marks).filter(({ value }) => value?.overlaps === true)
   const ends = ops.filter(entry => entry.value?.value === null && isStable(entry))
   const ended = new Set(ends.map(({ value }) => dotText(value?.of as Dot)))
@@ -56,7 +57,7 @@ function idleOps(
   { starts, ends }: MarkPlaces,
   index: MarkIndex,
   ops: readonly number[],
-  isStable: (dot: Dot) => boolean,
+  isStable: (op: DotEntry<MarkOp>) => boolean,
 ): ReadonlySet<number> {
   const [from, to] = [(op: number) => starts[op] as number, (op: number) => ends[op] as number]
   const entryOf = (op: number): DotEntry<MarkOp> => index.ops[op] as DotEntry<MarkOp>

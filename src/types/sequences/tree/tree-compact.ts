@@ -6,11 +6,12 @@
  * unless a move that is not settled names something that is with it in the trash, and so may bring it back.
  */
 
-import { type CausalContext, emptyContext, hasSeen } from '../../../core/clock/causal-context'
+import { type CausalContext, emptyContext } from '../../../core/clock/causal-context'
 import { dotText } from '../../../core/clock/dot'
 import { type Champ, champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import type { Horizon } from '../../contract'
 import { isLive } from '../../dot-fun'
+import { isSettled } from '../../settled'
 import type { TreeKind } from './tree-edit'
 import { opsOf, type Placed, placedBy, placeOf, replay } from './tree-log'
 import { type Moves, movesType, type NodeId, type Op, type Place } from './tree-moves'
@@ -19,9 +20,7 @@ import { movesIn, type TreeSlot, type TreeState } from './tree-shape'
 /** The state without settled moves that do not count, and without settled trash. O(n log n). */
 export function compactTree(kind: TreeKind, state: TreeState, horizon: Horizon): TreeState {
   const ops = opsOf(kind.shapes.of(state).log)
-  const { keepsAfter = Number.POSITIVE_INFINITY } = horizon
-  const isOpen = ({ id, counter, parent, stamp }: Op): boolean =>
-    !hasSeen(horizon, id, counter) || (kind.rule !== undefined && parent === false && stamp > keepsAfter)
+  const isOpen = (op: Op): boolean => !isSettled(horizon, op)
   // An edit that overrules one deletion of a node overrules them all.
   const doubtful = new Set(
     ops.flatMap(op => (kind.rule === 'keep' && op.parent === false && isOpen(op) ? op.node : [])),
