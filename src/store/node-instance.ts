@@ -298,7 +298,7 @@ function linksOptions(
   const { after, every } = timersOf(clock)
   return {
     events,
-    codec: isShort => connectionCodec(isShort, last, codecs),
+    codec: (isShort, tables) => connectionCodec(isShort, last, codecs, tables),
     // Two stores that by mistake have one name must not have one life, too, when they begin in the same millisecond.
     self: { protocol, store, name, life, credentials: typeof credentials === 'string' ? credentials : '' },
     ...(typeof credentials !== 'string' && {

@@ -4,6 +4,7 @@
  * Members, receipts and the ids of operations rely on it, so a storage that members use is not opened under a new one.
  */
 import { InvariantError, show } from '../core/base/error'
+import { toBase64Url } from '../core/codec/base64url'
 import { votersOf } from '../node/members'
 import { decodeMembers } from '../node/wire/members-codec'
 import type { StorageSession } from './adapter'
@@ -14,9 +15,9 @@ import type { Plan } from './plan'
 /** The record that has the name, as UTF-8. Older releases leave it as it is. */
 const nameRecord = 'replica'
 
-/** A name that no other store has. */
+/** Draws a name: 64 random bits in 11 characters. */
 export function newName(random: () => number): string {
-  return `${random().toString(36)}-${random().toString(36)}`
+  return toBase64Url(Uint8Array.from([random(), random()].flatMap(n => [n >>> 24, n >>> 16, n >>> 8, n])))
 }
 
 /** The name of a store while another one holds its storage, such as a second tab. */

@@ -5,6 +5,8 @@
  * broadcast change has the same few bytes on all connections, and is encoded once. A compact change also omits the prefix that it
  * shares with the previous one: for typing, all but the character.
  *
+ * A handshake and the snapshot after it share a table of writers (`writer-table.ts`).
+ *
  * Format: the byte 0, which starts no other message, then flags, then the parts that they announce. `wire.ts` encodes all other
  * messages.
  */
@@ -14,14 +16,15 @@ import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
-import type { DataClass, NodeMessage } from '../node-message'
+import { type Limits, sizeMaxDefault } from '../../core/codec/format'
+import type { ClassMessage, DataClass, NodeMessage } from '../node-message'
 import { stateStart } from '../sync/brief'
 import type { Broadcast } from '../sync/sync'
 import type { SyncMessage, SyncSession } from '../sync/sync-message'
 import { readVector, writeVector } from './sync-codec'
 import type { Codecs } from './wire'
 import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
+import { cutIds, readTable, type WriterTable, withIds, writeTable } from './writer-table'
 
 /** Encodes and decodes the messages of one connection, each direction in its order. */
 export interface ConnectionCodec {
@@ -68,6 +71,12 @@ const briefBytesMax = 256
 /** One byte says so many. */
 const sharedMax = 127
 const hasWriter = 128
+/** A message of `wire.ts` without the ids in the table. `hasTable`: a new table follows; `isKept`: later messages refer to it. */
+const isCut = isAck | hasWriter
+const hasTable = 2
+const isKept = 8
+/** Fewer writers are not worth a table. */
+const tableMin = 8
 
 /** What one direction remembers of one class of data. */
 interface Said {
@@ -77,20 +86,28 @@ interface Said {
   writer: ReplicaId | undefined
   /** The last brief change. */
   brief: Uint8Array | undefined
+  /** The writers of the last handshake, until the first short change ends the transfer. */
+  table: WriterTable | undefined
 }
 
 type Memory = { [of in DataClass]?: Said }
 
-const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, brief: undefined })
+const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, brief: undefined, table: undefined })
 
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
 /** A message to one peer that is so long says everything: it may be held back after it was encoded, as `store/connections/outbound-queue.ts` does. */
 const longBytes = 1024
 
+/**
+ * How the other end treats tables of writers: it cannot read them, uses each `once`, or keeps it for the transfer. A server keeps none,
+ * since that would cost O(writers) for each client.
+ */
+export type Tables = 'once' | 'kept' | undefined
+
 /** Makes the codec of a connection. `isShort`: whether the other end knows the short forms, and bytes among values. */
-export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs): ConnectionCodec =>
-  new StatefulCodec(isShort, last, codecs)
+export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs, tables?: Tables): ConnectionCodec =>
+  new StatefulCodec(isShort, last, codecs, tables)
 
 const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
 
@@ -102,6 +119,7 @@ class StatefulCodec implements ConnectionCodec {
     private readonly isShort: boolean,
     private readonly last: LastShort,
     private readonly codecs: Codecs,
+    private readonly tables: Tables,
   ) {}
 
   changes(data: DataClass, message: Broadcast['message'], to: SyncSession): Uint8Array {
@@ -116,6 +134,8 @@ class StatefulCodec implements ConnectionCodec {
       if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
         return encodeChanges(of(this.sent, to), to, sync, sync.to, this.last)
       if (sync.kind === 'ack') return encodeAck(of(this.sent, to), to, sync)
+      if (this.tables !== undefined)
+        return encodeCut(of(this.sent, to), message, encodeMessage(message, this.codecs), this.tables === 'kept')
     }
     return this.isShort ? encodeMessage(message, this.codecs) : encodeForEarlier(message, this.codecs)
   }
@@ -125,13 +145,35 @@ class StatefulCodec implements ConnectionCodec {
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
     const to = (flags & isCausal) === 0 ? 'eventual' : 'causal'
-    const read = (flags & (isAck | isBrief)) === isAck ? decodeAck : decodeChanges
     const said = of(this.came, to)
+    if ((flags & (isCut | isBrief)) === isCut) {
+      const whole = lend(bytes, 2, bytes.length, limits, [], reader => decodeCut(said, flags, bytes, reader, limits))
+      return decodeMessage(whole, limits, this.codecs)
+    }
+    const read = (flags & (isAck | isBrief)) === isAck ? decodeAck : decodeChanges
     return lend(bytes, 2, bytes.length, limits, [], reader => ({ to, sync: read(said, flags, bytes, reader) }))
   }
 }
 
 const lend = /* @__PURE__ */ readerLender()
+
+function encodeCut(said: Said, { to, sync }: ClassMessage, bytes: Uint8Array, keeps: boolean): Uint8Array {
+  const table = sync.kind === 'hello' ? sync.seen.ids : said.table
+  if (table === undefined || table.length < tableMin) return bytes
+  const isNew = table !== said.table
+  const head = byteWriter()
+  if (isNew) writeTable(head, table)
+  if (keeps) said.table = table
+  const rest = cutIds(head, bytes, table)
+  const flags = (to === 'causal' ? isCausal : 0) | isCut | (isNew ? hasTable : 0) | (keeps ? isKept : 0)
+  return withFlags(flags, head.done(), rest)
+}
+
+function decodeCut(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader, limits: Limits): Uint8Array {
+  const table = (flags & hasTable) === 0 ? (said.table ?? []) : readTable(reader)
+  if ((flags & isKept) !== 0) said.table = table
+  return withIds(reader, bytes, table, limits.sizeMax ?? sizeMaxDefault)
+}
 
 /** Notes between which lives a message goes; true if others were meant before. */
 function isOther(said: Said, own: number, other: number): boolean {
@@ -164,6 +206,7 @@ function encodeChanges(
     (brief === undefined ? 0 : known === undefined ? isBrief : isBrief | isAck) |
     (isNamed ? hasWriter : 0)
   said.upTo = upTo
+  said.table = undefined
   if (isNamed) said.writer = brief.writer
   const body = brief?.bytes ?? bytes
   if (brief !== undefined) said.brief = remembered(body)
@@ -260,6 +303,7 @@ function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: Byt
   const upTo = (flags & hasEnd) !== 0 ? reader.uint() : before + 1
   if (upTo < from) reader.refuse(`a position from ${from} on`, upTo)
   said.upTo = upTo
+  said.table = undefined
   if ((flags & isBrief) === 0)
     return { kind: 'changes', session, to, from, upTo, bytes: bytes.subarray(reader.offset()), isPatient: true }
   if ((flags & hasWriter) !== 0) {

@@ -8,7 +8,7 @@
  */
 import { escapeControls } from '../../core/base/escape'
 import { DecodeError } from '../../core/codec/decode-error'
-import type { ConnectionCodec } from '../../node/wire/connection-codec'
+import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import {
   type FrameKind,
@@ -55,7 +55,7 @@ export interface LinkContext {
   readonly pressed: (link: Link, isSlow: boolean) => void
   readonly message: (link: Link, message: Uint8Array) => void
   /** Creates the message codec of one connection. `isShort` is true if the peer supports the short message forms. */
-  readonly codec: (isShort: boolean) => ConnectionCodec
+  readonly codec: (isShort: boolean, tables?: Tables) => ConnectionCodec
   /** Called when the peer has changed this node's permissions. */
   readonly permitted: (link: Link) => void
   /** Called with local errors, which are not sent to the peer. */
@@ -394,7 +394,8 @@ class PeerLink implements Link, Beating, Reader {
       if (this.isTold) {
         this.allowed = decodeGrant(body)
         ;[this.level, this.theirRoom] = senderOf(body)
-        this.encoding = this.context.codec(this.level >= 1)
+        const tables = this.connection.isIncoming === false ? 'once' : 'kept'
+        this.encoding = this.context.codec(this.level >= 1, this.level >= 2 ? tables : undefined)
       }
       this.openIfReady()
     } else if (kind === 'message' && this.stage === 'open') this.context.message(this, body)

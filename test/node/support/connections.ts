@@ -78,7 +78,7 @@ export function connections({
   draw,
   options,
   wrap = machine => machine,
-  codec = (_from, _to, isShort, last) => connectionCodec(isShort, last),
+  codec = (_from, _to, isShort, last) => connectionCodec(isShort, last, 'kept'),
   knowsShort = () => true,
   hidden: hiddenFrom = () => [],
   diskMs = 3,

@@ -131,5 +131,5 @@ export type ConnectionCodec = Pick<connection.ConnectionCodec, 'changes'> & {
   encode: typeof encodeMessage
   decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
 }
-export const connectionCodec = (isShort: boolean, last: connection.LastShort) =>
-  connection.connectionCodec(isShort, last, codecs) as ConnectionCodec
+export const connectionCodec = (isShort: boolean, last: connection.LastShort, tables?: connection.Tables) =>
+  connection.connectionCodec(isShort, last, codecs, tables) as ConnectionCodec
