@@ -1,9 +1,9 @@
 /**
  * Decides which stamped writes compaction may drop.
  */
-import { hasSeen } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import type { Horizon } from './contract'
+import { hasSeen } from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import type { Horizon } from '../contract'
 
 /** Returns true if a write is stable, and too old for a change of an offline client to compete with it. */
 export function isSettled(horizon: Horizon, { id, counter, stamp }: Dot & { readonly stamp: number }): boolean {
