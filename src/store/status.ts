@@ -71,7 +71,7 @@ export type StorageStatus =
   | { readonly kind: 'memory' }
   /** Another tab or process holds the storage. This store works in memory until it is free. */
   | { readonly kind: 'waiting'; readonly label: string }
-  /** The last write failed and is being retried. Changes since then are not saved. */
+  /** A write failed, or the storage cannot be reopened or used. Changes since then are not saved. */
   | { readonly kind: 'failing'; readonly label: string; readonly reason: string }
 
 /** The connection and sync state of a peer. */
