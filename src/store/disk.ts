@@ -136,8 +136,13 @@ class StorageDisk implements Disk, UndoRecords {
     // Also what is under way: so this write is whole, whatever becomes of that one.
     this.last = new Map(under?.changes)
     if (under !== undefined) this.host.saved(under.upTo)
-    gather()
     this.flush()
+    // The node starts a class's next write only when the previous one is saved.
+    for (let done: number | undefined; done !== this.latest; ) {
+      done = this.latest
+      gather()
+      this.flush()
+    }
     this.isClosed = true
     session.closeNow(changesOf(this.last))
     this.last = undefined

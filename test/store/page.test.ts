@@ -5,8 +5,8 @@ import type { LevelOperation } from '../../src/adapters/storage/abstract-level'
 import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
 import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { addWinsSet, eventual, presence, register, strong, weak } from '../../src/index'
-import { open, type PageEvent, type Store, type StoreOptions } from '../../src/store/index'
+import { addWinsSet, causal, eventual, pnCounter, presence, register, strong, weak } from '../../src/index'
+import { open, type PageEvent, type StorageSession, type Store, type StoreOptions } from '../../src/store/index'
 import { pageEvents } from '../../src/store/page-events'
 import { fakeLocks } from '../support/locks'
 import { fakePage, ownTime, until } from './support'
@@ -64,6 +64,30 @@ describe.each([
     await soon(() => tab.status().storage.kind === (storage ? 'open' : 'memory'))
     expect([...tab.cart.value].sort()).toEqual(['bread', 'milk', 'salt'])
   })
+})
+
+test('a page that is left during a write saves its last changes of both guarantees', async () => {
+  const counters = { likes: eventual(pnCounter()), votes: causal(pnCounter()) }
+  const [{ page, say }, { clock, pass }] = [fakePage(), ownTime()]
+  const records = new Map<string, Uint8Array>()
+  const session = (): StorageSession => ({
+    records: new Map(records),
+    damaged: [],
+    write: () => new Promise(() => {}),
+    close: async () => {},
+    closeNow(changes) {
+      for (const { key, value } of changes) value === undefined ? records.delete(key) : records.set(key, value)
+    },
+  })
+  const start = () => open(counters, { clock, page, storage: { label: 'slow', open: async () => session() } })
+  const tab = await start()
+  for (const field of ['likes', 'votes', 'votes', 'likes'] as const) {
+    tab[field].change(counter => counter.increment())
+    await pass(20)
+  }
+  say('hide')
+  say('freeze')
+  expect((await start()).value).toEqual({ likes: 2, votes: 2 })
 })
 
 describe('a storage that does not reopen when the page is restored', () => {
