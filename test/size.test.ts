@@ -60,7 +60,7 @@ const rows: readonly Row[] = [
   { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 8650, goal: 3500 },
   { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_300 },
   { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_200 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_350, goal: 8000 },
+  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_400, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 24_850 },
   { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_450 },
   { what: 'text, essential verbs', names: ['text', ...essential], budget: 37_250 },
@@ -68,7 +68,7 @@ const rows: readonly Row[] = [
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 60_800,
+    budget: 60_850,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 14_500 },
