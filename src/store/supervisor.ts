@@ -122,7 +122,7 @@ class NodeSupervisor implements Supervisor, OwnRoom {
     this.isOver = true
     const last = this.current()
     last.shell.stop()
-    const unsaved = unsavedError(plan, last.shell.state(), last.name, this.storage())
+    const unsaved = unsavedError(plan, last.shell.state(), last.name, this.storage(), last.disk.undo === undefined)
     if (unsaved !== undefined) onError(unsaved)
     await atMost(clock, last.disk.close().catch(nothing))
   }
@@ -331,7 +331,13 @@ async function atMost(clock: Clock, work: Promise<void>): Promise<void> {
 }
 
 /** The error for changes that are not on disk; undefined if all are. */
-function unsavedError(plan: Plan, state: NodeState, name: string, storage: StorageStatus): Error | undefined {
+function unsavedError(
+  plan: Plan,
+  state: NodeState,
+  name: string,
+  storage: StorageStatus,
+  isInMemory: boolean,
+): Error | undefined {
   if (storage.kind === 'memory') return undefined
   let writes = 0
   const names: string[] = []
@@ -341,7 +347,7 @@ function unsavedError(plan: Plan, state: NodeState, name: string, storage: Stora
     const { replica, peers } = sync
     const known = [...peers.values()].reduce((all, { seen }) => joinContexts(all, seen), emptyContext())
     // What is in memory counts as saved for the node, so with another holder only what others have is safe.
-    const missing = subtractContexts(replica.seen, storage.kind === 'waiting' ? known : disk.saved)
+    const missing = subtractContexts(replica.seen, isInMemory || storage.kind === 'waiting' ? known : disk.saved)
     const count = countDots(missing)
     if (count === 0) continue
     writes += count

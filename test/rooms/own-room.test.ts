@@ -226,6 +226,19 @@ describe('tabs', () => {
     expect(items(await join('x', { storage }))).toEqual(['of x'])
   })
 
+  test('report at their close the changes that such a storage has not saved', async () => {
+    const { join, storage, server } = await twoRooms()
+    const errors: unknown[] = []
+    const holder = await join('x', { storage })
+    const waiting = await join('y', { storage, onError: error => errors.push(error) })
+    await holder.close()
+    await until(() => errors.length > 0)
+    await server.close()
+    waiting.cart.change(cart => cart.add('later'))
+    await waiting.close()
+    expect(String(errors.at(-1))).toContain('was closed before a change was saved')
+  })
+
   test('that take over a storage without a room give it theirs', async () => {
     const { join } = await twoRooms()
     const storage = memoryStorage()
