@@ -71,8 +71,8 @@ describe.each([
     return (sizes[40]! - sizes[0]!) / 40
   }
 
-  test('about 50 with default names', async () => {
-    expect(Math.abs((await bytesPerWriter(() => ({}))) - 50)).toBeLessThan(3)
+  test('50 to 53 with default names', async () => {
+    expect(Math.abs((await bytesPerWriter(() => ({}))) - (overhead + 11))).toBeLessThan(1)
   })
 
   test('39 to 42 plus the length of a given name', async () => {
