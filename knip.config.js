@@ -30,6 +30,7 @@ export default {
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
     'test/node/check-nodes.ts',
+    'test/outbox/soak.ts',
     'test/simulate/golden-program.ts',
     'test/simulate/soak.ts',
     'test/servers/*.test.ts',

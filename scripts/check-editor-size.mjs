@@ -7,13 +7,13 @@ import { root } from './ensure-install.mjs'
 
 /** A budget is the most bytes that a binding may add to the first load. The goals are 3,000 for the textarea and 6,000 for the others. */
 const bindings = {
-  textarea: { type: 'text', budget: 7_000 },
-  codemirror: { type: 'text', budget: 8_100 },
-  monaco: { type: 'text', budget: 8_500 },
-  quill: { type: 'richDocument', budget: 15_500 },
-  prosemirror: { type: 'richDocument', budget: 17_700 },
+  textarea: { type: 'text', budget: 7_250 },
+  codemirror: { type: 'text', budget: 8_400 },
+  monaco: { type: 'text', budget: 8_750 },
+  quill: { type: 'richDocument', budget: 15_550 },
+  prosemirror: { type: 'richDocument', budget: 17_750 },
   tiptap: { type: 'richDocument', budget: 17_800 },
-  lexical: { type: 'richDocument', budget: 19_000 },
+  lexical: { type: 'richDocument', budget: 19_100 },
 }
 
 const withoutLazyCode = {

@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 104_750, esbuild: 106_850 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 129_350, esbuild: 132_750 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 115_200, esbuild: 117_250 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 139_850, esbuild: 143_250 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -52,6 +52,10 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'reading the bytes of other schema versions',
     mayImport: [...toCodec, 'types', 'types/sequences'],
   },
+  'types/settle': {
+    holds: 'what rejected changes leave, and how later ones are corrected',
+    mayImport: [...toCodec, 'types', 'types/sequences'],
+  },
   replica: {
     holds: 'the verbs on replicas',
     mayImport: [
@@ -62,6 +66,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/named-fields',
       ...['carried', 'dot-fun', 'looks-same', 'presence', 'record-fields', 'view-source'].map(file => `types/${file}`),
       'types/sequences',
+      'types/settle',
       'types/versions',
     ],
     packages: { immer: 'replica/draft' },

@@ -61,8 +61,8 @@ const rows: readonly Row[] = [
   { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_300 },
   { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_200 },
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_400, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 24_850 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_450 },
+  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 24_900 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_525 },
   { what: 'text, essential verbs', names: ['text', ...essential], budget: 37_250 },
   { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 46_500 },
   {
@@ -90,7 +90,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 34_350, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 182_600, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 182_700, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

@@ -5,6 +5,7 @@
 import { invariant, named, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { LocalHandle } from '../guarantees/eventual/handle'
+import { shownOf } from '../node/outbox/context'
 import type { Draftable, DraftResult } from '../replica/draft'
 import { draftView } from '../replica/draft'
 import type { CursorOptions, Path } from '../replica/places'
@@ -245,7 +246,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
     },
     get version() {
       if (last === undefined || partIn({ version: last })[1] !== partIn({})[1])
-        last = fieldVersion(field, context.state()[place.of].sync.replica)
+        last = fieldVersion(field, shownOf(context.state(), place.of))
       return last
     },
     loadVersion: bytes => loadVersion(field, bytes),

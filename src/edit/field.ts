@@ -4,6 +4,7 @@
 
 import { invariant, show } from '../core/base/error'
 import { type StoreField, storeFields } from '../guarantees/eventual/handle'
+import { shownOf } from '../node/outbox/context'
 import type { Path } from '../replica/places'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
@@ -21,7 +22,7 @@ export function fieldOf(call: string, handle: { readonly subscribe: object }): S
 
 /** Returns the current state of the class that holds a field, with initial content. */
 export function classState({ context, place }: StoreField): StructState {
-  return shownState(context.plan[place.of], context.state()[place.of].sync.replica.state as StructState)
+  return shownState(context.plan[place.of], shownOf(context.state(), place.of).state as StructState)
 }
 
 /** Returns the scope of the class, given the mutators that `context.change` passes to its recipe. */

@@ -17,7 +17,6 @@ import { type BlobReader, type BlobWriter, checked, opened, readFlag } from '../
 import { diff } from '../replica/diff'
 import { decode, encodeQuickly } from '../replica/encode'
 import { merge } from '../replica/merge'
-import type { Delta } from '../replica/replica'
 import { noneRestored, type RestoredDot, type RestoredDots } from '../replica/restored'
 import { type AnyCrdt, type Schemas, shownState } from '../types/contract'
 import type { FieldEdit, Snapshot, Track } from './undo-state'
@@ -40,7 +39,7 @@ export interface Journal {
   readonly steps: Map<number, FieldStep>
   restored: RestoredDots
   /** The last snapshot, as a version of the class. */
-  tip: Delta<AnyCrdt> | undefined
+  tip: Snapshot | undefined
   /** The number of records. */
   length: number
 }
@@ -150,7 +149,11 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
   const { seen, state } = snapshot
   const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
   // After a rejected change or a new edition, the replica does not continue the one before.
-  const follows = tip !== undefined && contextLeq(tip.seen, seen) && editionOf(tip.seen) === editionOf(seen)
+  const follows =
+    tip !== undefined &&
+    tip.ledger === snapshot.ledger &&
+    contextLeq(tip.seen, seen) &&
+    editionOf(tip.seen) === editionOf(seen)
   to.head.uint(Number(follows))
   to.blob(encodeQuickly(type, follows ? diff(type, version, tip) : version))
   journal.tip = version

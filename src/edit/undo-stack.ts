@@ -3,10 +3,13 @@
  */
 
 import { memoByIdentity } from '../core/base/memo'
+import { contextsDisjoint, emptyContext, joinContexts } from '../core/clock/causal-context'
 import type { Json } from '../core/codec/value'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
+import { shownOf } from '../node/outbox/context'
+import { emptyLedger } from '../node/outbox/ledger'
 import { deltaOf, type Replica } from '../replica/replica'
 import { type Direction, noneRestored, noteRestored, restoredAs } from '../replica/restored'
 import type { StoreContext } from '../store/context'
@@ -17,6 +20,8 @@ import { partScope } from '../types/product'
 import { classScope } from './field'
 import {
   type Crossed,
+  dotsOfEdit,
+  type FieldEdit,
   hasEdit,
   type Recorder,
   type Snapshot,
@@ -41,7 +46,7 @@ export function undoStackOf({ context, place }: StoreField): UndoStack {
 export const recorderOf: (context: StoreContext) => Recorder = /* @__PURE__ */ memoByIdentity(
   (context: StoreContext) => {
     const recorder: Recorder = { context, tracks: new Map(), count: 0 }
-    context.onChange = (of, before) => noteChange(recorder, of, before[of].sync.replica)
+    context.onChange = (of, before) => noteChange(recorder, of, shownOf(before, of))
     return recorder
   },
 )
@@ -75,18 +80,27 @@ export function addTrack(recorder: Recorder, place: LocalField): Track {
 /** Returns the newest step whose changes the store still has, unless one of its fields cannot be changed now. */
 export function nextStep(context: StoreContext, steps: readonly Step[]): Step | undefined {
   const step = steps.findLast(step =>
-    [...step.edits].some(([{ place }, edits]) => edits.some(edit => hasEdit(replicaIn(context, place.of).seen, edit))),
+    [...step.edits].some(([{ place }, edits]) => edits.some(edit => counts(context, place.of, edit))),
   )
   for (const [{ place, facets }] of step?.edits ?? []) if (!facets || context.rights.problemOf(place.label)) return
   return step
 }
 
 function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
-  return context.state()[of].sync.replica
+  return shownOf(context.state(), of)
+}
+
+/** Returns true if the store has an edit, and no part of it was rejected. */
+function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
+  const { ledger, follower } = context.state().outbox[of]
+  const voids = [ledger.voids, follower?.outbox.voids ?? emptyContext()]
+  return hasEdit(replicaIn(context, of).seen, edit) && voids.every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
 }
 
 function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>): void {
   const after = replicaIn(recorder.context, of)
+  const known = recorder.context.state().outbox[of].ledger
+  const ledger = known === emptyLedger ? undefined : known
   const back = recorder.commit?.()
   const joined: UndoStack[] = []
   for (const track of recorder.tracks.values()) {
@@ -101,7 +115,7 @@ function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>)
     const step = back ?? (stack.undo.at(-1) as Step)
     const edits = step.edits.get(track) ?? []
     const last = edits.at(-1)
-    const snapshot = (replica: Replica<AnyCrdt>) => ({ ...deltaOf(replica), state: replica.state[at] })
+    const snapshot = (replica: Replica<AnyCrdt>) => ({ ...deltaOf(replica), state: replica.state[at], ledger })
     const continued = last?.writer === before.id && last.after.state === before.state[at] ? edits.pop() : undefined
     edits.push({ writer: before.id, before: continued?.before ?? snapshot(before), after: snapshot(after) })
     step.edits.set(track, edits)
@@ -153,7 +167,13 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
         return back
       }
       try {
-        const operation = context.change(of, edit => revert(context, edit, edits, restored, direction))
+        const undoes = [...restored.keys()]
+          .flatMap(track => edits.get(track) ?? [])
+          .reduce(
+            (all, edit) => (counts(context, of, edit) ? joinContexts(all, dotsOfEdit(edit)) : all),
+            emptyContext(),
+          )
+        const operation = context.change(of, edit => revert(context, edit, edits, restored, direction), undoes)
         if (operation) operations[of] = operation
       } catch (error) {
         if (context.preview?.report(error)) return
@@ -183,7 +203,7 @@ function revert(
     const scope = partScope(classScope(mutators), type.bottom, at)
     const shown = ({ state }: Snapshot) => shownState(type, type.bottom.with(at, state))[at]
     for (const edit of edits.get(track)?.toReversed() ?? [])
-      if (hasEdit(replicaIn(context, of).seen, edit))
+      if (counts(context, of, edit))
         track.facets?.inverse(scope, shown(edit.before), shown(edit.after), {
           find: dot => restoredAs(dots, dot),
           note(from, to, keeps) {
@@ -197,6 +217,6 @@ function revert(
 /** Returns true if a field looks different than before. */
 function isVisible(context: StoreContext, { of, at, type }: LocalField, before: NodeState): boolean {
   const record = context.plan[of]
-  const [old, now] = [before, context.state()].map(state => shownState(record, state[of].sync.replica.state))
+  const [old, now] = [before, context.state()].map(state => shownState(record, shownOf(state, of).state))
   return !showsSame(type, old[at], now[at])
 }

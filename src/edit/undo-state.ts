@@ -3,9 +3,10 @@
  */
 
 import type { OperationId } from '../core/base/operation-id'
-import { type CausalContext, hasSeen, highestOf } from '../core/clock/causal-context'
+import { type CausalContext, hasSeen, highestOf, rangeContext } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import type { Json } from '../core/codec/value'
+import type { Ledger } from '../node/outbox/ledger'
 import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'
 import type { StoreContext } from '../store/context'
@@ -22,7 +23,10 @@ export interface StepOptions {
 }
 
 /** A version of a class with the state of one field only. */
-export type Snapshot = Delta<AnyCrdt>
+export type Snapshot = Delta<AnyCrdt> & {
+  /** The ledger at that time, unless it was empty. Under another one, the same dots may have other content. */
+  readonly ledger?: Ledger | undefined
+}
 
 /** Consecutive local changes of one field. */
 export interface FieldEdit {
@@ -91,6 +95,12 @@ export interface Recorder {
 /** Returns true if a version has the last change of an edit. A replica loses it if it is rejected, or if its writer is retired. */
 export function hasEdit(seen: CausalContext, { writer, after }: FieldEdit): boolean {
   return hasSeen(seen, writer, highestOf(after.seen, writer))
+}
+
+/** Returns the dots that the writer of an edit used for it. */
+export function dotsOfEdit({ writer, before, after }: FieldEdit): CausalContext {
+  const [from, to] = [highestOf(before.seen, writer) + 1, highestOf(after.seen, writer)]
+  return rangeContext(writer, Math.min(from, to), to)
 }
 
 /** Adds steps to a history, in the order in which they were made. Parts of one step become one again. */

@@ -3,6 +3,7 @@
  */
 
 import { highestOf } from '../core/clock/causal-context'
+import { shownOf } from '../node/outbox/context'
 import { schemasOf } from '../node/schema/state'
 import type { StoreContext } from '../store/context'
 import type { UndoRecords } from '../store/disk'
@@ -167,9 +168,11 @@ function isNews(journal: Journal, { removed, changed, restored }: Update): boole
 /** Returns true if the changes behind an update are saved once the write of this token is. */
 function isSaved(context: StoreContext, { place }: Track, { changed }: Update, token: number): boolean {
   const last = changed.at(-1)?.[1].edits.at(-1)
-  const { disk, sync } = context.state()[place.of]
-  const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : disk.saved
-  const { id, seen } = sync.replica
+  const state = context.state()
+  const { follower, disk: outboxDisk } = state.outbox[place.of]
+  const disk = follower === undefined ? state[place.of].disk : outboxDisk
+  const { id, seen } = shownOf(state, place.of)
+  const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : (disk.saved ?? seen)
   if (last !== undefined) return hasEdit(saved, last) || !hasEdit(seen, last)
   // A step may be gone because of an undo that is not saved yet.
   return highestOf(saved, id) >= highestOf(seen, id)

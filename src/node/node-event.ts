@@ -1,14 +1,19 @@
 /**
  * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with connections adds.
  */
+
 import type { OperationId } from '../core/base/operation-id'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../core/base/protocol'
+import type { CausalContext } from '../core/clock/causal-context'
 import type { Json } from '../core/codec/value'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt, Edit } from '../types/contract'
 import type { IncomingChange } from './change-filter'
 import type { DataClass, NodeMessage } from './node-message'
-import type { Broadcast, PeerRole } from './sync/sync'
+import type { NodeState } from './node-state'
+import type { Exported } from './outbox/entry'
+import type { PeerEvent } from './peer-event'
+import type { Broadcast } from './sync/sync'
 
 /** An input of a node. */
 export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
@@ -20,28 +25,9 @@ export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
 /** A start, perhaps with the `uncopiedId` of the storage (see `StorageSession`). */
 export type NodeStart = Extract<ProtocolEvent<never, never, Uint8Array>, { readonly kind: 'start' }> & {
   readonly uncopiedId?: string | undefined
+  /** The last state of the node that this one replaces in the same store. */
+  readonly previous?: NodeState | undefined
 }
-
-/** A connection that opened or closed, without the moment. */
-export type PeerEvent =
-  | {
-      readonly kind: 'connected'
-      readonly peer: string
-      /** What the peer is to this node; undefined between equals, such as tabs. */
-      readonly role?: PeerRole | undefined
-      /** The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if left out. */
-      readonly hidden?: readonly string[]
-      /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
-      readonly denied?: readonly string[]
-    }
-  | {
-      readonly kind: 'disconnected'
-      readonly peer: string
-      /** True if the connection stays, and `connected` follows with other permissions. */
-      readonly isRenewed?: boolean
-    }
-  /** The connection to a peer takes less than it is sent, or has caught up. */
-  | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
 
 /** An action that a node requests from its host. */
 export type NodeEffect<Message = NodeMessage> =
@@ -53,6 +39,12 @@ export type NodeEffect<Message = NodeMessage> =
       readonly of: IncomingChange['of']
       readonly data: readonly string[]
       readonly reason: string
+      /** The rejected change, if it is known by itself, and the version on which it was made. */
+      readonly change?: {
+        readonly operation: OperationId
+        readonly before: Delta<AnyCrdt>
+        readonly delta: Delta<AnyCrdt>
+      }
     }
   /** Changes for many peers: only where connections are reliable, see `SyncOptions`. */
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
@@ -84,12 +76,12 @@ export interface MembersRequest {
 
 /** A request for replicated data. `E` and `C` are the types of the eventual and the causal data, as structs. */
 export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
-  /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. */
-  | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number } // biome-ignore format: one line
-  | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number } // biome-ignore format: one line
+  /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. An undo names the dots that it `undoes`. */
+  | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
+  | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
   /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the last life had, of which no peer has anything if `isUnsent`. Answered in the same step. */
-  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
-  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[] } // biome-ignore format: one line
+  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
+  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
   /** Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a change. */
   | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
   /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */

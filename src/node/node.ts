@@ -17,16 +17,19 @@ import type {
   NodeReply,
   NodeRequest,
   NodeStart,
-  PeerEvent,
   RequestEvent,
 } from './node-event'
 import type { NodeMessage } from './node-message'
 import type { NodeOptions, NodeState } from './node-state'
+import { outboxPart } from './outbox/part'
+import type { OutboxCode } from './outbox/settings'
+import { emptyOutboxState } from './outbox/state'
 import type { Part, StepContext, Timer } from './part'
-import type { ReplicatedCode } from './rebase/rebase'
+import type { PeerEvent } from './peer-event'
 import { emptyClass } from './replicated/class-data'
 import { permittedEffects, replicatedPart } from './replicated/part'
 import { emptyPartial } from './replicated/partial-state'
+import type { ReplicatedCode } from './replicated/peers'
 import type { ReplicatedSettings } from './replicated/settings'
 import { settingsOf } from './replicated/settings'
 import { clockAt, rightClock } from './steady-clock'
@@ -36,6 +39,8 @@ import { loadMembers } from './wire/members-codec'
 export interface NodeCode extends ReplicatedCode {
   /** Tracks the versions of the schema. Without it, only bytes of the own version are read. */
   readonly schema?: Part
+  /** Needed with the option `outbox`. */
+  readonly outbox?: OutboxCode
   /** The parts that run from the start, after the replicated one. */
   readonly parts: readonly Part[]
   /** A member also votes on fields that its own schema lacks, so other parts are added on first use. */
@@ -57,9 +62,11 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
  * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is changed then.
  */
 export function node(options: NodeOptions, code: NodeCode): (self: Self) => NodeMachine {
-  const settings = { ...settingsOf(options, code.sync), rebase: code.rebase, sync: code.sync }
+  const settings = { ...settingsOf(options, code), rebase: code.rebase, peers: code.peers, sync: code.sync }
   const { findPart } = code
-  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicatedPart(settings), ...code.parts]
+  const replicated =
+    options.outbox && code.outbox ? outboxPart(settings, options.outbox, code.outbox) : replicatedPart(settings)
+  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicated, ...code.parts]
   const withAdded = memoByIdentity((added: readonly string[]) => [
     ...first,
     ...added.flatMap(name => findPart(name) ?? []),
@@ -160,6 +167,7 @@ function emptyNode(settings: ReplicatedSettings): NodeState {
     causal: emptyClass(settings.causal),
     past: emptyContext(),
     partial: emptyPartial(),
+    outbox: emptyOutboxState(),
     schema: undefined,
     handover: undefined,
     members: nobody,
@@ -192,17 +200,17 @@ function beginStep(
   parts: readonly Part[],
   findPart: StepContext['findPart'],
 ): StepContext {
-  const { life, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
+  const { life, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], joined: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
   return withPartStates(context, state, parts)
 }
 
 function stateOf(context: StepContext): NodeState {
-  const { self, moment, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
+  const { self, moment, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
   const aheadMs = moment.wallMs - moment.monotonicMs
-  const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
   return withPartStates(state, context, context.parts)
 }
 

@@ -9,9 +9,10 @@ import type { Limits } from '../core/codec/format'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import type { FieldSet } from './field-set'
-import type { NodeEffect, NodeReply, NodeRequest, NodeStart, PeerEvent, RequestEvent } from './node-event'
+import type { NodeEffect, NodeReply, NodeRequest, NodeStart, RequestEvent } from './node-event'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
+import type { PeerEvent } from './peer-event'
 import type { Rejected } from './sync/rejection'
 import type { BlobReader, BlobWriter } from './wire/blobs'
 
@@ -113,6 +114,8 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   readonly rejected: { readonly of: DataClass; readonly told: Rejected }[]
   /** What classes have gained that have partial copies. */
   readonly gained: Gained[]
+  /** What a follower's confirmed state has gained. `isUnverified` if no upstream has sent it. */
+  readonly joined: { readonly of: DataClass; readonly delta: Delta<AnyCrdt>; readonly isUnverified: boolean }[]
   /** Classes whose replica was replaced by the copy of a peer. */
   readonly taken: Taken[]
   /** True if the members have changed in this step. */

@@ -1,11 +1,14 @@
 /**
  * What a node knows about itself and others, for people: plain data, computed when asked for.
  */
-import { type CausalContext, countDots, subtractContexts, versionOf } from '../core/clock/causal-context'
+
+import { type CausalContext, countDots, emptyContext, subtractContexts, versionOf } from '../core/clock/causal-context'
 import type { VersionVector } from '../core/clock/version-vector'
 import { votersOf } from './members'
 import type { DataClass } from './node-message'
 import type { NodeState } from './node-state'
+import { savedOf, shownOf } from './outbox/context'
+import { knownBy } from './outbox/queries'
 import { peersOf } from './replicated/partial-state'
 
 /** The status of a node. */
@@ -52,7 +55,8 @@ export interface PeerStatus {
 /** The status of a node. O(peers × writers). */
 export function status(state: NodeState): NodeStatus {
   const { members, isRemoved, damaged, kept } = state
-  const names = new Set([...peersOf(state, 'eventual').keys(), ...peersOf(state, 'causal').keys()])
+  const neighbors = state.outbox.role === 'follower' ? state.outbox.contacts.keys() : []
+  const names = new Set([...neighbors, ...peersOf(state, 'eventual').keys(), ...peersOf(state, 'causal').keys()])
   return {
     epoch: members.epoch,
     members: members.members,
@@ -68,27 +72,31 @@ export function status(state: NodeState): NodeStatus {
 }
 
 function classStatus(state: NodeState, of: DataClass): ClassStatus {
-  const { sync, disk } = state[of]
-  const { seen } = sync.replica
-  const synced = [...peersOf(state, of)].filter(([, peer]) => lacking(seen, peer.seen) === 0)
+  const { seen } = shownOf(state, of)
+  const saved = savedOf(state, of)
+  const synced = [...peersOf(state, of)].filter(
+    ([name, peer]) => lacking(seen, knownBy(state, of, name, peer.seen)) === 0,
+  )
   return {
     seen: versionOf(seen),
-    saved: versionOf(disk.saved),
-    unsavedDots: lacking(seen, disk.saved),
+    saved: versionOf(saved),
+    unsavedDots: lacking(seen, saved),
     syncedWith: synced.map(([name]) => name).sort(),
   }
 }
 
 function peerStatus(state: NodeState, name: string): PeerStatus {
-  const { eventual, causal } = state
   const [one, two] = [peersOf(state, 'eventual').get(name), peersOf(state, 'causal').get(name)]
-  const none: CausalContext = { ids: [], values: [] }
-  const [seenOne, seenTwo] = [one?.seen ?? none, two?.seen ?? none]
-  const [mineOne, mineTwo] = [eventual.sync.replica.seen, causal.sync.replica.seen]
+  const [seenOne, seenTwo] = [knownBy(state, 'eventual', name, one?.seen), knownBy(state, 'causal', name, two?.seen)]
+  // Neighbors that each reach the server exchange only their pending changes.
+  const isApart = one === undefined && state.outbox.role === 'follower' && name !== state.outbox.upstream
+  const own = (of: DataClass): CausalContext =>
+    subtractContexts(shownOf(state, of).seen, isApart ? state[of].sync.replica.seen : emptyContext())
+  const [mineOne, mineTwo] = [shownOf(state, 'eventual').seen, shownOf(state, 'causal').seen]
   const heard = [one?.heardMs, two?.heardMs].filter(ms => ms !== undefined)
   return {
     heardMs: heard.length === 0 ? undefined : Math.max(...heard),
-    behind: { eventual: lacking(mineOne, seenOne), causal: lacking(mineTwo, seenTwo) },
+    behind: { eventual: lacking(own('eventual'), seenOne), causal: lacking(own('causal'), seenTwo) },
     ahead: { eventual: lacking(seenOne, mineOne), causal: lacking(seenTwo, mineTwo) },
     needsUpgrade: (one?.needsUpgrade ?? false) || (two?.needsUpgrade ?? false),
   }

@@ -5,6 +5,7 @@
 import { operationId } from '../core/base/operation-id'
 import { highestOf } from '../core/clock/causal-context'
 import { classes } from '../node/node-message'
+import { shownOf } from '../node/outbox/context'
 import {
   type CloseCode,
   type Connection,
@@ -46,7 +47,7 @@ export async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string
 /** Resolves to true once its changes are in the engine, and to false when it is closed before. */
 export async function hasSaved({ store, context }: Opened): Promise<boolean> {
   const outcomes = classes.flatMap(of => {
-    const { id, seen } = context.state()[of].sync.replica
+    const { id, seen } = shownOf(context.state(), of)
     const last = highestOf(seen, id)
     return last === 0 ? [] : store.receipt(operationId(id, last)).reached('majority')
   })

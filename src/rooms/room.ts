@@ -6,6 +6,7 @@
 
 import type { Schema } from '../guarantees/schema'
 import type { NodeState } from '../node/node-state'
+import { shownOf } from '../node/outbox/context'
 import type { Connection, ConnectionHandlers, Transport, TransportHost } from '../store/adapter'
 import type { Permissions } from '../store/connections/grant'
 import type { StoreContext } from '../store/context'
@@ -152,4 +153,4 @@ function followChanges(context: StoreContext, listener: (fields: readonly string
 }
 
 const partOf = (state: NodeState, of: 'eventual' | 'causal', at: number): unknown =>
-  (state[of].sync.replica.state as StructState)[at]
+  (shownOf(state, of).state as StructState)[at]

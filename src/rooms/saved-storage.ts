@@ -10,7 +10,7 @@ import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/round'
 import { emptyCasState } from '../quorum/cas-state'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { isVote } from '../store/disk'
+import { isUrgent } from '../store/disk'
 import type { Clock } from '../store/platform'
 import type { StoreVerbs } from '../store/store'
 import type { RoomsOptions } from './options'
@@ -106,7 +106,7 @@ class SavedRecords extends KeptRecords {
     // A save before the import would replace the export by an empty room.
     if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
     this.next ??= this.newBatch()
-    if (this.rushing > 0 || changes.some(({ key }) => isVote(key))) this.hurry()
+    if (this.rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
     return this.next.saved
   }
 

@@ -8,6 +8,7 @@
 import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
+import type { CausalContext } from '../core/clock/causal-context'
 import type { EngineRelay } from '../guarantees/eventual/engine'
 import type { EngineStrong } from '../guarantees/strong/engine'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
@@ -40,8 +41,8 @@ export interface StoreContext {
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
   readonly assertOpen: () => void
   readonly isClosed: boolean
-  /** Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. */
-  readonly change: (of: DataClass, recipe: (edit: never) => unknown) => OperationId | undefined
+  /** Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. An undo names the dots that it reverts. */
+  readonly change: (of: DataClass, recipe: (edit: never) => unknown, undoes?: CausalContext) => OperationId | undefined
   /** Makes a request that a part answers in the same step. Throws if it fails. */
   readonly take: <Request extends NodeRequest = ReplicatedRequest>(request: NoInfer<Request>) => void
   /** What the servers let this store change. */
@@ -158,11 +159,11 @@ class OpenContext implements OwnedContext {
     return reason === undefined ? '' : ` The last connection was refused: ${sentence(reason)}`
   }
 
-  change(of: DataClass, recipe: (edit: never) => unknown): OperationId | undefined {
+  change(of: DataClass, recipe: (edit: never) => unknown, undoes?: CausalContext): OperationId | undefined {
     this.assertOpen()
     const guarded = guard(this.rights.guarded(this.preview?.checked(of, recipe) ?? recipe))
     const now = this.clock.wallMs()
-    const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now }
+    const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now, undoes }
     const { shell } = this.supervisor.current()
     const before = shell.state()
     const operation = operationOf(shell.request(request, now), guarded.thrown())

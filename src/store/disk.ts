@@ -81,7 +81,7 @@ class StorageDisk implements Disk, UndoRecords {
     if (this.failure !== undefined || this.isClosed) return
     this.gathered().set(key, value)
     this.token = this.latest = token
-    if (isVote(key)) this.found.hurry?.()
+    if (isUrgent(key)) this.found.hurry?.()
   }
 
   keep({ key, value }: RecordChange): void {
@@ -220,6 +220,9 @@ class MemoryDisk implements Disk {
 
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
+
+/** Returns true for the records that a peer waits for: votes, and the ledger with a new rejection. */
+export const isUrgent = (key: string): boolean => isVote(key) || /^(eventual|causal)\/ledger$/.test(key)
 
 const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
 

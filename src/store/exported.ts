@@ -4,23 +4,33 @@
  * Format: `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and the causal data
  * follow, each in a frame with a checksum. A store that cannot read some fields writes version 2. That version also has the length
  * of the second part, and the list of those fields after it. A part may be in the named form (`types/named-fields.ts`).
+ * Version 3 is written after a rejection, or while changes wait for a server. It wraps an export of confirmed state: `MX`, 3, the length of
+ * that export, the export, and a frame with the void dots and the pending entries of each class.
  * Strong data is excluded, because only a majority knows its current value.
  */
 
 import { invariant } from '../core/base/error'
-import { joinContexts } from '../core/clock/causal-context'
+import { joinContexts, subtractContexts } from '../core/clock/causal-context'
+import { isInitialWriter } from '../core/clock/initial-writer'
 import { countReplicas } from '../core/clock/replica-map'
 import { DecodeError } from '../core/codec/decode-error'
-import { incomingOf } from '../node/change-filter'
+import type { Limits } from '../core/codec/format'
 import { covers, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
 import { classes } from '../node/node-message'
 import { heldLimits, type StoreLimits } from '../node/node-state'
+import { shownOf } from '../node/outbox/context'
+import { decodeEntries, type Exported, encodeEntries } from '../node/outbox/entry'
+import { hasDots } from '../node/outbox/ledger'
+import { exportedOf } from '../node/outbox/transfer'
 import { offerAgain } from '../node/replicated/class-data'
 import { joinProblem } from '../node/replicated/memory-limits'
 import { fieldsOf, lacksOf } from '../node/replicated/partial-state'
 import { schemasOf } from '../node/schema/state'
+import { fieldsAcross } from '../node/sync/leaf-fields'
+import { checked, opened } from '../node/wire/blobs'
 import { encodePartial, readRecord } from '../node/wire/partial-codec'
+import { readContext, writeContext } from '../node/wire/sync-codec'
 import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
@@ -38,21 +48,54 @@ export interface ExportOptions {
   /**
    * Includes field and type names where needed, so that any schema version can import the export.
    *
-   * Default: true. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
+   * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
    */
   readonly fieldNames?: boolean
 }
 
 /** The bytes of all data of a store. Equal content gives equal bytes. */
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
-  const { eventual, causal, partial } = context.state()
+  const state = context.state()
+  const { partial } = state
   const formOf = (type: AnyCrdt): AnyCrdt =>
     options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
-  const first = encode(formOf(context.plan.eventual), eventual.sync.replica)
-  const second = encode(formOf(context.plan.causal), causal.sync.replica)
-  if (partial.lacks.length === 0) return joined([...header, 1], [first.length], [first, second])
-  const third = encodePartial(partial)
-  return joined([...header, 2], [first.length, second.length], [first, second, third])
+  const parts = classes.map(of => ({ of, ...exportedOf(state, context.plan[of], of, options?.fieldNames === false) }))
+  const [first, second] = parts.map(({ of, version }) => encode(formOf(context.plan[of]), version)) as [
+    Uint8Array,
+    Uint8Array,
+  ]
+  const data =
+    partial.lacks.length === 0
+      ? joined([...header, 1], [first.length], [first, second])
+      : joined([...header, 2], [first.length, second.length], [first, second, encodePartial(partial)])
+  if (!parts.some(({ voids, entries }) => hasDots(voids) || entries.length > 0)) return data
+  const outbox = checked(outboxMark, to => {
+    for (const { of, voids, entries } of parts) {
+      writeContext(to.head, voids)
+      to.blob(encodeEntries(formOf(context.plan[of]), entries, false))
+    }
+  })
+  return joined([...header, 3], [data.length], [data, outbox])
+}
+
+const outboxMark = 0x6d786f31
+
+/** Splits version 3 into the export that it wraps and its outbox section. */
+function unwrapped(bytes: Uint8Array): readonly [data: Uint8Array, outbox: Uint8Array | undefined] {
+  if (
+    !(bytes instanceof Uint8Array) ||
+    bytes.length < headerSize ||
+    [...header, 3].some((byte, at) => bytes[at] !== byte)
+  )
+    return [bytes, undefined]
+  const end = headerSize + new DataView(bytes.buffer, bytes.byteOffset).getUint32(header.length + 1)
+  return [bytes.subarray(headerSize, end), bytes.subarray(end)]
+}
+
+function readOutbox({ plan }: StoreContext, bytes: Uint8Array, limits: Limits): readonly Omit<Exported, 'version'>[] {
+  const read: Parameters<typeof opened<Omit<Exported, 'version'>[]>>[2] = from =>
+    classes.map(of => ({ voids: readContext(from.head), entries: decodeEntries(plan[of], from.blob(), limits) }))
+  return opened(bytes, outboxMark, read, limits)
 }
 
 /** Returns true if another version could not find a type from its identity alone (`types/versions/identities.ts`). */
@@ -83,40 +126,51 @@ function joined(start: readonly number[], lengths: readonly number[], parts: rea
  */
 export function imported(context: StoreContext, bytes: Uint8Array, limits: StoreLimits, how: 'join' | 'offer'): void {
   context.assertOpen()
-  const [first, second, third] = partsOf(bytes)
+  const [data, outbox] = unwrapped(bytes)
+  const [first, second, third] = partsOf(data)
   const { plan } = context
   const { lacks: without = [] } = readRecord(third)
   checkFields(context, without)
   const within = { ...limits, schemas: schemasOf(context.state()) }
-  const eventual: Delta<AnyCrdt> = decode(plan.eventual, first, within)
-  const causal: Delta<AnyCrdt> = decode(plan.causal, second, within)
+  const pending = outbox && readOutbox(context, outbox, within)
+  const [eventual, causal] = classes.map((of, i) => {
+    const version: Delta<AnyCrdt> = decode(plan[of], i === 0 ? first : second, within)
+    const exported = pending && { version, ...(pending[i] as Omit<Exported, 'version'>) }
+    const all = exported?.entries.reduce((all, { delta }) => merge(plan[of], all, delta), version) ?? version
+    return { of, version, exported, all }
+  }) as [Part, Part]
   // A fork in the second part, and what does not fit, is found before the first is joined.
-  const { chains, seen } = context.state().causal.sync.replica
+  const { chains, seen } = shownOf(context.state(), 'causal')
   if (how === 'join') {
-    joinChains(chains, causal.chains, joinContexts(seen, causal.seen))
-    const problem = joinProblem(
-      heldLimits(limits),
-      { ...context.state(), parts: context.currentNode().shell.parts() },
-      plan,
-      causal,
-      eventual,
-    )
+    joinChains(chains, causal.all.chains, joinContexts(seen, causal.all.seen))
+    const data = { ...context.state(), parts: context.currentNode().shell.parts() }
+    const problem = joinProblem(heldLimits(limits), data, plan, causal.all, eventual.all)
     invariant(problem === undefined, 'argument', () => problem as string)
   }
-  const parts = [['eventual', eventual] as const, ['causal', causal] as const]
-  for (const [of, delta] of parts) checkRights(context, of, delta, how)
-  for (const [of, delta] of parts)
-    context.take(how === 'join' ? { kind: 'join', of, delta, without } : { kind: 'offer', of, ghost: delta })
+  for (const { of, all } of [eventual, causal]) checkRights(context, of, all, how)
+  for (const { of, version, exported, all } of [eventual, causal])
+    context.take(
+      how === 'join'
+        ? { kind: 'join', of, delta: version, without, ...(exported && { exported }) }
+        : { kind: 'offer', of, ghost: all },
+    )
+}
+
+/** One class of an import. `all` is its version with the pending changes. */
+interface Part {
+  readonly of: DataClass
+  readonly version: Delta<AnyCrdt>
+  readonly exported: Exported | undefined
+  readonly all: Delta<AnyCrdt>
 }
 
 /** A store that has more fields than an export would take them for emptied. */
 function checkFields(context: StoreContext, without: readonly string[]): void {
   const state = context.state()
-  const { eventual, causal } = state
   const lacksAll = classes
     .map(of => ({ of, type: context.plan[of] }))
     .every(part => covers(lacksOf(state, part), fieldsOf(state, part, without)))
-  const isEmpty = countReplicas(eventual.sync.replica.seen) + countReplicas(causal.sync.replica.seen) === 0
+  const isEmpty = countReplicas(shownOf(state, 'eventual').seen) + countReplicas(shownOf(state, 'causal').seen) === 0
   invariant(isEmpty || lacksAll, 'permission', () => {
     return `Import: this export comes from a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or sync with the store that exported it.`
   })
@@ -125,10 +179,14 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
 /** What it would change is only known from trying. */
 function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
   if (context.rights.readOnly().length === 0) return
-  const { replica } = context.state()[of].sync
+  const replica = shownOf(context.state(), of)
   const after =
     how === 'join' ? merge(context.plan[of], replica, delta) : offerAgain(context.plan[of], replica, delta)[0]
-  context.rights.check(incomingOf(of, context.self(), context.plan[of], replica, after).data)
+  const seeds = subtractContexts(after.seen, replica.seen).ids.filter(id => isInitialWriter(id))
+  const changed = fieldsAcross(context.plan[of], replica.state, after.state).filter(
+    ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
+  )
+  context.rights.check([...new Set(changed.map(({ name }) => name))])
 }
 
 function partsOf(bytes: Uint8Array): readonly [Uint8Array, Uint8Array, Uint8Array | undefined] {
@@ -141,7 +199,7 @@ function partsOf(bytes: Uint8Array): readonly [Uint8Array, Uint8Array, Uint8Arra
   })
   const version = bytes[header.length]
   if (version !== 1 && version !== 2)
-    throw new DecodeError('version', header.length, 'version 1 or 2 of an export of a store', version)
+    throw new DecodeError('version', header.length, 'version 1, 2 or 3 of an export of a store', version)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const start = version === 1 ? headerSize : headerSize + 4
   if (bytes.length < start)

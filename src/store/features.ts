@@ -18,8 +18,12 @@ export const features = {
   ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),
   fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),
   broadcast: /* @__PURE__ */ lazy('serving clients', () => import('../node/sync/broadcast')),
+  peers: /* @__PURE__ */ lazy('syncing with peers', () => import('../node/replicated/peers')),
+  serving: /* @__PURE__ */ lazy('serving other stores', () => import('../node/outbox/serving')),
+  deciding: /* @__PURE__ */ lazy('deciding about changes', () => import('../node/outbox/deciding')),
+  settling: /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change')),
   rebase: /* @__PURE__ */ lazy(
-    'rejected changes, hidden fields and retired writers',
+    'hidden fields, and rejections among several servers',
     () => import('../node/rebase/rebase'),
   ),
 } as const

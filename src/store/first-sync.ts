@@ -1,9 +1,11 @@
 /**
- * Whether a store has caught up with the first peer that it heard: what it had then is here.
+ * Tracks the first sync: a store has caught up once it has all that its first peer had on connecting.
  */
+
 import { type CausalContext, countDots, emptyContext, subtractContexts } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
+import { awaitsServer } from '../node/outbox/queries'
 import { FewMap } from './few'
 
 /** The progress of a store's first sync. */
@@ -84,6 +86,8 @@ class StoreFirstSync implements FirstSyncWatch {
   /** The first peer that has said of all classes what it has. */
   private firstHeard(state: NodeState): string | undefined {
     const isHeard = (name: string) => this.classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
-    return [...state.eventual.sync.peers.keys()].find(isHeard)
+    // Another tab does not count as the server, unless it reaches that.
+    const isSource = (name: string) => !awaitsServer(state) || name === state.outbox.upstream
+    return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && isHeard(name))
   }
 }

@@ -76,15 +76,17 @@ export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserv
 export { open } from './open'
 export type { CredentialsSource, StoreLimits, StoreOptions } from './options'
 export type { PageEvent, PageEvents } from './page-events'
+export { type PendingChange, pendingChanges } from './pending'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
-export type { Rejection, RuledChange, Rules } from './rule-check'
+export type { RejectedChange, Rejection, RuledChange, Rules } from './rule-check'
 export type {
   DatumStatus,
   EnginesStatus,
   FieldStatus,
   PeerStatus,
   RelayStatus,
+  ServerStatus,
   StorageStatus,
   StoreStatus,
 } from './status'

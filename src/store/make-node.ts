@@ -7,11 +7,15 @@ import type { Guarantee } from '../guarantees/catalog'
 import { membershipPart } from '../guarantees/membership/part'
 import { runtimes } from '../guarantees/runtimes'
 import type { ChangeFilter } from '../node/change-filter'
+import type { Members } from '../node/members'
 import type { NodeMachine } from '../node/node'
 import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
-import type { Part } from '../node/part'
-import type { ReplicatedCode } from '../node/rebase/rebase'
+import { outboxCodec } from '../node/outbox/message-codec'
+import type { OutboxCode } from '../node/outbox/settings'
+import type { OutboxOptions } from '../node/outbox/state'
+import type { MessageCodec, Part } from '../node/part'
+import type { ReplicatedCode } from '../node/replicated/peers'
 import { schemaPart } from '../node/schema/part'
 import { messageBytesDefault } from '../node/sync/item-size'
 import type { Codecs } from '../node/wire/wire'
@@ -24,11 +28,12 @@ import { fieldsWith, keysOf } from './plan'
 import { versionsOf } from './versions'
 
 /** What a node is made with besides the plan and the change filter. */
-type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> & {
-  readonly isVolatile: boolean
-  readonly isFiltered: boolean
-  readonly fitting: number
-}
+type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
+  OutboxOptions & {
+    readonly isVolatile: boolean
+    readonly isFiltered: boolean
+    readonly fitting: number
+  }
 
 /** Nodes differ in their names and change filters alone: what they are made of is there once for each plan. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
@@ -57,6 +62,7 @@ export function nodeMaker(
     isVolatile,
     isFiltered: changeFilter !== undefined,
     fitting,
+    ...outboxOptions(options),
     ...(sync && { sync }),
     ...(limits && { limits }),
   }
@@ -64,6 +70,16 @@ export function nodeMaker(
   const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how) }
   makers.set(plan, known)
   return changeFilter ? { ...known.make, node: self => filtered(known.make.node(self), changeFilter) } : known.make
+}
+
+/** Returns what the options say about the role of a store. */
+export function outboxOptions({ peers = [], authorize, canApply, engine }: StoreOptions): OutboxOptions {
+  return {
+    decides: Boolean(authorize || canApply) || peers.some(({ role }) => role === 'server'),
+    dials: peers.some(({ role }) => role === 'client'),
+    isRelayed: engine?.relay !== undefined,
+    hasPeers: peers.length > 0,
+  }
 }
 
 function filtered({ initial, partsIn, step }: NodeMachine, changeFilter: ChangeFilter): NodeMachine {
@@ -101,7 +117,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     return part
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
-  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter), ...own]
+  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter, areAble), ...own]
   const { datum } = plan.agreed[0] ?? {}
   const live =
     datum && runtimes[datum.guarantee].code.get().runtime.livePart?.(keysOf(plan.agreed), options.groups ?? {})
@@ -109,12 +125,25 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     made.set(live.name, live)
     parts.push(live, findPart('recovery') as Part)
   }
-  return { node: node(options, { ...replicatedCode, schema, parts, findPart }), codecs: name => findPart(name)?.codec }
+  return {
+    node: node(options, { ...replicatedCode, outbox: outboxCode, schema, parts, findPart }),
+    codecs: name => (name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec),
+  }
+}
+
+const areAble = (members: Members): boolean => features.peers.get().peers.areAble(members)
+
+const outboxCode: OutboxCode = {
+  serving: () => features.serving.get().serving,
+  deciding: () => features.deciding.get().deciding,
+  settling: () => features.settling.get().rejected.settling,
 }
 
 const replicatedCode: ReplicatedCode = {
   rebase: () => features.rebase.get().rebase,
+  peers: () => features.peers.get().peers,
   sync: {
+    rejections: () => features.peers.get().peers.rejections,
     ranges: () => features.ranges.get().ranges,
     fragments: () => features.fragments.get().fragments,
     broadcast: () => features.broadcast.get().broadcast,
@@ -124,7 +153,7 @@ const replicatedCode: ReplicatedCode = {
 
 function nodeOptions(
   plan: Plan,
-  { isVolatile, fitting, sync, limits }: NodeLimits,
+  { isVolatile, fitting, sync, limits, decides, dials, isRelayed, hasPeers }: NodeLimits,
   changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
@@ -133,6 +162,7 @@ function nodeOptions(
     eventual: plan.eventual,
     causal: plan.causal,
     isOrdered: plan.isOrdered,
+    outbox: { decides, dials, isRelayed, hasPeers },
     groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
     isVolatile,
     ...(limits && { limits }),

@@ -11,6 +11,7 @@ import type { Outcome } from '../core/base/outcome'
 import type { NodeMachine } from '../node/node'
 import type { NodeEffect, NodeReply, NodeRequest } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
+import type { NodeState } from '../node/node-state'
 import { connectionCodec, lastShort } from '../node/wire/connection-codec'
 import type { Codecs } from '../node/wire/wire'
 import { type Access, type AccessParts, OpenAccess } from './access'
@@ -83,10 +84,14 @@ export function startInstance(
   name: string,
   session: StorageSession | undefined,
   host: Pick<DiskHost, 'failed'> & OwnRoom,
+  previous?: NodeState,
 ): NodeInstance {
   const instance = new RunningNode(parts, name, session, host)
   const { options, plan } = parts
-  instance.shell.start({ members: membersFor(plan, options, name), epoch: 0, ...recordsOf(session) }, instance.disk)
+  instance.shell.start(
+    { members: membersFor(plan, options, name), epoch: 0, previous, ...recordsOf(session) },
+    instance.disk,
+  )
   return instance
 }
 

@@ -6,9 +6,14 @@
 
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
+import { ok } from '../core/base/outcome'
 import { runtimes } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { NodeReply, NodeRequest } from '../node/node-event'
+import type { DataClass } from '../node/node-message'
+import { classes } from '../node/node-message'
+import { hasDots } from '../node/outbox/ledger'
+import { reachesServer, unsentDots } from '../node/outbox/queries'
 import { schemaStatus } from '../node/schema/status'
 import { layoutOf } from '../types/layout'
 import type { CheckedSchema } from './checked-schema'
@@ -19,6 +24,7 @@ import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
 import type { Lazy } from './lazy'
+import { outboxOptions } from './make-node'
 import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
@@ -92,6 +98,8 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   // The check is no operation of the application, so it uses the engine without the observer.
   if (copy.engine?.strong) await parts.engines.strong?.checkTypes(versionsOf(plan), copy.engine.strong)
   await parts.supervisor.begin(room)
+  // An import of older data needs this code at once. A page that is offline opens without it.
+  if (classes.some(of => parts.context.state()[of].retired.pasts.size > 0)) await features.rebase.load().catch(onError)
   parts.context.undoRecords = parts.supervisor.current().disk.undo
   await parts.engines.begin()?.catch(async error => {
     await parts.close().catch(onError)
@@ -103,15 +111,15 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   return { store: observed?.observedStore(store, schema, options) ?? store, context, supervisor }
 }
 
+const forPeers = [features.peers, features.serving, features.deciding, features.settling, features.rebase]
+
 /** The code that a store needs from its start. */
-function codeFor(
-  { guarantees, agreed }: Plan,
-  { engine, observer, authorize, canApply }: StoreOptions,
-): readonly Lazy<unknown>[] {
+function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Lazy<unknown>[] {
+  const { engine, observer, authorize, canApply } = options
   return [
     ...guarantees.map(name => runtimes[name].code),
-    // Where code costs no download, so that `import` never waits.
-    ...(isDownloaded() ? [] : [features.translator]),
+    // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
+    ...(isDownloaded() ? [] : [features.translator, ...(options.peers?.length ? forPeers : [])]),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
     ...(agreed.length > 0 ? [features.recovery] : []),
@@ -120,6 +128,9 @@ function codeFor(
     ...(authorize || canApply ? [features.rules] : []),
   ]
 }
+
+/** How long `close` waits for a connected server. */
+const drainMs = 3000
 
 const reportQuietly = /* @__PURE__ */ quietly(reportError)
 
@@ -161,7 +172,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       supervisor: this.supervisor,
       onError,
       isWaitedFor: peers.length > 0,
-      decides: peers.length === 0 || options.authorize !== undefined,
+      decides: peers.length === 0 || (options.authorize !== undefined && !outboxOptions(options).dials),
     })
     if (options.rules && !options.authorize)
       this.context.preview = options.rules.preview(this.context, rejection => this.tell(rejection))
@@ -202,8 +213,12 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     this.context.ended(reason)
   }
 
-  rejected({ peer, data, reason }: Parameters<SupervisorHost['rejected']>[0]): void {
-    this.tell({ by: peer, data: data.map(name => labelOf(this.plan, name)), reason })
+  rejected({ peer, of, data, reason, change }: Parameters<SupervisorHost['rejected']>[0]): void {
+    const rejection = { by: peer, data: data.map(name => labelOf(this.plan, name)), reason }
+    // The change comes from the same module, so that is loaded.
+    this.tell(
+      change ? features.settling.get().rejected.withChange(rejection, this.plan, of as DataClass, change) : rejection,
+    )
   }
 
   refused(): string | undefined {
@@ -227,10 +242,23 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     const { context, engines, supervisor } = this
     context.close()
     this.cancelPrefetch?.()
-    this.closing ??= Promise.all([supervisor.end(), engines.relay?.end()])
+    const end = () => Promise.all([supervisor.end(), engines.relay?.end()])
+    this.closing ??= (this.isDrained() ? end() : this.drain().then(end))
       .finally(() => context.waiters.end('The store was closed.'))
       .then(engines.close, engines.close)
     return this.closing
+  }
+
+  private isDrained(): boolean {
+    const state = this.context.state()
+    return !reachesServer(state) || classes.every(of => !hasDots(unsentDots(state, this.plan, of)))
+  }
+
+  /** Gives a connected server the time to decide about the pending changes. */
+  private drain(): Promise<unknown> {
+    const done = ok(undefined)
+    const check = () => (this.isDrained() ? done : undefined)
+    return this.context.waiters.wait({ check, over: () => done, deadline: drainMs, signal: undefined })
   }
 
   private tell(rejection: Rejection): void {
@@ -257,6 +285,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
     const { clock, plan, context, supervisor, refusals, rights, engines } = this
     return report({
       clock,
+      types: plan,
       local: shownFields(plan.local),
       self: () => context.self(),
       state: () => context.state(),

@@ -1,12 +1,16 @@
 /**
  * Receipts of changes: found by their operation, in this life of a store or a later one.
  */
+
 import { invariant, show } from '../core/base/error'
 import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
+import { type CausalContext, hasSeen } from '../core/clock/causal-context'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
+import { savedOf } from '../node/outbox/context'
+import { awaitsServer, type Fate, fateIn } from '../node/outbox/queries'
 import { classOfOperation, isAccepted, receiptIn, rejectionOf } from '../node/replicated/receipts'
 import type { StoreContext } from './context'
 import type { ReachedOptions, Receipt } from './receipt'
@@ -46,15 +50,15 @@ async function reached(
   if (level !== 'accepted') isReached(receiptState(context, operation), level)
   if (operation === undefined) return ok(receiptState(context, operation))
   const check = (): Outcome<ReceiptState> | undefined => {
-    const reason = rejectionOf(context.state(), operation)
+    const fate = fateOf(context, operation)
+    if (fate?.kind === 'doubtful' && level !== 'saved') return unknown(operation, lostByServer, { got: 0, by: [] })
+    const reason = fate?.kind === 'rejected' ? fate.reason : rejectionOf(context.state(), operation)
     if (reason !== undefined)
       return failed(
         level === 'accepted' ? reason : `The change was undone because another store rejected it: ${reason}`,
       )
     const state = receiptState(context, operation)
-    // A store without peers, or with `authorize`, has the last word itself.
-    const isDone =
-      level === 'accepted' ? context.decides || isAccepted(context.state(), operation) : isReached(state, level)
+    const isDone = level === 'accepted' ? hasVerdict(context, operation, fate) : isReached(state, level)
     return isDone ? ok(state, { by: state.by }) : undefined
   }
   const over = (reason: string) => {
@@ -66,6 +70,23 @@ async function reached(
   return context.waiters.wait({ check, over, deadline, signal })
 }
 
+const lostByServer = 'The server has lost the change, and did not take all of it back.'
+
+function fateOf(context: StoreContext, operation: OperationId): Fate | undefined {
+  const { replica, number } = operationIdParts(operation)
+  return fateIn(context.state(), context.plan, classOfOperation(operation), {
+    id: replica as ReplicaId,
+    counter: number,
+  })
+}
+
+/** A server has the last word itself, and so does a store without peers, unless its storage has met a server. */
+function hasVerdict(context: StoreContext, operation: OperationId, fate: Fate | undefined): boolean {
+  const state = context.state()
+  if (awaitsServer(state)) return fate?.kind === 'accepted'
+  return context.decides || state.outbox.role === 'authority' || isAccepted(state, operation)
+}
+
 /** Who has the change on disk. What was not changed everybody has. */
 function receiptState(context: StoreContext, operation: OperationId | undefined): ReceiptState {
   const state = context.state()
@@ -75,7 +96,18 @@ function receiptState(context: StoreContext, operation: OperationId | undefined)
     return { isSaved: true, by, membersCount: by.length, ...(relay && { isInEngine: true }) }
   }
   const receipt = receiptIn(state, operation)
-  if (relay === undefined) return receipt
   const { replica, number } = operationIdParts(operation)
-  return { ...receipt, isInEngine: relay.hasDot(classOfOperation(operation), replica as ReplicaId, number) }
+  const of = classOfOperation(operation)
+  const { follower } = state.outbox[of]
+  const fate = fateOf(context, operation)?.kind
+  // A server also saves the dots of a rejected change, and dots whose content it lacks.
+  if (fate === 'rejected') return { ...receipt, isSaved: false, by: [] }
+  if (follower !== undefined) {
+    const has = (dots: CausalContext): boolean => hasSeen(dots, replica as ReplicaId, number)
+    const isDurable = has(follower.durable) || (receipt.by.length > 0 && !has(follower.outbox.dots))
+    const by = fate === 'accepted' && isDurable ? votersOf(state.members) : []
+    return { ...receipt, isSaved: has(savedOf(state, of)), by }
+  }
+  if (relay === undefined) return receipt
+  return { ...receipt, isInEngine: relay.hasDot(of, replica as ReplicaId, number) }
 }

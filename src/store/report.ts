@@ -7,10 +7,17 @@
 import { contextLeq, countDots } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
-import type { ClassState } from '../node/replicated/class-state'
+import { confirmedOf, savedOf, shownOf } from '../node/outbox/context'
+import {
+  awaitsServer,
+  countPending,
+  isConfirmedSynced,
+  knownBy,
+  reachesServer,
+  type Types,
+} from '../node/outbox/queries'
 import type { SchemaStatus } from '../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
-import type { AnyCrdt } from '../types/contract'
 import type { StructState } from '../types/struct'
 import type { Ended } from './connections/peer-events'
 import type { FewSet } from './few'
@@ -22,6 +29,7 @@ import type { EnginesStatus, FieldStatus, PeerStatus, StorageStatus, StoreStatus
 /** What a status is made from. */
 export interface ReportSource {
   readonly clock: Clock
+  readonly types: Types
   readonly local: readonly LocalField[]
   readonly self: () => string
   readonly state: () => NodeState
@@ -68,12 +76,12 @@ export function report(source: ReportSource): Report {
 
   function settle(): void {
     if (last === undefined) return
-    for (const of of classes) mark(marks[of], source.state()[of], source)
+    for (const of of classes) mark(marks[of], source.state(), of, source)
   }
 
   function status(): StoreStatus {
     const state = source.state()
-    for (const of of classes) mark(marks[of], state[of], source)
+    for (const of of classes) mark(marks[of], state, of, source)
     const next = statusOf(source, marks, last?.status.peers)
     const key = JSON.stringify(next)
     if (last?.key !== key) last = { status: next, key }
@@ -95,19 +103,28 @@ const newMarks = (): Marks => ({ saved: undefined, synced: undefined })
 
 function mark(
   marks: Marks,
-  { sync, disk }: ClassState<AnyCrdt>,
+  node: NodeState,
+  of: DataClass,
   { connected, isInStream }: Pick<ReportSource, 'connected' | 'isInStream'>,
 ): void {
-  const { replica, peers } = sync
+  const { peers } = node[of].sync
+  const replica = shownOf(node, of)
   const state = replica.state as StructState
-  if (marks.saved !== state && contextLeq(replica.seen, disk.saved)) marks.saved = state
+  if (marks.saved !== state && contextLeq(replica.seen, savedOf(node, of))) marks.saved = state
   if (marks.synced === state) return
+  const { follower } = node.outbox[of]
+  if (follower !== undefined && awaitsServer(node)) {
+    if (!isConfirmedSynced(node, of)) return
+    const [last, confirmed] = [marks.synced, confirmedOf(node, of).state as StructState]
+    marks.synced = follower.hasPending ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at])) : state
+    return
+  }
   let isSynced = isInStream()
   const ways = connected()
   for (const [name, { seen }] of peers) {
     if (!ways.has(name)) continue
     if (!contextLeq(seen, replica.seen)) return
-    isSynced ||= contextLeq(replica.seen, seen)
+    isSynced ||= contextLeq(replica.seen, knownBy(node, of, name, seen))
   }
   if (isSynced) marks.synced = state
 }
@@ -123,7 +140,7 @@ function statusOf(
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
   const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
   const data = source.local.map(({ label, of, at, type }): [string, FieldStatus] => {
-    const now = (state[of].sync.replica.state as StructState)[at]
+    const now = (shownOf(state, of).state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
     const { saved, synced } = marks[of]
     return [
@@ -135,6 +152,7 @@ function statusOf(
     replica: source.self(),
     storage: source.storage(),
     firstSync: source.firstSync(),
+    server: { isConnected: reachesServer(state), pending: countPending(state, source.types) },
     members,
     isMember,
     isRemoved,
@@ -160,29 +178,37 @@ function peersOf(
 ): { readonly [name: string]: PeerStatus } {
   const isConnected = connected()
   const sinceMs = clock.wallMs() - clock.monotonicMs()
-  const entries = [...new Set([...isConnected, ...known.keys()])].sort().map((name): [string, PeerStatus] => {
-    const { behind, ahead, heardMs, needsUpgrade = false } = known.get(name) ?? {}
-    const end = ended(name)
-    const lastMs = heardMs === undefined ? undefined : Math.max(heardMs, heardLastMs(name) ?? end?.heardMs ?? 0)
-    return [
-      name,
-      {
-        isConnected: isConnected.has(name),
-        ended: end?.reason,
-        // Of a peer that the node has not met yet nothing is known, so it may lack everything.
-        behind: behind === undefined ? writesIn(state) : sumOf(behind),
-        isSlow: isSlow(name),
-        ahead: sumOf(ahead),
-        heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, said[name]?.heardMs),
-        needsUpgrade,
-      },
-    ]
-  })
+  const entries = [...new Set([...isConnected, ...known.keys(), ...state.members.members.filter(ended)])]
+    .sort()
+    .map((name): [string, PeerStatus] => {
+      const { behind, ahead, heardMs, needsUpgrade = false } = known.get(name) ?? {}
+      const end = ended(name)
+      // Neighbors that both reach the server exchange only their pending changes.
+      const isNeighbor = state.outbox.contacts.get(name)?.hello?.role === 'follower' && state.outbox.role === 'follower'
+      const lastMs =
+        heardMs === undefined
+          ? isNeighbor
+            ? heardLastMs(name)
+            : undefined
+          : Math.max(heardMs, heardLastMs(name) ?? end?.heardMs ?? 0)
+      return [
+        name,
+        {
+          isConnected: isConnected.has(name),
+          ended: end?.reason,
+          // Of a peer that the node has not met yet nothing is known, so it may lack everything.
+          behind: behind === undefined ? writesIn(state) : sumOf(behind),
+          isSlow: isSlow(name),
+          ahead: sumOf(ahead),
+          heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, said[name]?.heardMs),
+          needsUpgrade,
+        },
+      ]
+    })
   return Object.fromEntries(entries)
 }
 
-const writesIn = (state: NodeState): number =>
-  classes.reduce((sum, of) => sum + countDots(state[of].sync.replica.seen), 0)
+const writesIn = (state: NodeState): number => classes.reduce((sum, of) => sum + countDots(shownOf(state, of).seen), 0)
 
 function sumOf(dots: { readonly [of in DataClass]: number } | undefined): number {
   return dots === undefined ? 0 : dots.eventual + dots.causal

@@ -1,5 +1,6 @@
 /** The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used. */
 
+import type { OperationId } from '../core/base/operation-id'
 import type { DataClass } from '../node/node-message'
 import type { Plan } from './plan'
 import type { Rights } from './rights'
@@ -22,6 +23,20 @@ export interface Rejection {
   readonly data: readonly string[]
   /** The reason for the rejection, such as the string that a rule returned. */
   readonly reason: string
+  /** The change itself. Absent if an editor's edit broke a rule, an import was refused, or the store has several servers. */
+  readonly change?: RejectedChange
+}
+
+/** A rejected change, with enough of its content to offer it to the user again. */
+export interface RejectedChange {
+  /** The id of the change, as its receipt has it. */
+  readonly operation: OperationId
+  /** The time at which it was made, in milliseconds since 1970. */
+  readonly timeMs: number
+  /** The values of all fields that it changed, without the change. */
+  readonly before: { readonly [field: string]: unknown }
+  /** The same values with the change. */
+  readonly after: { readonly [field: string]: unknown }
 }
 
 /** The rules of a schema, for the option `rules` of servers and clients. */

@@ -10,10 +10,11 @@ import { InvariantError } from '../core/base/error'
 import { type OperationId, operationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { NodeMachine } from '../node/node'
-import type { NodeEffect, NodeEvent, NodeReply, NodeRequest, PeerEvent } from '../node/node-event'
+import type { NodeEffect, NodeEvent, NodeReply, NodeRequest } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Part } from '../node/part'
+import type { PeerEvent } from '../node/peer-event'
 import type { Disk } from './disk'
 import { type InboundQueue, inboundQueue } from './inbound-queue'
 import type { Suspended } from './lazy'
@@ -48,6 +49,7 @@ export interface ShellStart {
   readonly records: ReadonlyMap<string, Uint8Array>
   readonly damaged: readonly string[]
   readonly uncopiedId?: string
+  readonly previous?: NodeState | undefined
 }
 
 /** What comes from the connections. */

@@ -14,6 +14,8 @@ export interface StoreStatus {
   readonly storage: StorageStatus
   /** The progress of catching up with the first peer. */
   readonly firstSync: FirstSync
+  /** The connection to the server, and the changes that wait for it. */
+  readonly server: ServerStatus
   /** The replicas that vote on strong and quorum data. */
   readonly members: readonly string[]
   /** True if this store is a member, or is becoming one. */
@@ -42,6 +44,14 @@ export interface StoreStatus {
   readonly damaged: readonly string[]
   /** The records that only a newer release of Meldkit can read. They stay on disk, and their fields report `needsUpgrade`. */
   readonly kept: readonly string[]
+}
+
+/** The state of a store's sync with its server. Another tab does not count as one. */
+export interface ServerStatus {
+  /** True if a server is connected, directly or through another tab. */
+  readonly isConnected: boolean
+  /** The number of changes that the server lacks. It is also right after an offline reload. */
+  readonly pending: number
 }
 
 /** The state of a store's engines. Engines that are not configured are absent. */
@@ -100,7 +110,7 @@ export interface PeerStatus {
 export interface FieldStatus {
   /** True if the current value would survive a crash. */
   readonly isSaved: boolean
-  /** True if a peer or the relay engine has the current value, and no changes are known to be missing locally. */
+  /** True if the server has the current value, and no changes are known to be missing locally. Without a server, any peer counts. */
   readonly isSynced: boolean
   /** True if changes with this field's guarantee need a newer program, because of a peer's custom type or a format on disk. */
   readonly needsUpgrade: boolean

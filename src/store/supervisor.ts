@@ -7,8 +7,17 @@
  */
 
 import { invariant, show } from '../core/base/error'
-import { countDots, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
+import {
+  type CausalContext,
+  countDots,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../core/clock/causal-context'
+import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
+import { savedOf, shownOf } from '../node/outbox/context'
+import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
 import { namesHeld } from '../node/sync/leaf-fields'
 import { loggedChanges } from '../replica/diff'
 import type { StorageSession, WaitingForLock } from './adapter'
@@ -113,6 +122,7 @@ class NodeSupervisor implements Supervisor, OwnRoom {
     if (loading !== undefined) await atMost(clock, loading)
     // Not every transport sends what waits before it closes.
     await new Promise<void>(afterTurn)
+    const [eventual, causal] = classes.map(of => heldElsewhere(shell.state(), plan, of))
     await network.stop('closed')
     await atMost(clock, saved(this.current()))
     if (this.storage().kind === 'failing' || this.waiting !== undefined) {
@@ -122,7 +132,14 @@ class NodeSupervisor implements Supervisor, OwnRoom {
     this.isOver = true
     const last = this.current()
     last.shell.stop()
-    const unsaved = unsavedError(plan, last.shell.state(), last.name, this.storage(), last.disk.undo === undefined)
+    const unsaved = unsavedError(
+      plan,
+      last.shell.state(),
+      last.name,
+      this.storage(),
+      { eventual, causal },
+      last.disk.undo === undefined,
+    )
     if (unsaved !== undefined) onError(unsaved)
     await atMost(clock, last.disk.close().catch(nothing))
   }
@@ -185,7 +202,7 @@ class NodeSupervisor implements Supervisor, OwnRoom {
     const { parts, instance } = this
     const stored = session && storedRoom(session, this.room, parts.options)
     const name = this.nameOf(session)
-    const next = startInstance(parts, name, session, this)
+    const next = startInstance(parts, name, session, this, instance?.shell.state())
     // Not before: of a storage that this schema does not fit nothing is changed.
     if (session !== undefined && this.own !== undefined) keepName(session, this.own)
     this.refused = undefined
@@ -336,18 +353,21 @@ function unsavedError(
   state: NodeState,
   name: string,
   storage: StorageStatus,
+  elsewhere: Readonly<Record<DataClass, CausalContext | undefined>>,
   isInMemory: boolean,
 ): Error | undefined {
-  if (storage.kind === 'memory') return undefined
+  if (storage.kind === 'memory' && !awaitsServer(state)) return undefined
   let writes = 0
   const names: string[] = []
   let isElsewhere = true
   for (const of of ['eventual', 'causal'] as const) {
-    const { sync, disk } = state[of]
-    const { replica, peers } = sync
-    const known = [...peers.values()].reduce((all, { seen }) => joinContexts(all, seen), emptyContext())
-    // What is in memory counts as saved for the node, so with another holder only what others have is safe.
-    const missing = subtractContexts(replica.seen, isInMemory || storage.kind === 'waiting' ? known : disk.saved)
+    const replica = shownOf(state, of)
+    const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[of] ?? emptyContext())
+    // What is in memory counts as saved for the node, so without a storage only what other stores have is safe.
+    const missing = subtractContexts(
+      replica.seen,
+      isInMemory || storage.kind === 'waiting' ? known : savedOf(state, of),
+    )
     const count = countDots(missing)
     if (count === 0) continue
     writes += count
@@ -366,7 +386,8 @@ function unsavedError(
   )
 }
 
-function reasonOf(storage: Exclude<StorageStatus, { kind: 'memory' }>): string {
+function reasonOf(storage: StorageStatus): string {
+  if (storage.kind === 'memory') return 'it has no storage, and the server has not received them'
   if (storage.kind === 'failing') {
     const { label, reason } = storage
     // Most storages name themselves in their errors.

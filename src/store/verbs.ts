@@ -6,7 +6,7 @@ import { duration } from '../core/base/duration'
 import { invariant, named, show } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
-import { type CausalContext, contextLeq } from '../core/clock/causal-context'
+import { type CausalContext, contextLeq, contextsDisjoint } from '../core/clock/causal-context'
 import { weakerReads } from '../development/weaker-reads'
 import type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 import type { RecoveryRequest } from '../guarantees/recovery/part'
@@ -14,6 +14,8 @@ import { runtimes, strongCode } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
 import type { StoreLimits } from '../node/node-state'
+import { shownOf } from '../node/outbox/context'
+import { awaitsServer, countPending, knownBy, unsentDots } from '../node/outbox/queries'
 import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import { sentence } from './connections/refusals'
@@ -47,6 +49,9 @@ export interface VerbParts {
   /** Reads the value of the store, once somebody has asked for it. */
   read: (() => { readonly [name: string]: never }) | undefined
 }
+
+/** The context behind each store, by its `status`, which copies and proxies of the store share. */
+export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
 
 /** What makes the stores of a plan. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, (parts: VerbParts) => StoreVerbs<Schema>>()
@@ -101,7 +106,11 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
     ({ context }) =>
     operation =>
       receiptOfOperation(context, operation),
-  status: parts => () => parts.status(),
+  status(parts) {
+    const status = (): StoreStatus => parts.status()
+    storeContexts.set(status, parts.context)
+    return status
+  },
   subscribeStatus: parts => parts.context.watchers.watch(() => parts.status()).subscribe,
   synced: parts => options => synced(parts, options),
   members: ({ context }) => membersOf(context),
@@ -155,11 +164,11 @@ function storeValue(context: StoreContext): () => { readonly [name: string]: nev
   let last: readonly unknown[] = []
   let value: { readonly [name: string]: never } = {}
   return () => {
-    const now = [context.state().eventual.sync.replica.state, context.state().causal.sync.replica.state]
+    const now = [shownOf(context.state(), 'eventual').state, shownOf(context.state(), 'causal').state]
     if (now.every((part, i) => part === last[i])) return value
     last = now
     const entries = shownFields(context.plan.local).map(({ label, of, at }) => {
-      return [label, fieldView(context.plan[of], context.state()[of].sync.replica.state as StructState, at)] as const
+      return [label, fieldView(context.plan[of], shownOf(context.state(), of).state as StructState, at)] as const
     })
     const isSame = entries.every(([name, part]) =>
       Object.is((value as { readonly [name: string]: unknown })[name], part),
@@ -195,13 +204,17 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
       const problem = parts.refused()
       if (problem !== undefined)
         return isPatient ? undefined : failed(`The connection is refused: ${sentence(problem)}`)
-      return parts.firstSync().isDone && isAnswered() ? ok(parts.status()) : undefined
+      if (parts.firstSync().isDone && isAnswered()) return ok(parts.status())
+      const isStranded = !context.isWaitedFor && awaitsServer(context.state())
+      return isStranded ? failed('Changes have not reached the server, and this store has no peers.') : undefined
     },
     over(reason) {
       const { from, missing } = parts.firstSync()
       if (from === undefined) return failed(`No peer has responded.${context.refusal()} ${reason}`)
       const problem = parts.refused()
       if (problem !== undefined) return failed(`The connection is refused: ${sentence(problem)} ${reason}`)
+      if (parts.firstSync().isDone)
+        return failed(`${countPending(context.state(), context.plan)} changes have not reached the server. ${reason}`)
       const isNewer = parts.status().peers[from]?.needsUpgrade === true
       const why = isNewer ? ' They use a newer schema. Update this application.' : ''
       return failed(`${missing} writes of ${from} have not arrived.${why} ${reason}`)
@@ -215,20 +228,24 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
 const answerMs = 2000
 
 /**
- * Whether the peer of the first sync has answered to what is here now: it may refuse these changes, and the connection with them. A peer that
- * is not connected, or does not answer in time, is not waited for.
+ * Returns a check that is true once the server has decided about the changes that are here now.
+ *
+ * A store without an outbox waits for the peer of its first sync instead, but only briefly and while that is connected.
  */
 function ownChanges(parts: VerbParts): () => boolean {
   const { context } = parts
   const classes = ['eventual', 'causal'] as const
-  const before = classes.map(of => context.state()[of].sync.replica.seen)
+  const before = classes.map(of => shownOf(context.state(), of).seen)
   let isLate = false
   let isWaiting = false
   return () => {
+    const state = context.state()
+    if (awaitsServer(state))
+      return classes.every((of, i) => contextsDisjoint(before[i] as CausalContext, unsentDots(state, context.plan, of)))
     const { from = '' } = parts.firstSync()
     const isAcknowledged = classes.every((of, i) => {
       const peer = context.state()[of].sync.peers.get(from)
-      return peer === undefined || contextLeq(before[i] as CausalContext, peer.seen)
+      return peer === undefined || contextLeq(before[i] as CausalContext, knownBy(state, of, from, peer.seen))
     })
     if (isAcknowledged || isLate || parts.status().peers[from]?.isConnected !== true) return true
     if (!isWaiting)

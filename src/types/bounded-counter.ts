@@ -145,7 +145,7 @@ function editOf(scope: Scope<BoundedCounterState>): BoundedCounterEdit {
   }
 }
 
-const noRow: BoundedCounterRow = { at: 0, granted: 0, used: 0, given: /* @__PURE__ */ emptyReplicaMap() }
+export const noRow: BoundedCounterRow = { at: 0, granted: 0, used: 0, given: /* @__PURE__ */ emptyReplicaMap() }
 
 function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow {
   return b.at > a.at ? b : a
@@ -164,7 +164,7 @@ function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterR
  * The rows that are wanted, and those on which they rest: a row that spends more than its own increments made needs the
  * rows of those who gave it rights. So no delta ever shows a spending without what was spent.
  */
-function withBacking(
+export function withBacking(
   state: BoundedCounterState,
   isWanted: (row: BoundedCounterRow, id: ReplicaId) => boolean,
 ): BoundedCounterState {
@@ -193,7 +193,8 @@ function balanceOf(row: BoundedCounterRow): number {
   return row.given.values.reduce((left, amount) => left - amount, row.granted - row.used)
 }
 
-function rightsOf(state: BoundedCounterState): ReadonlyMap<ReplicaId, number> {
+/** Returns the rights of each replica. They are negative if it has spent rights that it lacks. */
+export function rightsOf(state: BoundedCounterState): ReadonlyMap<ReplicaId, number> {
   const rights = new Map<ReplicaId, number>()
   const add = (id: ReplicaId, amount: number) => rights.set(id, (rights.get(id) ?? 0) + amount)
   state.values.forEach((row, i) => {

@@ -14,6 +14,7 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { copyReplicaMap, countReplicas } from '../core/clock/replica-map'
 import type { Reader, Writer } from '../core/codec/format'
 import type { Scalar } from '../core/collections/key'
+import type { Rejectable } from './rejectable'
 
 /** The kind of a type. A `causal` type can be removed, so it can be the child of an `orMap`. A `lattice` cannot. */
 export type Kind = 'causal' | 'lattice'
@@ -23,7 +24,7 @@ export type Kind = 'causal' | 'lattice'
  *
  * @see docs/write-a-type.md
  */
-export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
+export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejectable<State> {
   /** The type's name. With `version` and the children, it forms the fingerprint that every message carries. */
   readonly tag: string
   readonly version: number
@@ -37,6 +38,10 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> {
    * sends large states in parts and compares them key by key.
    */
   readonly isKeyed?: boolean
+  /** Set for a dot store that shows all its entries, although each write replaces those it has seen. @internal */
+  readonly isRegister?: true
+  /** Products: the type of each part of the state. @internal */
+  readonly parts?: readonly AnyCrdt[]
   /** Splits long texts and lists for transfer. @internal */
   readonly cutting?: Cutting
   /** Containers: returns the same container around another child. @internal */

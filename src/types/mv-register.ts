@@ -56,5 +56,5 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
     writeValue: (writer, value) => writer.value(value),
     readValue: reader => reader.value() as T,
   })
-  return options === undefined ? type : { ...type, schema: options.schema }
+  return { ...type, isRegister: true, ...(options && { schema: options.schema }) }
 }

@@ -18,7 +18,7 @@ export function orderedRegister<Edit>(
   way: 1 | -1,
   edit: (write: (value: number) => void) => Edit,
 ): Crdt<OrderedRegisterState, number | undefined, Edit, 'causal'> {
-  return dotFunType<number, number | undefined, Edit>({
+  const type = dotFunType<number, number | undefined, Edit>({
     tag,
     view: state => furthest(state, way),
     edit: scope =>
@@ -38,6 +38,8 @@ export function orderedRegister<Edit>(
       return typeof value === 'number' ? value : reader.refuse('a number', value)
     },
   })
+  // A write must not replace a value that a rejected change had removed: that value may go further.
+  return { ...type, rebase: delta => delta }
 }
 
 export function furthest(state: OrderedRegisterState, way: 1 | -1): number | undefined {

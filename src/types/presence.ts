@@ -69,7 +69,8 @@ export function presence<T extends Json>(): Presence<T> {
   })
 }
 
-const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
+/** Returns the value of each writer. */
+export const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
   <T>(state: PresenceState<T>) => {
     // Entries ascend by id, then counter, so the newest of an id comes last and takes the place of the first.
     return frozenMap(liveEntries(state).map(entry => [entry.id, entry.value as T]))

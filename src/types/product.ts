@@ -36,6 +36,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
     return same(parts, keep) ? keep : same(parts, bottom) ? bottom : parts
   }
   return {
+    parts: children,
     bottom,
     join(a, b, seenByA, seenByB, owner) {
       if (a === b && keepsShared(seenByA, seenByB)) return a

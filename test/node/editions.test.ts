@@ -19,15 +19,8 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import {
-  adopted,
-  editionOf,
-  finishedWriters,
-  part,
-  restored,
-  summed,
-  translated,
-} from '../../src/node/replicated/edition'
+import { adopted, finishedWriters, part, restored, summed, translated } from '../../src/node/rebase/edition-versions'
+import { editionOf } from '../../src/node/replicated/edition'
 import { deltaOf } from '../../src/replica/replica'
 import { summaryWriter } from './support/old-server'
 

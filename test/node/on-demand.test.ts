@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../src/node/node'
+import { classes } from '../../src/node/node-message'
 import { byDepth } from '../support/depth'
 import type { NodeMachine } from './support/full-node'
 import { retiringRun } from './support/retiring-run'
@@ -15,12 +16,16 @@ test('with retired writers, hidden fields, takeovers and changing members', () =
       missing = name
       throw new Error('not loaded')
     }
-    const code = ({ parts, sync, rebase }: NodeCode): NodeCode => ({
+    const code = ({ parts, sync, rebase, peers }: NodeCode): NodeCode => ({
       sync,
       parts: parts.filter(({ name }) => name === 'members'),
       findPart(name) {
         need(name)
         return parts.find(part => part.name === name)
+      },
+      peers() {
+        need('peers')
+        return peers()
       },
       rebase() {
         need('rebase')
@@ -36,6 +41,8 @@ test('with retired writers, hidden fields, takeovers and changing members', () =
         try {
           const next = machine.step(state, event)
           if (missing !== '') waited.add('swallowed')
+          // `open` waits for this code if the storage has retired writers.
+          if (event.kind === 'start' && classes.some(of => next.state[of].retired.pasts.size > 0)) own.add('rebase')
           return next
         } catch (error) {
           if (missing === '') throw error

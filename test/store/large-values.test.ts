@@ -82,6 +82,8 @@ describe('more than a message holds arrives, and what comes after it', () => {
     phone.import(source.export())
     phone.likes.change(likes => likes.increment())
     await until(() => other.files.value.size === 9 && other.likes.value === 2)
+    // An export keeps pending changes separate.
+    await phone.synced({ deadline: '30s' })
     expect(Buffer.compare(other.export(), phone.export())).toBe(0)
   })
 
@@ -100,7 +102,7 @@ describe('more than a message holds arrives, and what comes after it', () => {
     await changed.close()
     const server = await start('server', { storage })
     const late = await start('late')
-    await until(() => [phone, late].every(({ files }) => files.value.size === 5))
+    await until(() => [phone, late].every(({ files }) => files.value.size === 5 && !files.value.has('here')))
     expect([phone, late].map(store => Buffer.compare(store.export(), server.export()))).toEqual([0, 0])
   })
 })

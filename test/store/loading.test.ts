@@ -58,7 +58,7 @@ function hubOf(common: StoreOptions = {}) {
   return Object.assign((replica: string) => ({ ...common, replica, peers: [hub.transport(replica)] }), hub)
 }
 
-test('eventual and causal data sync, reconnect, export and reopen without further code', async () => {
+test('eventual and causal data sync, reconnect, export and reopen, and only the server loads further code', async () => {
   const [loads, on, storage] = [unloaded(), hubOf({ members: ['ann'] }), memoryStorage()]
   const schema = { ...cart(), tags: causal(addWinsSet<string>()) }
   const [ann, bob] = [await opened(schema, on('ann')), await opened(schema, { ...on('bob'), storage })]
@@ -70,7 +70,7 @@ test('eventual and causal data sync, reconnect, export and reopen without furthe
   ann.import(bob.export())
   await bob.close()
   expect([...(await opened(schema, { storage })).cart.value]).toEqual(['milk'])
-  expect(loads).toEqual([])
+  expect(loads).toEqual(['serving', 'broadcast', 'peers', 'deciding'])
 })
 
 test.each<[string, Schema, StoreOptions]>([
@@ -104,7 +104,7 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   const loads = unloaded()
   const bob = await opened(cart(), { ...on('bob'), storage })
   expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
-  expect(loads).toEqual(['recovery', 'strong'])
+  expect(loads).toEqual(['serving', 'peers', 'recovery', 'strong'])
   await Promise.all([ann.close(), bob.close()])
   const later = unloaded()
   await opened(cart(), { ...on('bob'), storage })
@@ -117,7 +117,8 @@ test('members can be changed without strong fields', async () => {
   const [loads, on] = [unloaded(), hubOf({ members: ['ann'] })]
   const [ann] = [await opened(cart(), on('ann')), await opened(cart(), on('bob'))]
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
-  expect(loads).toEqual(['strong', 'members'])
+  // Whether `deciding` is needed depends on what arrives before the members change.
+  expect(loads.filter(name => name !== 'deciding')).toEqual(['strong', 'members', 'serving', 'peers'])
 })
 
 test('a deadline also holds while code loads', async () => {
@@ -146,7 +147,7 @@ test('a large first sync loads the code for fragments', async () => {
   for (let i = 0; i < 1500; i++) ann.rows.change(rows => rows.set(`row ${i}`, i))
   const bob = await opened(schema, on('bob'))
   await until(() => bob.rows.value.size === 1500)
-  expect(loads).toEqual(['fragments'])
+  expect(loads).toEqual(['serving', 'peers', 'fragments'])
 })
 
 test.each(['recovers', 'closes'])(
@@ -163,7 +164,7 @@ test.each(['recovers', 'closes'])(
     })
     await features.rebase.load()
     let isOnline = false
-    const loads = unloaded(() => isOnline || offline())
+    const loads = unloaded(() => isOnline || loads.at(-1) !== 'rebase' || offline())
     const guest = await opened(schema, { ...on('guest'), onError() {} })
     await pass(100)
     server.cart.change(cart => cart.add('milk'))
@@ -206,7 +207,7 @@ test.each(['peer', 'storage', 'import'])('an unknown field from a %s loads the t
   const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
   if (source === 'import') old.import(now.export())
   await until(() => old.cart.value.has('tea'))
-  expect(loads).toEqual(['translator'])
+  expect(loads).toEqual([...(source === 'peer' ? ['serving'] : []), 'translator'])
 })
 
 test(

@@ -175,7 +175,7 @@ test('a first sync is done when the changes that the first peer had then are her
   const seen = (count: number) => contextOf(versionVector(count === 0 ? {} : { 'a#2': count }))
   const state = (theirs: number, ours: number) => {
     const sync = { peers: new Map([['a', { heardMs: 1, seen: seen(theirs) }]]), replica: { seen: seen(ours) } }
-    return { eventual: { sync } } as unknown as NodeState
+    return { eventual: { sync }, outbox: { role: 'equal' } } as unknown as NodeState
   }
   const watch = firstSync(false, () => undefined, false)
   expect(watch.look(state(5, 0))).toMatchObject({ missing: 5, isDone: false })

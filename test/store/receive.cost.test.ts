@@ -13,9 +13,10 @@ const schema = () => ({ notes: eventual({ ...text() }) })
 /** A server and its clients, whose frames wait while `isHeld`. */
 async function room(count: number) {
   const { clock, pass } = ownTime()
-  const held: { readonly frame: Uint8Array; readonly deliver: () => void }[] = []
+  const held: { readonly frame: Uint8Array; readonly to: unknown; readonly deliver: () => void }[] = []
   const wires = { isHeld: false }
   let server: TransportHost | undefined
+  let typist: TransportHost | undefined
   const listening: Transport = {
     label: 'server',
     async start(host) {
@@ -28,10 +29,11 @@ async function room(count: number) {
   const dialing: Transport = {
     label: 'client',
     async start(host) {
+      typist ??= host
       let here: ConnectionHandlers | undefined
       const there = server?.connected(
         way(true, frame => {
-          if (wires.isHeld) held.push({ frame, deliver: () => here?.frame(frame) })
+          if (wires.isHeld) held.push({ frame, to: host, deliver: () => here?.frame(frame) })
           else setImmediate(() => here?.frame(frame))
         }),
       )
@@ -53,7 +55,10 @@ async function room(count: number) {
   await pass(100)
   for (let i = 0; i < 10; i++) await type()
   wires.isHeld = true
-  const bytes = () => held.reduce((sum, { frame }) => sum + frame.length, 0) / held.length
+  const bytes = () => {
+    const others = held.filter(({ to }) => to !== typist)
+    return others.reduce((sum, { frame }) => sum + frame.length, 0) / others.length
+  }
   return {
     pass,
     type,

@@ -27,7 +27,7 @@ test('a storage that becomes free while the store is opened is taken over', asyn
   expect(store.status().replica).toBe('a')
   await store.cart.change(cart => cart.add('milk')).reached('saved')
   await store.close()
-  expect([...disk.records().keys()]).toEqual(['replica', 'schema/1', 'eventual/1'])
+  expect([...disk.records().keys()]).toEqual(['replica', 'schema/1', 'eventual/outbox/1', 'eventual/ledger'])
 })
 
 test('transports that still begin when the storage becomes free are ended before they begin anew', async () => {

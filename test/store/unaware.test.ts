@@ -17,18 +17,22 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** The same transport to a server that does not say what its clients may do. */
+/** The same transport with the empty welcome of release 4cafbd4, which does not say what a client may do. */
 const unaware = ({ label, start }: Transport): Transport => ({
   label,
   start: host =>
     start({
       ...host,
       connected(connection) {
-        const handlers = host.connected(connection)
         const writer = frameWriter(host.frameBytesMax)
         writer.frames('hello')
-        let number = 0
-        return { ...handlers, frame: frame => handlers.frame(number++ === 1 ? writer.frames('welcome')[0]! : frame) }
+        const welcome = writer.frames('welcome')[0]!
+        let [sent, received] = [0, 0]
+        const handlers = host.connected({
+          ...connection,
+          send: frame => connection.send(sent++ === 1 ? welcome : frame),
+        })
+        return { ...handlers, frame: frame => handlers.frame(received++ === 1 ? welcome : frame) }
       },
     }),
 })

@@ -36,6 +36,7 @@ function onDemand(isEveryStep = false) {
     const machine = syncMachine(options, {
       ranges: getter('ranges', allExtensions.ranges()),
       fragments: getter('fragments', allExtensions.fragments()),
+      rejections: allExtensions.rejections,
       broadcast: getter('broadcast', allExtensions.broadcast()),
       isLoaded: name => isEveryStep || loaded.has(node + name),
     })

@@ -7,6 +7,7 @@ import { pageUrl, serveUntilInterrupted } from '../web'
 import { dayOf } from './day'
 import { demonstrate } from './demonstrate'
 import { openReplicas } from './replicas'
+import { showTablet } from './tablet'
 
 const file = datasetFile('flights-20k.json')
 
@@ -25,11 +26,13 @@ async function showGuarantees(): Promise<boolean> {
   process.once('SIGINT', interrupted)
   const replicas = await openReplicas()
   const flights = flightsOf(readFlights(file, '2001/01/01'))
-  const { lines, isRight } = await demonstrate(replicas, dayOf(flights, readRegions()))
-  console.log(lines.join('\n'))
+  const day = dayOf(flights, readRegions())
+  const { lines, isRight } = await demonstrate(replicas, day)
+  const tablet = await showTablet(day)
+  console.log([...lines, '', ...tablet.lines].join('\n'))
   await replicas.close()
   process.off('SIGINT', interrupted)
-  return isRight
+  return isRight && tablet.isRight
 }
 
 function flightsOf(parsed: Parsed): readonly Flight[] {

@@ -6,16 +6,17 @@ import { hashKey } from '../collections/key'
 import type { CausalContext } from './causal-context'
 import { mapReplicas } from './replica-map'
 
-const prefix = '~initial-'
+/** The start of their ids. */
+export const initialPrefix = '~initial-'
 
 /** Returns the name of all writers of initial content in a top-level field. */
 export function initialName(field: string): string {
-  return prefix + (hashKey(field, 0) >>> 0).toString(36)
+  return initialPrefix + (hashKey(field, 0) >>> 0).toString(36)
 }
 
 /** Returns true for a writer of initial content, in one top-level field or in any. */
 export function isInitialWriter(id: string, field?: string): boolean {
-  return id.startsWith(prefix) && (field === undefined || id.startsWith(`${initialName(field)}#`))
+  return id.startsWith(initialPrefix) && (field === undefined || id.startsWith(`${initialName(field)}#`))
 }
 
 /** Returns the dots that identify some changes. Those of initial content do not, since all first edits of a field share them. */

@@ -35,7 +35,8 @@ const methods: OrderedMap<unknown> & ThisType<OrderedMap<unknown> & Fields> = {
     return this.names.length
   },
   get(name) {
-    return champGet(this.byName, name)
+    // A client looks up its only peer many times for each message.
+    return this.names.length === 1 && this.names[0] === name ? this.byName.slots[1] : champGet(this.byName, name)
   },
   has(name) {
     return champGet(this.byName, name) !== undefined

@@ -4,6 +4,7 @@ import { named } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
+import { shownOf } from '../../node/outbox/context'
 import { why } from '../../replica/why'
 import type { StoreContext } from '../../store/context'
 import { checkFunction } from '../../store/context'
@@ -102,7 +103,7 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
       why:
         context =>
         (path: readonly Scalar[] = []): Explanation =>
-          why(context.plan.shown[of], context.state()[of].sync.replica, [name, ...path]),
+          why(context.plan.shown[of], shownOf(context.state(), of), [name, ...path]),
     },
   )
 }
@@ -129,5 +130,5 @@ export function localReader<T extends AnyCrdt>(context: StoreContext, place: Loc
 }
 
 function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at }: LocalField): Value<T> {
-  return fieldView(context.plan[of], context.state()[of].sync.replica.state as StructState, at) as Value<T>
+  return fieldView(context.plan[of], shownOf(context.state(), of).state as StructState, at) as Value<T>
 }

@@ -6,7 +6,7 @@
 
 import type { ChangeFilter } from '../../node/change-filter'
 import { note, partFor, persistVote, send, setTimer, votingWith } from '../../node/effects'
-import { areAble, type Members, membersRecord, votersOf } from '../../node/members'
+import { type Members, membersRecord, votersOf } from '../../node/members'
 import type { MembersRequest } from '../../node/node-event'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { Part, StepContext } from '../../node/part'
@@ -20,6 +20,7 @@ const lookMs = 2000
 export function membershipPart(
   isReliable: boolean,
   changeFilter: ChangeFilter | undefined,
+  areAble: (members: Members) => boolean,
 ): Part<unknown, MembersMessage, MembersRequest> {
   const keepLooking = (context: StepContext): void => {
     if (!isReliable || context.members.next !== undefined) lookLater(context)
@@ -30,7 +31,7 @@ export function membershipPart(
     start: keepLooking,
     request: (context, event) => partFor(context, 'strong')?.request?.(context, event),
     refuses: isRefused,
-    message: (context, from, message) => receiveMembers(context, changeFilter, from, message),
+    message: (context, from, message) => receiveMembers(context, changeFilter, areAble, from, message),
     timer(context) {
       const voters = votersOf(context.members)
       const others = [...peersOf(context, 'eventual').keys(), ...voters].filter(name => name !== context.self)
@@ -76,6 +77,7 @@ export function adopt(context: StepContext, members: Members): boolean {
 function receiveMembers(
   context: StepContext,
   changeFilter: ChangeFilter | undefined,
+  areAble: (members: Members) => boolean,
   from: string,
   message: MembersMessage,
 ): void {

@@ -5,17 +5,19 @@
  * was here then, and beside it a token names only writers of whom something came since. That holds whatever disks forget, whoever
  * is a member, and however often nodes start anew: it is said of changes, not of nodes. Left out: waiting (`guarantees/session/handle.ts`).
  */
+
 import { joinContexts, prefixOf, versionOf } from '../../core/clock/causal-context'
 import { countReplicas, mapDifferentReplicas, setOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
+import { shownOf } from '../../node/outbox/context'
 import { type SessionToken, tokenOf, writersMissing } from './token'
 
 /** Changes that stand for all causal data that are here. */
-function frontier({ causal, past }: NodeState): VersionVector {
-  const { id, seen } = causal.sync.replica
-  const news = mapDifferentReplicas(versionOf(seen), versionOf(past), (counter, before = 0) => {
+function frontier(state: NodeState): VersionVector {
+  const { id, seen } = shownOf(state, 'causal')
+  const news = mapDifferentReplicas(versionOf(seen), versionOf(state.past), (counter, before = 0) => {
     return counter > before ? counter : undefined
   })
   const own = prefixOf(seen, id)
@@ -29,11 +31,11 @@ export function tokenIn(state: NodeState): SessionToken {
 
 /** How many writers a token names of whom something is missing here; 0 when a session may read and write. */
 export function missingIn(state: NodeState, token: SessionToken): number {
-  const { sync, givenUp } = state.causal
+  const { givenUp } = state.causal
   // Nobody gets what was given up here: it was made again, or the session was told that it is rejected.
   return writersMissing(
     token,
-    givenUp.reduce((seen, { dots }) => joinContexts(seen, dots), sync.replica.seen),
+    givenUp.reduce((seen, { dots }) => joinContexts(seen, dots), shownOf(state, 'causal').seen),
   )
 }
 

@@ -7,6 +7,7 @@
 import { InvariantError } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { CausalContext } from '../../core/clock/causal-context'
+import { shownOf } from '../../node/outbox/context'
 import type { StoreContext } from '../../store/context'
 import type { LocalField } from '../../store/plan'
 import type { ReachedOptions, Receipt } from '../../store/receipt'
@@ -117,7 +118,7 @@ async function arrived(
   // To look at a token costs its length, and many may wait.
   let known: CausalContext | undefined
   const isHere = (): boolean => {
-    const { seen } = context.state().causal.sync.replica
+    const { seen } = shownOf(context.state(), 'causal')
     const isKnown = seen === known
     known = seen
     return !isKnown && missingIn(context.state(), token) === 0

@@ -4,7 +4,8 @@
  * Left out: who carries it out (`guarantees/membership/part.ts`).
  */
 import { type Json, valuesEqual } from '../../core/codec/value'
-import { jointMembers, type Members, made, membersOf, settledMembers } from '../../node/members'
+import { jointMembers, made, settledMembers } from '../../node/member-quorums'
+import { type Members, membersOf } from '../../node/members'
 import type { CasChange } from '../../quorum/cas-state'
 import type { RegisterValue } from './register-value'
 import type { StrongWork } from './state'

@@ -40,6 +40,7 @@ export type {
 // Laws
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'
+export { rejections } from './rejection-law'
 export { healReplicas, type ReplicaModel, type ReplicaReal, type ReplicaSetup, replicaSetup } from './replica-model'
 export type { AnySubject, Subject, Write } from './subject'
 export { timeline } from './timeline'

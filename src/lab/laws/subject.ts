@@ -31,6 +31,11 @@ export interface Subject<T extends AnyCrdt, Op> {
   reconciles?(from: unknown, to: unknown): boolean
   /** Returns true if undo must restore the plain view `before`. Default: unless `reconcile` rejects that view. */
   undoes?(before: unknown, after: unknown): boolean
+  /**
+   * Returns true if an edit picks its targets from the view, as an index or a `clear` does. The law `rejections`
+   * does not expect such an edit to have the same effect without a rejected change. Default: false.
+   */
+  dependsOnView?(op: Op): boolean
   /** True if deleting a part also removes concurrent writes to it. Default: false. */
   readonly deletionsWin?: boolean
   /** Replacements for Meldkit's core functions, for example to test a wrapper around `merge`. */

@@ -3,7 +3,7 @@
  *
  * Mostly the client has all changes of the retired writers. Then it retires the same writers, and fetches nothing. Otherwise it fetches the
  * server's snapshot and merges its own changes into it. Until then it exchanges no data with the server, and the application reads and
- * edits as before. The server's answers are in `replicated/retired-queries.ts`.
+ * edits as before. The server's answers are in `retired-queries.ts`.
  */
 
 import {
@@ -23,27 +23,19 @@ import type { AnyCrdt } from '../../types/contract'
 import { lifeIn, note, persist, send, setTimer } from '../effects'
 import type { DataClass, RetiredAnswer } from '../node-message'
 import type { StepContext } from '../part'
-import { type ClassSettings, pastKey, tell, writerIn } from '../replicated/class-data'
+import { pastKey, tell, writerIn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import type { Hello, OtherEdition, Retake, Retired } from '../replicated/class-state'
-import {
-  adopted,
-  editionNumber,
-  editionOf,
-  finishedWriters,
-  isAncestor,
-  part,
-  summed,
-  translated,
-  withoutEdition,
-} from '../replicated/edition'
+import { editionNumber, editionOf } from '../replicated/edition'
 import { lacksOf, peersOf, roleAt } from '../replicated/partial-state'
 import { withoutFields } from '../replicated/partial-type'
-import { pastOfPeer } from '../replicated/retired-queries'
 import { versionOfPeer } from '../schema/state'
 import { changesOf, isReachable } from '../sync/queries'
 import type { PeerRole, SyncView } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
+import { adopted, finishedWriters, isAncestor, part, summed, translated, withoutEdition } from './edition-versions'
 import type { Remade } from './replay-changes'
+import { pastOfPeer } from './retired-queries'
 import { begin, endRetake, fetchCopy, isFetched, nothing } from './take-snapshot'
 
 /** When to ask again: messages may be lost, or an edge server may have no connection to its server. */

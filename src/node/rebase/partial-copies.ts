@@ -19,7 +19,8 @@ import type { DataClass, NodeMessage } from '../node-message'
 import { classes, type WithheldMessage } from '../node-message'
 import type { StepContext } from '../part'
 import type { Classes } from '../replicated/class-data'
-import { type ClassSettings, carryOut, keepOwn, type Told, tell } from '../replicated/class-data'
+import { carryOut, keepOwn, type Told, tell } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import type { Groups } from '../replicated/partial-state'
 import {
   copyFor,

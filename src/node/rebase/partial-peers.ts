@@ -13,8 +13,9 @@ import { covers, type FieldSet, hasField, isEmpty, minus, sameFields } from '../
 import type { DataClass, PartialMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext, Taken } from '../part'
-import { type Classes, type ClassSettings, noteUnknown, tell } from '../replicated/class-data'
-import { followWriters, lacksFor, learn, listOf, setLacks, tellLacks, union } from '../replicated/hidden-fields'
+import { noteUnknown, tell } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import { followWriters, learn, listOf, setLacks, union } from '../replicated/hidden-fields'
 import {
   fieldsOf,
   hiddenFor,
@@ -26,9 +27,11 @@ import {
   syncWith,
 } from '../replicated/partial-state'
 import { heldOf } from '../replicated/partial-type'
+import type { ReplicatedSettings } from '../replicated/settings'
 import { parseDescription } from '../schema/description'
 import { broughtBy, isReachable } from '../sync/queries'
 import type { PeerRole } from '../sync/sync'
+import { lacksFor, tellLacks } from './announce-lacks'
 import { endCopies, share, unshare } from './partial-copies'
 import { endRetake, retake } from './take-snapshot'
 import { mayChange, neverChanges } from './whole-changes'
@@ -43,7 +46,11 @@ export interface Connected extends Pick<Rights, 'peer' | 'role'> {
 }
 
 /** A connection has opened. */
-export function connectPeer(context: StepContext, settings: Classes, { peer, role, hidden, denied }: Connected): void {
+export function connectPeer(
+  context: StepContext,
+  settings: ReplicatedSettings,
+  { peer, role, hidden, denied }: Connected,
+): void {
   for (const of of classes) endRetake(context, settings[of], peer)
   if (denied !== undefined) followRights(context, settings, { peer, role, denied: union(denied) })
   // What a peer has said in a connection before, it may have said before this one was known here.
@@ -52,7 +59,7 @@ export function connectPeer(context: StepContext, settings: Classes, { peer, rol
 }
 
 /** Tells a peer what is lacking here, and synchronizes the rest with it: at once if it knows that already. */
-function introduce(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
+function introduce(context: StepContext, settings: ReplicatedSettings, peer: string, known: PartialPeer): void {
   const { denied, lacks } = known
   const told = lacksFor(context, settings, peer)
   const isSilent = known.isSilent || !holdsInClasses(context, settings, covers, denied, told)
@@ -63,7 +70,7 @@ function introduce(context: StepContext, settings: Classes, peer: string, known:
 /** Compares two lists of fields in each class. */
 function holdsInClasses(
   context: StepContext,
-  settings: Classes,
+  settings: ReplicatedSettings,
   holds: typeof covers,
   a: readonly string[],
   b: readonly string[],
@@ -79,7 +86,7 @@ export function receiveWithheld(context: StepContext, settings: ClassSettings, f
 }
 
 /** A class turns out to have unknown fields, so `read` lists hide more than before. */
-export function followUnknown(context: StepContext, settings: Classes): void {
+export function followUnknown(context: StepContext, settings: ReplicatedSettings): void {
   const { rights } = context.partial
   if (rights !== undefined && isReachable(syncWith(context, 'eventual', rights.peer), rights.peer))
     followRights(context, settings, rights)
@@ -87,7 +94,7 @@ export function followUnknown(context: StepContext, settings: Classes): void {
 }
 
 /** Other fields are lacking here than before: all peers are told, and share others. */
-function refresh(context: StepContext, settings: Classes, except?: string): void {
+function refresh(context: StepContext, settings: ReplicatedSettings, except?: string): void {
   const { peers } = context.partial
   for (const name of new Set([
     ...classes.flatMap(of =>
@@ -103,7 +110,7 @@ function refresh(context: StepContext, settings: Classes, except?: string): void
 }
 
 /** A connection has closed. */
-export function disconnectPeer(context: StepContext, settings: Classes, peer: string): void {
+export function disconnectPeer(context: StepContext, settings: ReplicatedSettings, peer: string): void {
   const isFetching = classes.some(of => context[of].retake?.peer === peer && context[of].retake?.fewer !== undefined)
   for (const of of classes) endRetake(context, settings[of], peer)
   unshare(context, settings, peer)
@@ -117,7 +124,7 @@ export function disconnectPeer(context: StepContext, settings: Classes, peer: st
 /** A peer tells what it lacks, of its own accord or as an answer. */
 export function receivePartial(
   context: StepContext,
-  settings: Classes,
+  settings: ReplicatedSettings,
   from: string,
   { isAnswer, lacks, writers }: PartialMessage,
 ): void {
@@ -139,7 +146,7 @@ function roleOf(context: StepContext, peer: string): PeerRole | undefined {
 }
 
 /** Whether nothing that a peer says of a class of data is heard yet. It is asked again, as the question may be lost. */
-export function isSilent(context: StepContext, settings: Classes, of: DataClass, from: string): boolean {
+export function isSilent(context: StepContext, settings: ReplicatedSettings, of: DataClass, from: string): boolean {
   const { retake } = context[of]
   if (retake?.fewer !== undefined) return retake.peer !== from
   const { lacks, peers } = context.partial
@@ -150,13 +157,13 @@ export function isSilent(context: StepContext, settings: Classes, of: DataClass,
 }
 
 /** The replica of a class was replaced by the copy of a peer, which may have other fields. */
-export function followCopy(context: StepContext, settings: Classes, { of, without }: Taken): void {
+export function followCopy(context: StepContext, settings: ReplicatedSettings, { of, without }: Taken): void {
   const { size } = context.partial.copies
   if (without !== undefined) setLacks(context, settings, of, without)
   endCopies(context, of)
   // Else a server that is about to send more fields would hear that they are lacking, and leave them out.
   if (without !== undefined || context.partial.copies.size < size) {
-    followWriters(context, settings)
+    followWriters(context, settings, () => ({ tellLacks }))
     refresh(context, settings)
   }
   const { rights } = context.partial
@@ -164,7 +171,7 @@ export function followCopy(context: StepContext, settings: Classes, { of, withou
     followRights(context, settings, rights)
 }
 
-function meet(context: StepContext, settings: Classes, peer: string, known: PartialPeer): void {
+function meet(context: StepContext, settings: ReplicatedSettings, peer: string, known: PartialPeer): void {
   const { hidden, role } = known
   remember(context, peer, hidden.length + context.partial.lacks.length > 0 ? known : undefined)
   if (known.isSilent) unshare(context, settings, peer)
@@ -189,7 +196,7 @@ function isBelieved(context: StepContext, from: string, writer: string): boolean
  * A peer decides which fields this node can read. If they are others than before, its copy is taken: what is here has seen changes
  * whose content in these fields it never had, or holds what must not be sent any more.
  */
-function followRights(context: StepContext, settings: Classes, rights: Rights): void {
+function followRights(context: StepContext, settings: ReplicatedSettings, rights: Rights): void {
   const { peer, role, denied } = rights
   context.partial = partialWith(context.partial, { rights })
   let isChanged = false
@@ -218,7 +225,7 @@ function followRights(context: StepContext, settings: Classes, rights: Rights): 
     retake(context, settings[of], peer, undefined, { fields, awaited })
   }
   if (!isChanged) return
-  followWriters(context, settings)
+  followWriters(context, settings, () => ({ tellLacks }))
   refresh(context, settings, peer)
 }
 

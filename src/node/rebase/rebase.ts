@@ -5,7 +5,7 @@
  */
 
 import type { ReplicatedSettings } from '../replicated/settings'
-import type { SyncExtensions } from '../sync/extensions'
+import { tellLacks } from './announce-lacks'
 import { follow, followAgain, followAny, receivePast, stopFollowing, takeEdition } from './follow-edition'
 import { followGain, permitted, tellCopies, tellCopy } from './partial-copies'
 import {
@@ -17,7 +17,10 @@ import {
   receivePartial,
   receiveWithheld,
 } from './partial-peers'
+import { translateImport } from './past-writers'
 import { beginEdition, followMembers } from './restore-writers'
+import { answerPast, passAnswer } from './retired-queries'
+import { askAboutAside, loadAside, takeAside } from './take-aside'
 import { receiveForRetake, receiveRejection, tellFetching } from './take-snapshot'
 
 /** The functions that the replicated part calls. */
@@ -35,7 +38,14 @@ export const rebase = {
   stopFollowing,
   receivePast,
   takeEdition,
+  answerPast,
+  passAnswer,
+  loadAside,
+  askAboutAside,
+  takeAside,
+  translateImport,
   // Hidden fields
+  tellLacks,
   connectPeer,
   disconnectPeer,
   receivePartial,
@@ -49,11 +59,5 @@ export const rebase = {
   permitted,
 } as const
 
-/** The code of replicated data that is loaded on first use. */
-export interface ReplicatedCode {
-  readonly sync: SyncExtensions
-  readonly rebase: () => typeof rebase
-}
-
 /** The settings of replicated data, with access to this module. */
-export type Replicated = ReplicatedSettings & ReplicatedCode
+export type Rebasing = ReplicatedSettings & { readonly rebase: () => typeof rebase }

@@ -24,16 +24,8 @@ import { noFields, unite } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import {
-  type ClassSettings,
-  carryOut,
-  classOf,
-  keepOwn,
-  type Told,
-  tell,
-  write,
-  writerIn,
-} from '../replicated/class-data'
+import { carryOut, classOf, keepOwn, type Told, tell, write, writerIn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import type { Dropped, Fewer, GivenUp, RejectedRow, Retake, Retired } from '../replicated/class-state'
 import { replaced } from '../replicated/disk'
 import { lacksOf, roleOf } from '../replicated/partial-state'

@@ -5,12 +5,12 @@
 import type { OperationId } from '../../core/base/operation-id'
 import { operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { type CausalContext, highestOf } from '../../core/clock/causal-context'
+import { type CausalContext, highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
 import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import { reconcileIn } from '../../replica/reconcile'
-import { type Delta, deltaOf, type Replica, replica } from '../../replica/replica'
+import { type Delta, deltaOf, emptyDelta, type Replica, replica } from '../../replica/replica'
 import { view } from '../../replica/views/view'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
@@ -19,35 +19,19 @@ import { cancelTimer, note, persist, send, setTimer } from '../effects'
 import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
+import { addChange, confirmedOf, markDirty, setFollower, shownOf } from '../outbox/context'
+import { commonDots, hasDots } from '../outbox/ledger'
+import { outboxSaved, writeOutbox } from '../outbox/records'
 import type { StepContext } from '../part'
 import { schemasOf } from '../schema/state'
-import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from '../sync/sync'
+import type { SyncEffect, SyncEvent, SyncView } from '../sync/sync'
+import type { ClassSettings } from './class-settings'
 import type { ClassState, Retired } from './class-state'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
 import { editionOf } from './edition'
 import { load, numbersOf } from './load'
 import { lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './partial-type'
-
-/** What a class of data is made of. */
-export interface ClassSettings {
-  readonly of: DataClass
-  readonly type: AnyCrdt
-  // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
-  readonly machine: SyncMachine<AnyCrdt, any>
-  /** The same for another type, such as one with fewer fields. */
-  // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
-  readonly machineOf: (type: AnyCrdt, canApply?: SyncOptions<AnyCrdt>['canApply']) => SyncMachine<AnyCrdt, any>
-  /** Whether changes of others are filtered here. */
-  readonly isFiltering: boolean
-  readonly groupMs: number
-  /** Whether nothing is kept: there is no disk. */
-  readonly isVolatile: boolean
-  /** See `SyncOptions`. */
-  readonly isReliable: boolean
-  /** True with causal delivery. */
-  readonly isOrdered: boolean
-}
 
 /** What happens to a sync machine, but for the moment of it. */
 export type Told = SyncEvent<AnyCrdt> extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
@@ -203,9 +187,14 @@ function keep(
   settings: ClassSettings,
   delta: Delta<AnyCrdt>,
   bytes: Uint8Array | undefined,
+  isUnverified = false,
 ): void {
   const { of, groupMs, isVolatile } = settings
   const { sync, disk } = context[of]
+  const { follower } = context.outbox[of]
+  // A reset writes the new state as a whole.
+  if (follower?.reset !== undefined) return
+  if (follower !== undefined) context.joined.push({ of, delta, isUnverified })
   if (context.partial.copies.size > 0) context.gained.push({ of, delta })
   noteCarried(context, settings, delta)
   if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
@@ -248,8 +237,10 @@ export function changeClass(
   asked: OperationId,
   make: (before: Replica<AnyCrdt>) => readonly [Replica<AnyCrdt>, Delta<AnyCrdt>],
   problemOf: ProblemOf = () => undefined,
+  undoes?: CausalContext,
 ): void {
-  const before = context[settings.of].sync.replica
+  const { follower } = context.outbox[settings.of]
+  const before = shownOf(context, settings.of)
   let made: ReturnType<typeof make>
   try {
     made = make(before)
@@ -263,7 +254,14 @@ export function changeClass(
     context.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
     return
   }
-  if (next !== before) keepOwn(context, settings, next, delta)
+  if (next !== before && follower !== undefined) {
+    const pending = undoes && commonDots(undoes, follower.outbox.dots)
+    addChange(context, settings, next, {
+      delta,
+      undoes: pending && hasDots(pending) ? pending : undefined,
+      isVoid: false,
+    })
+  } else if (next !== before) keepOwn(context, settings, next, delta)
   context.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
 }
 
@@ -274,11 +272,17 @@ export function joinClass(
   asked: OperationId,
   delta: Delta<AnyCrdt>,
   problemOf: ProblemOf,
+  hasVerdicts = false,
 ): void {
   const { replica: before } = context[settings.of].sync
   let outcome: Outcome<NodeReply> = ok({ kind: 'changed', operation: undefined })
   try {
-    const next = merge(settings.type, before, delta)
+    const shown = shownOf(context, settings.of)
+    // Pending changes must not become confirmed by an import that adds nothing, not even verdicts.
+    const next =
+      !hasVerdicts && shown !== before && merge(settings.type, shown, delta) === shown
+        ? before
+        : merge(settings.type, before, delta)
     const problem = next === before ? undefined : problemOf(delta, before, next)
     if (problem !== undefined) outcome = failed(problem)
     else if (next !== before) keepOwn(context, settings, next, delta)
@@ -295,14 +299,25 @@ export function keepOwn(
   next: StepContext['eventual']['sync']['replica'],
   delta: Delta<AnyCrdt>,
   from?: string,
+  bytes?: Uint8Array,
 ): void {
   const { id, seen } = next
+  const { follower } = context.outbox[settings.of]
+  if (follower !== undefined) {
+    // A follower's own changes are entries, so this is data from elsewhere. It reaches the authority as a repair.
+    const news = subtractContexts(seen, context[settings.of].sync.replica.seen)
+    setFollower(context, settings.of, { unverified: joinContexts(follower.unverified, news) })
+    markDirty(context, settings, true)
+    tell(context, settings, { kind: 'made', replica: next, delta: emptyDelta(settings.type) })
+    keep(context, settings, delta, undefined, true)
+    return
+  }
   // Not when what came from outside is joined: no change of this writer has seen that.
   if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
     context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
-  hear(context, settings, { kind: 'made', replica: next, delta, from, wallMs, monotonicMs, random })
-  keep(context, settings, delta, undefined)
+  hear(context, settings, { kind: 'made', replica: next, delta, bytes, from, wallMs, monotonicMs, random })
+  keep(context, settings, delta, bytes)
 }
 
 function changed(id: ReplicaId, before: CausalContext, after: CausalContext): NodeReply {
@@ -315,18 +330,29 @@ export function rewrite(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
   const { sync, disk } = context[of]
   if (disk.writing !== undefined) return
-  context[of] = classWith(context[of], sync, rewritten(disk, sync.replica))
+  context[of] = classWith(context[of], sync, rewritten(disk, confirmedOf(context, of)))
   write(context, settings)
 }
 
-/** Writes what has gathered, unless a write is under way. */
-export function write(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
+/** Writes what has gathered together with the outbox and the ledger, unless a write is under way. */
+export function write(context: StepContext, settings: ClassSettings): void {
+  const { of } = settings
+  if (context[of].disk.writing !== undefined || context.outbox[of].disk.writing !== undefined) return
+  writeGathered(context, settings)
+  writeOutbox(context, settings)
+}
+
+function writeGathered(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
   const { sync, disk } = context[of]
   const next = nextRecord(type, disk, isVolatile)
   if (next === undefined) return
   const { record, bytes, replaced } = next
   const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
-  context[of] = classWith(context[of], sync, writingOf(disk, { token, record, replaced, seen: sync.replica.seen }))
+  context[of] = classWith(
+    context[of],
+    sync,
+    writingOf(disk, { token, record, replaced, seen: confirmedOf(context, of).seen }),
+  )
 }
 
 /** All writes up to a token are on disk. */
@@ -334,7 +360,11 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
   const { of } = settings
   const { sync, disk } = context[of]
   const { writing } = disk
-  if (writing === undefined || writing.token > token) return
+  const isOutboxSaved = outboxSaved(context, of, token)
+  if (writing === undefined || writing.token > token) {
+    if (isOutboxSaved) write(context, settings)
+    return
+  }
   context[of] = classWith(context[of], sync, written(disk, writing))
   // Only now: a crash that takes the new record must leave the old ones.
   for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)

@@ -12,11 +12,11 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { copyReplicaMap } from '../../core/clock/replica-map'
 import { compact } from '../../replica/compact'
 import type { AnyCrdt, Horizon } from '../../types/contract'
-import { note, setTimer } from '../effects'
-import type { NodeState } from '../node-state'
+import { note } from '../effects'
 import type { StepContext } from '../part'
 import { isReachable } from '../sync/queries'
-import { type ClassSettings, keepOwn } from './class-data'
+import { keepOwn } from './class-data'
+import type { ClassSettings } from './class-settings'
 import type { ReplicatedSettings } from './settings'
 
 /** A member that was not heard for so long does not count as the one that compacts. */
@@ -51,19 +51,6 @@ export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
   const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - keptMs))
   const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true, keepsAfter })
   return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
-}
-
-/** Looks later whether something can be compacted, if a class of data has changed. */
-export function followGrowth(
-  context: StepContext,
-  { compactMs }: Pick<ReplicatedSettings, 'compactMs'>,
-  before: NodeState,
-): void {
-  const isSame = context.eventual.sync.replica === before.eventual.sync.replica
-  if (isSame && context.causal.sync.replica === before.causal.sync.replica) return
-  if (context.isCompacting) return
-  context.isCompacting = true
-  setTimer(context, ['replicated', 'compact'], compactMs)
 }
 
 /** Whether no member of a smaller name is there. */

@@ -3,31 +3,21 @@
  * editions, the version from memory is set aside on disk, until this node or its server can translate it.
  */
 
-import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { countReplicas } from '../../core/clock/replica-map'
-import { DecodeError } from '../../core/codec/decode-error'
-import { diff } from '../../replica/diff'
-import { decode, encode } from '../../replica/encode'
-import { merge } from '../../replica/merge'
+import { encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn, note, persist, send, setTimer } from '../effects'
+import { lifeIn, note, persist, setTimer } from '../effects'
 import type { ReplicatedRequest } from '../node-event'
-import type { DataClass, RetiredAnswer } from '../node-message'
+import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
-import { schemasOf } from '../schema/state'
-import { readBlobs, readText, withBlobs } from '../wire/blobs'
-import { type ClassSettings, keepOwn } from './class-data'
-import type { Aside } from './class-state'
-import { adopted, editionOf } from './edition'
-import { isUnsent } from './edition-handshake'
-import { noLimits, numbersOf } from './load'
-import { fieldsOf, lacksOf } from './partial-state'
-import { withFieldsOf, withoutFields } from './partial-type'
-
-const askMs = 2000
+import type { SyncState } from '../sync/sync-state'
+import { withBlobs } from '../wire/blobs'
+import type { ClassSettings } from './class-settings'
+import type { Aside, ClassState } from './class-state'
+import { editionOf } from './edition'
 
 /** The requests that give the data of a node to the one that replaces it. */
 export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
@@ -57,73 +47,28 @@ export function setAside(context: StepContext, settings: ClassSettings, version:
   if (!isVolatile) persist(context, asideKey(of, number), record)
   keepAside(context, of, [...retired.aside, { number, version, lacks }])
   note(context, 'version set aside')
-  askAboutAside(context, of)
+  // A timer may wait for code.
+  setTimer(context, [of, 'aside'], 0)
   return true
 }
 
-/** Reads the versions that an earlier start has set aside. A record that cannot be read stays as it is. */
-export function loadAside(
-  context: StepContext,
-  { of, type }: ClassSettings,
-  records: ReadonlyMap<string, Uint8Array>,
-): void {
-  for (const number of numbersOf(asideKey(of, ''), [...records.keys()])) {
-    const key = asideKey(of, number)
-    try {
-      const aside = readBlobs(records.get(key) as Uint8Array, noLimits, from => {
-        return {
-          number,
-          lacks: from.head.list(() => readText(from)),
-          version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
-        }
-      })
-      keepAside(context, of, [...context[of].retired.aside, aside])
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error
-      context.damaged = [...context.damaged, key]
-    }
-  }
-  askAboutAside(context, of)
-}
-
-/** Asks this node about the writers of these versions, as a client would. It passes on what it cannot answer. */
-export function askAboutAside(context: StepContext, of: DataClass): void {
-  const { aside } = context[of].retired
-  for (const { number, version } of aside) {
-    const seen = joinContexts(version.seen, version.ahead)
-    send(context, context.self, { to: 'retired', of, kind: 'ask', number, via: [], seen, isWhole: true })
-  }
-  if (aside.length > 0) setTimer(context, [of, 'aside'], askMs)
-}
-
-/** Merges the version that an answer is about. Its record is deleted with a later answer, once the result is saved. */
-export function takeAside(context: StepContext, settings: ClassSettings, answer: RetiredAnswer): void {
-  const { of, type } = settings
-  const { sync, disk, retired } = context[of]
-  const { replica } = sync
-  const aside = retired.aside.find(({ number }) => number === answer.number)
-  if (aside === undefined || answer.past === undefined || !contextLeq(answer.needed, replica.seen)) return
-  const past = decode(type, answer.past, { ...noLimits, schemas: schemasOf(context) })
-  const all = adopted(type, replica, past, aside.version)
-  // Nothing was removed from the fields that it did not have.
-  const state = withFieldsOf(type, all.state, replica.state, fieldsOf(context, settings, aside.lacks))
-  const delta = diff(type, withoutFields(type, { ...all, state }, lacksOf(context, settings)), replica)
-  const next = merge(type, replica, delta)
-  if (next !== replica) keepOwn(context, settings, next, delta)
-  else if (contextsDisjoint(subtractContexts(replica.seen, disk.saved), aside.version.seen)) {
-    if (!settings.isVolatile) persist(context, asideKey(of, aside.number), undefined)
-    keepAside(
-      context,
-      of,
-      retired.aside.filter(each => each !== aside),
-    )
-  }
-}
-
-function keepAside(context: StepContext, of: DataClass, aside: readonly Aside[]): void {
+export function keepAside(context: StepContext, of: DataClass, aside: readonly Aside[]): void {
   context[of] = { ...context[of], retired: { ...context[of].retired, aside } }
 }
 
-function asideKey(of: DataClass, number: number | ''): string {
+export function asideKey(of: DataClass, number: number | ''): string {
   return `${of}/aside/${number}`
+}
+
+/** Returns whether all changes of a replica were made since its start, and have not been sent: they fit any edition. */
+export function isUnsent({ sync, retired }: ClassState<AnyCrdt>): boolean {
+  const { id, seen } = sync.replica
+  const begin = (sync as SyncState<AnyCrdt>).begin?.seen
+  return (
+    !retired.isMet &&
+    countReplicas(seen) === 1 &&
+    seen.ids[0] === id &&
+    begin !== undefined &&
+    countReplicas(begin) === 0
+  )
 }

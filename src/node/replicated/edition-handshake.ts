@@ -6,25 +6,23 @@ import { type CausalContext, contextLeq, emptyContext } from '../../core/clock/c
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
 import { deltaOf } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import type { Replicated } from '../rebase/rebase'
+import type { Rebasing } from '../rebase/rebase'
 import { handshakeReply } from '../sync/handshake'
 import { isReachable } from '../sync/queries'
 import type { SyncMessage } from '../sync/sync-message'
-import type { SyncState } from '../sync/sync-state'
-import type { Told } from './class-data'
-import { tell } from './class-data'
-import type { ClassState, Hello } from './class-state'
+import type { Hello } from './class-state'
+import { isUnsent } from './deferred-merge'
 import { editionOf } from './edition'
-import { copyFor, peersOf, roleAt, syncWith } from './partial-state'
+import { peersOf, roleAt, syncWith } from './partial-state'
+import { tellFor } from './tell-peer'
 
 /** Returns whether a message is dropped because its sender has another edition. A client then follows its server to the new edition. */
 export function isApart(
   context: StepContext,
-  replicated: Replicated,
+  replicated: Rebasing,
   of: DataClass,
   from: string,
   message: SyncMessage,
@@ -43,7 +41,7 @@ export function isApart(
 /** Compares the edition in a handshake with the own one. */
 function hasOtherEdition(
   context: StepContext,
-  replicated: Replicated,
+  replicated: Rebasing,
   of: DataClass,
   from: string,
   message: Hello,
@@ -85,24 +83,17 @@ export function setApart(context: StepContext, of: DataClass, peer: string, hell
   context[of] = { ...context[of], retired: { ...retired, apart } }
 }
 
-function sendHandshake(context: StepContext, replicated: Replicated, of: DataClass, peer: string): void {
+function sendHandshake(context: StepContext, replicated: Rebasing, of: DataClass, peer: string): void {
   const told = { kind: 'connected', peer, role: roleAt(context, of, peer) } as const
   if (context[of].retake?.peer === peer) replicated.rebase().tellFetching(context, replicated[of], told)
   else tellFor(context, replicated, of, peer, told)
-}
-
-/** Passes an event to the machine that syncs a class with a peer: the main one, or that of a partial copy. */
-export function tellFor(context: StepContext, replicated: Replicated, of: DataClass, peer: string, told: Told): void {
-  const copy = copyFor(context, of, peer)
-  if (copy === undefined) tell(context, replicated[of], told)
-  else replicated.rebase().tellCopy(context, replicated, copy, told)
 }
 
 /**
  * A new replica has its first data, or has lost the peer that sends them. Others took it for new until now, and may send data of other
  * editions: so it restarts, and they connect to a replica of which they know the edition.
  */
-export function followFirst(context: StepContext, replicated: Replicated, of: DataClass): void {
+export function followFirst(context: StepContext, replicated: Rebasing, of: DataClass): void {
   const { retake, retired, sync } = context[of]
   const { coming, apart } = retired
   // Following the server to its edition ends with a restart anyway.
@@ -116,19 +107,6 @@ export function followFirst(context: StepContext, replicated: Replicated, of: Da
   if (!isGone && !contextLeq(coming.seen, sync.replica.seen)) return
   if (restart !== undefined) restart.beginEdition(context, replicated[of], deltaOf(sync.replica))
   else context[of] = { ...context[of], retired: { ...retired, coming: undefined } }
-}
-
-/** Returns whether all changes of a replica were made since its start, and have not been sent: they fit any edition. */
-export function isUnsent({ sync, retired }: ClassState<AnyCrdt>): boolean {
-  const { id, seen } = sync.replica
-  const begin = (sync as SyncState<AnyCrdt>).begin?.seen
-  return (
-    !retired.isMet &&
-    countReplicas(seen) === 1 &&
-    seen.ids[0] === id &&
-    begin !== undefined &&
-    countReplicas(begin) === 0
-  )
 }
 
 /** Whether a peer has nothing but its own changes: then the edition does not matter. */

@@ -5,6 +5,7 @@
  * deletes the record. Once that is on disk, and only if exactly these changes are here, it goes on as the same writers. So at any moment
  * at most one node may use them, also after a crash. Left out: storages that can be copied or restored; they have no `uncopiedId`.
  */
+
 import { emptyContext, highestOf, prefixOf } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
@@ -18,9 +19,11 @@ import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { LeftWriter } from '../node-state'
+import { setFollower, shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
 import { readText } from '../wire/blobs'
-import { type Classes, type ClassSettings, tell, writerIn } from './class-data'
+import { type Classes, tell, writerIn } from './class-data'
+import type { ClassSettings } from './class-settings'
 
 /** The key of the record. Releases that do not know it leave it as it is. */
 export const writersRecord = 'writers'
@@ -46,7 +49,7 @@ export function takeOver(context: StepContext, settings: Classes, token: number)
   context.handover = { uncopiedId, found: undefined }
   if (context.partial.lacks !== found.lacks) return
   for (const left of found.writers) {
-    const { replica } = context[left.of].sync
+    const replica = shownOf(context, left.of)
     const isUnused = highestOf(replica.seen, replica.id) === 0
     if (!isUnused || replicaIdParts(left.id).name !== context.self || !endsWith(replica, left)) continue
     writeAs(context, settings[left.of], left.id)
@@ -57,8 +60,12 @@ export function takeOver(context: StepContext, settings: Classes, token: number)
 /** Leaves the writers to the next start, once all that they did is on disk or on its way there; nothing before. */
 export function leaveWriters(context: StepContext, settings: Classes): void {
   const { uncopiedId, found } = context.handover ?? {}
-  if (uncopiedId === undefined || classes.some(of => context[of].disk.gathered !== undefined)) return
-  const left = classes.flatMap(of => lastOf(of, context[of].sync.replica))
+  if (
+    uncopiedId === undefined ||
+    classes.some(of => context[of].disk.gathered !== undefined || context.outbox[of].disk.isDirty)
+  )
+    return
+  const left = classes.flatMap(of => lastOf(of, shownOf(context, of)))
   const record = left.length > 0 ? encodeWriters(uncopiedId, context.moment.wallMs, left) : found?.record
   if (record === undefined) return
   persist(context, writersRecord, record)
@@ -68,13 +75,12 @@ export function leaveWriters(context: StepContext, settings: Classes): void {
 }
 
 function writeAs(context: StepContext, settings: ClassSettings, id: ReplicaId): void {
-  const { replica } = context[settings.of].sync
-  if (settings.of === 'causal') context.past = emptyContext()
-  tell(context, settings, {
-    kind: 'made',
-    replica: replicaOf(id, replica, replica.log),
-    delta: emptyDelta(settings.type),
-  })
+  const { of, type } = settings
+  const before = shownOf(context, of)
+  const replica = replicaOf(id, before, before.log)
+  if (of === 'causal') context.past = emptyContext()
+  if (context.outbox[of].follower !== undefined) setFollower(context, of, { shown: replica })
+  else tell(context, settings, { kind: 'made', replica, delta: emptyDelta(type) })
 }
 
 function lastOf(of: DataClass, { id, chains }: Replica<AnyCrdt>): readonly LeftWriter[] {

@@ -7,17 +7,20 @@
 import type { Delta } from '../../replica/replica'
 import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { persist, send } from '../effects'
-import { covers, type FieldSet, hasField, noFields, ruleOf, unite, withoutMentions } from '../field-set'
+import { persist } from '../effects'
+import { covers, type FieldSet, hasField, ruleOf, unite } from '../field-set'
 import type { ReplicatedRequest } from '../node-event'
 import type { DataClass, PartialMessage } from '../node-message'
 import { classes } from '../node-message'
+import { shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
 import { encodePartial, partialRecord, readRecord } from '../wire/partial-codec'
-import type { Classes, ClassSettings } from './class-data'
+import type { Classes } from './class-data'
 import { tell } from './class-data'
+import type { ClassSettings } from './class-settings'
 import { emptyPartial, fieldsOf, isSame, lacksOf, partialWith } from './partial-state'
 import { heldOf, withoutFields } from './partial-type'
+import type { ReplicatedSettings } from './settings'
 
 /** Of how many writers it is remembered which fields they never change. Of others, changes wait until somebody brings all of them. */
 const writersMax = 1000
@@ -28,23 +31,21 @@ export function startPartial(context: StepContext, records: ReadonlyMap<string, 
 }
 
 /** After each step: a new life writes under new names, and its changes never concern what it lacks. */
-export function followWriters(context: StepContext, settings: Classes): void {
+export function followWriters(
+  context: StepContext,
+  settings: ReplicatedSettings,
+  rebase: () => {
+    tellLacks(context: StepContext, settings: ReplicatedSettings, to: string, isAnswer: boolean): void
+  },
+): void {
   if (context.partial.lacks.length === 0) return
   const own = classes.map(of => ({
-    writer: context[of].sync.replica.id,
+    writer: shownOf(context, of).id,
     without: listOf(settings[of], lacksOf(context, settings[of])),
   }))
   if (!learn(context, own)) return
-  for (const [name, { isSilent }] of context.partial.peers) if (!isSilent) tellLacks(context, settings, name, true)
-}
-
-export function tellLacks(context: StepContext, settings: Classes, to: string, isAnswer: boolean): void {
-  const lacks = lacksFor(context, settings, to)
-  const { writers, peers } = context.partial
-  const peer = peers.get(to)
-  const hidden = peer?.role === 'client' ? peer.denied : []
-  const told = Array.from(writers, ([writer, without]) => ({ writer, without: withoutMentions(without, hidden) }))
-  send(context, to, { to: 'partial', isAnswer, lacks, writers: told })
+  for (const [name, { isSilent }] of context.partial.peers)
+    if (!isSilent) rebase().tellLacks(context, settings, name, true)
 }
 
 /** Remembers which fields writers never change, and returns whether that is news. It stays true: who gets more fields takes a new name. */
@@ -62,19 +63,6 @@ export function learn(context: StepContext, told: PartialMessage['writers']): bo
 export function listOf({ of, type }: ClassSettings, fields: FieldSet): readonly string[] {
   if (!fields.isInverse) return [...fields.names]
   return [ruleOf(of, fields.names), ...type.children.flatMap(([name]) => (hasField(fields, name) ? [name] : []))]
-}
-
-/**
- * The fields that this node lacks as far as a peer is concerned: not those whose copy it fetches there, but those that it may not read
- * any more.
- */
-export function lacksFor(context: StepContext, settings: Classes, peer: string): readonly string[] {
-  return classes.flatMap(of => {
-    const { retake } = context[of]
-    return retake?.peer === peer
-      ? []
-      : listOf(settings[of], unite(lacksOf(context, settings[of]), retake?.fewer?.fields ?? noFields))
-  })
 }
 
 export function setLacks(context: StepContext, settings: Classes, of: DataClass, fields: FieldSet): void {

@@ -20,6 +20,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import type { DataClass } from '../node-message'
 import type { HeldLimits } from '../node-state'
+import { shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
 import type { KnownVersion } from '../schema/state'
 import type { Room } from '../sync/decode-limit'
@@ -136,7 +137,7 @@ function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): b
 
 /** The bytes of memory that a node's data take but for one class; weak data have bounds of their own. */
 export function elsewhere(data: DataOf, of: DataClass): number {
-  let bytes = sizeOfVersion((of === 'eventual' ? data.causal : data.eventual).sync.replica)
+  let bytes = sizeOfVersion(shownOf(data, of === 'eventual' ? 'causal' : 'eventual'))
   for (const part of data.parts) bytes += part.bytes?.(data) ?? 0
   return bytes
 }
@@ -149,7 +150,7 @@ export function joinProblem(
   causal: Delta<AnyCrdt>,
   eventual: Delta<AnyCrdt>,
 ): string | undefined {
-  const before = state.causal.sync.replica
+  const before = shownOf(state, 'causal')
   const after = merge(type, before, causal)
   if (after === before) return undefined
   return sizeProblem(limits, { type, before, after, delta: causal, elsewhere: elsewhere(state, 'causal') + heapSize(eventual.state) }) // biome-ignore format: one line
@@ -177,4 +178,4 @@ export function memoryFor(
 export const sizeOfPart: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
 
 /** The data of a node, in a step or between two. */
-type DataOf = Pick<StepContext, 'eventual' | 'causal' | 'parts'>
+type DataOf = Pick<StepContext, 'eventual' | 'causal' | 'outbox' | 'parts'>

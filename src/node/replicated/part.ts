@@ -9,43 +9,46 @@ import { failed, ok, unknown } from '../../core/base/outcome'
 import { attest, change } from '../../replica/change'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { note, reply } from '../effects'
+import { note, reply, setTimer } from '../effects'
 import { votersOf } from '../members'
-import type { NodeEffect, NodeStart, PeerEvent, ReplicatedRequest, RequestEvent } from '../node-event'
+import type { NodeEffect, NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
 import type { ClassMessage, DataClass, ReplicatedMessage } from '../node-message'
 import { classes } from '../node-message'
+import type { NodeState } from '../node-state'
+import { hasDots } from '../outbox/ledger'
 import type { Gained, Part, StepContext, Taken } from '../part'
-import type { Replicated } from '../rebase/rebase'
+import type { PeerEvent } from '../peer-event'
 import { refuseMovedFields } from '../schema/moved-fields'
 import { versionOfPeer } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
 import type { MachineName } from './class-data'
 import { changeClass, hear, joinClass, offerAgain, rewrite, saved, startClass, tell, write } from './class-data'
-import { compactClass, followGrowth } from './compaction'
-import { askAboutAside, joinsOf, loadAside, setAside, takeAside } from './deferred-merge'
-import { followFirst, isApart, setApart, tellFor } from './edition-handshake'
+import { asideKey, joinsOf, setAside } from './deferred-merge'
+import { inEdition } from './edition-import'
 import { findWriters, leaveWriters, takeOver } from './handover'
 import { followWriters, joinable, lackingProblem, startPartial } from './hidden-fields'
 import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
-import { copyFor, partialWith } from './partial-state'
-import { answerPast, inEdition, passAnswer } from './retired-queries'
+import { copyFor, hiddenFor, holdsHidden, partialWith } from './partial-state'
+import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
+import { tellFor } from './tell-peer'
 
 type ReplicatedTimer =
   | readonly ['replicated', 'compact']
   | readonly [DataClass, 'disk' | 'ask' | 'aside']
   | readonly [DataClass, MachineName, name: string]
 
-/** Makes the part. */
+/** Makes the part. `startOutbox` runs once confirmed state is loaded. */
 export function replicatedPart(
   settings: Replicated,
+  startOutbox?: (context: StepContext, event: NodeStart) => void,
 ): Part<unknown, ReplicatedMessage, ReplicatedRequest, ReplicatedTimer> {
   return {
     name: 'replicated',
     addresses: [...classes, 'partial', 'withheld', 'retired'],
     requests: ['change', 'join', 'offer', 'attest', 'save', 'flush', 'leave', 'rewrite'],
-    start: (context, event) => start(context, settings, event),
+    start: (context, event) => start(context, settings, event, startOutbox),
     request: (context, event) => request(context, settings, event),
     message: (context, from, message) => receive(context, settings, from, message),
     timer: (context, timer) => timerOut(context, settings, timer),
@@ -59,9 +62,9 @@ export function replicatedPart(
     followUp: context => followUp(context, settings),
     afterEvent(context, before) {
       if (context.members.members.includes(context.self)) followGrowth(context, settings, before)
-      if (context.partial.lacks.length > 0) followWriters(context, settings)
-      if (context.eventual.retired.coming !== undefined) followFirst(context, settings, 'eventual')
-      if (context.causal.retired.coming !== undefined) followFirst(context, settings, 'causal')
+      if (context.partial.lacks.length > 0) followWriters(context, settings, settings.rebase)
+      for (const of of classes)
+        if (context[of].retired.coming !== undefined) settings.peers().followFirst(context, settings, of)
     },
     handOver: joinsOf,
   }
@@ -69,7 +72,14 @@ export function replicatedPart(
 
 /** The effects of a step, of all parts, without messages about fields that their receiver may not read. */
 export function permittedEffects(context: StepContext, settings: Replicated): readonly NodeEffect[] {
-  return context.partial.peers.size === 0 ? context.effects : settings.rebase().permitted(context, settings.groups)
+  const { partial, outbox } = context
+  const effects = partial.peers.size === 0 ? context.effects : settings.rebase().permitted(context, settings.groups)
+  if (!outbox.hidesFields) return effects
+  return effects.filter(
+    effect =>
+      effect.kind !== 'send' ||
+      !('key' in effect.message && holdsHidden(settings.groups, effect.message.key, hiddenFor(context, effect.to))),
+  )
 }
 
 /** Returns true if all fields are shared with all peers, and no snapshot is being fetched. */
@@ -81,14 +91,21 @@ function isPlain({ partial: { lacks, writers, peers, copies }, eventual, causal 
   )
 }
 
-function start(context: StepContext, settings: Replicated, event: NodeStart): void {
+function start(
+  context: StepContext,
+  settings: Replicated,
+  event: NodeStart,
+  startOutbox: Parameters<typeof replicatedPart>[1],
+): void {
   const { records, damaged } = event
   startPartial(context, records)
   for (const of of classes) {
     startClass(context, settings[of], records, damaged)
     restoreForMembers(context, settings, of)
-    loadAside(context, settings[of], records)
+    if ([...records.keys()].some(key => key.startsWith(asideKey(of, ''))))
+      settings.rebase().loadAside(context, settings[of], records)
   }
+  startOutbox?.(context, event)
   refuseMovedFields(context, { eventual: settings.eventual.type, causal: settings.causal.type }, event)
   findWriters(context, event)
 }
@@ -115,7 +132,7 @@ function request(
 type Asked<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
 
 function join(context: StepContext, settings: Replicated, operation: OperationId, asked: Asked<'join'>): void {
-  const delta = asked.isOwn === true ? asked.delta : inEdition(context, settings[asked.of], asked.delta)
+  const delta = asked.isOwn === true ? asked.delta : inEdition(context, settings, asked.of, asked.delta)
   if (typeof delta === 'string') {
     reply(context, operation, failed(delta))
     return
@@ -124,8 +141,13 @@ function join(context: StepContext, settings: Replicated, operation: OperationId
   if (asked.isOwn === true && asked.isUnsent !== true && setAside(context, settings[asked.of], version))
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   else
-    joinClass(context, settings[asked.of], operation, version, (...growth) =>
-      asked.isOwn === true ? undefined : ownProblem(context, settings, asked.of, ...growth),
+    joinClass(
+      context,
+      settings[asked.of],
+      operation,
+      version,
+      (...growth) => (asked.isOwn === true ? undefined : ownProblem(context, settings, asked.of, ...growth)),
+      asked.exported && hasDots(asked.exported.voids),
     )
 }
 
@@ -139,7 +161,7 @@ function edit(
   const { type } = part
   if (asked.kind === 'attest') changeClass(context, part, operation, before => attest(type, before))
   else if (asked.kind === 'offer') {
-    const ghost = inEdition(context, part, asked.ghost)
+    const ghost = inEdition(context, settings, asked.of, asked.ghost)
     if (typeof ghost === 'string') {
       reply(context, operation, failed(ghost))
       return
@@ -147,7 +169,7 @@ function edit(
     const make = (before: Replica<AnyCrdt>) => offerAgain(type, before, ghost)
     changeClass(context, part, operation, make, (...growth) => ownProblem(context, settings, asked.of, ...growth))
   } else {
-    const { recipe, now } = asked
+    const { recipe, now, undoes } = asked
     const make = (before: Replica<AnyCrdt>) =>
       change(
         type,
@@ -155,10 +177,17 @@ function edit(
         recipe as (edit: unknown) => unknown,
         now === undefined ? {} : { now: stampTime(context.clock, context.moment, now) },
       )
-    changeClass(context, part, operation, make, (delta, before, after) => {
-      const problem = itemProblem(type, delta.state, settings.messageBytes)
-      return problem ?? ownProblem(context, settings, asked.of, delta, before, after)
-    })
+    changeClass(
+      context,
+      part,
+      operation,
+      make,
+      (delta, before, after) => {
+        const problem = itemProblem(type, delta.state, settings.messageBytes)
+        return problem ?? ownProblem(context, settings, asked.of, delta, before, after)
+      },
+      undoes,
+    )
   }
 }
 
@@ -182,9 +211,9 @@ function receive(context: StepContext, settings: Replicated, from: string, messa
   else if (message.to === 'withheld') settings.rebase().receiveWithheld(context, settings[message.of], from)
   else if (message.to === 'retired') {
     const part = settings[message.of]
-    if (message.kind === 'ask') answerPast(context, part, from, message)
-    else if (message.via.length > 0) passAnswer(context, part, from, message)
-    else if (from === context.self) takeAside(context, part, message)
+    if (message.kind === 'ask') settings.rebase().answerPast(context, part, from, message)
+    else if (message.via.length > 0) settings.rebase().passAnswer(context, part, from, message)
+    else if (from === context.self) settings.rebase().takeAside(context, part, message)
     else settings.rebase().receivePast(context, part, from, message)
   } else if (isPlain(context) || !settings.rebase().isSilent(context, settings, message.to, from)) {
     receiveSync(context, settings, from, message)
@@ -202,12 +231,23 @@ function receiveSync(
   { to: of, sync: message }: ClassMessage,
 ): void {
   const part = settings[of]
-  const copy = copyFor(context, of, from)
-  if (isApart(context, settings, of, from, message)) return
+  if (settings.peers().isApart(context, settings, of, from, message)) return
   if (context[of].retake !== undefined && settings.rebase().receiveForRetake(context, part, from, message)) {
     settings.rebase().takeEdition(context, part)
     return
   }
+  hearMessage(context, settings, from, { to: of, sync: message })
+}
+
+/** Passes a message to the sync machine of its class, or to that of a partial copy. */
+export function hearMessage(
+  context: StepContext,
+  settings: Replicated,
+  from: string,
+  { to: of, sync: message }: ClassMessage,
+): void {
+  const part = settings[of]
+  const copy = copyFor(context, of, from)
   const hasData = 'bytes' in message
   const version = hasData || message.kind === 'hello' ? versionOfPeer(context, from) : undefined
   const { elsewhere, room } = hasData ? memoryFor(settings.limits, context, of, part.type, version) : noMemory
@@ -236,7 +276,7 @@ function timerOut(context: StepContext, settings: Replicated, timer: ReplicatedT
   if (timer.length === 3) syncTimerOut(context, settings, ...timer)
   else if (timer[1] === 'compact') compactAll(context, settings)
   else if (timer[1] === 'disk') write(context, settings[timer[0]])
-  else if (timer[1] === 'aside') askAboutAside(context, timer[0])
+  else if (timer[1] === 'aside') settings.rebase().askAboutAside(context, timer[0])
   else settings.rebase().followAgain(context, settings[timer[0]])
 }
 
@@ -258,7 +298,7 @@ function syncTimerOut(
 
 function compactAll(context: StepContext, settings: Replicated): void {
   context.isCompacting = false
-  for (const of of classes) compactClass(context, settings[of], settings)
+  for (const of of classes) settings.peers().compactClass(context, settings[of], settings)
 }
 
 function savedUpTo(context: StepContext, settings: Replicated, token: number): void {
@@ -285,7 +325,7 @@ function disconnected(context: StepContext, settings: Replicated, peer: string):
   if (isPlain(context)) for (const of of classes) tell(context, settings[of], { kind: 'disconnected', peer })
   else settings.rebase().disconnectPeer(context, settings, peer)
   for (const of of classes) {
-    setApart(context, of, peer, undefined)
+    if (context[of].retired.apart.has(peer)) settings.peers().setApart(context, of, peer, undefined)
     if (context[of].retired.apart.size > 0) settings.rebase().followAny(context, settings[of])
   }
 }
@@ -322,4 +362,17 @@ function followUp(context: StepContext, settings: Replicated): boolean {
     else settings.rebase().followGain(context, settings, of, delta)
   } else return false
   return true
+}
+
+/** Looks later whether something can be compacted, if a class of data has changed. */
+function followGrowth(
+  context: StepContext,
+  { compactMs }: Pick<ReplicatedSettings, 'compactMs'>,
+  before: NodeState,
+): void {
+  const isSame = context.eventual.sync.replica === before.eventual.sync.replica
+  if (isSame && context.causal.sync.replica === before.causal.sync.replica) return
+  if (context.isCompacting) return
+  context.isCompacting = true
+  setTimer(context, ['replicated', 'compact'], compactMs)
 }

@@ -1,12 +1,14 @@
 /**
  * What a node remembers of peers with which it does not share all fields, and who of all machines synchronizes with a peer.
  */
+
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
 import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite } from '../field-set'
 import { membersKey } from '../members'
 import type { DataClass } from '../node-message'
+import type { OutboxState } from '../outbox/state'
 import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
 import type { ClassState, Retake } from './class-state'
 import type { PartialType } from './partial-type'
@@ -100,8 +102,13 @@ export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKn
 }
 
 /** The fields that are not shared with a peer. Look into the list with `isHidden`. */
-export function hiddenFor({ partial }: Pick<OfNode, 'partial'>, peer: string): readonly string[] {
-  return partial.peers.get(peer)?.hidden ?? none
+export function hiddenFor(
+  { partial, outbox }: Pick<OfNode, 'partial'> & { readonly outbox: OutboxState },
+  peer: string,
+): readonly string[] {
+  return (
+    partial.peers.get(peer)?.hidden ?? (outbox.hidesFields ? outbox.contacts.get(peer)?.event.hidden : none) ?? none
+  )
 }
 
 const none: readonly string[] = []

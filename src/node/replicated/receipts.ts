@@ -1,6 +1,7 @@
 /**
  * What a node knows about the changes that were made on it: how far they have come, found by operation id, also after a restart.
  */
+
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
 import { hasSeen, versionOf } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
@@ -10,6 +11,7 @@ import { type ReceiptState, receiptOf } from '../../guarantees/receipt-level'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
+import { savedOf } from '../outbox/context'
 
 /** The class of data that an operation id is of: writers of eventual data have even incarnations. */
 export function classOfOperation(operation: OperationId): DataClass {
@@ -23,13 +25,13 @@ export function classOfOperation(operation: OperationId): DataClass {
  */
 export function receiptIn(state: NodeState, operation: OperationId): ReceiptState {
   const { members } = state
-  const { sync, disk } = state[classOfOperation(operation)]
-  const { matrix } = sync
+  const of = classOfOperation(operation)
+  const { matrix } = state[of].sync
   const { dot } = fateOf(state, operation)
   // A change that was made again to no effect is wherever the others are.
   if (dot === undefined) return { isSaved: true, by: votersOf(members), membersCount: votersOf(members).length }
   return receiptOf(dot, {
-    own: versionOf(disk.saved),
+    own: versionOf(savedOf(state, of)),
     members: votersOf(members),
     savedBy: member => (matrix.epoch === members.epoch ? getOf(matrix.rows, member as ReplicaId) : undefined),
   })

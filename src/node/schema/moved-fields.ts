@@ -9,6 +9,7 @@ import { declaredField } from '../../types/struct'
 import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
 import type { NodeOptions } from '../node-state'
+import { shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
 import { parseDescription } from './description'
 
@@ -27,7 +28,7 @@ export function refuseMovedFields(
   const earlier = schema.stored.flatMap(text => parseDescription(text)?.fields ?? [])
   const hasData = (name: string, home: string): boolean => {
     if (home !== 'eventual' && home !== 'causal') return records.has(home)
-    const state = context[home].sync.replica.state as StructState
+    const state = shownOf(context, home).state as StructState
     const own = declaredField(types[home], name)
     return own ? state[own.at] !== own.type.bottom : carriedIn(types[home], state).some(field => field.name === name)
   }

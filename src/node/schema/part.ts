@@ -89,7 +89,11 @@ export function schemaPart(
     champGet(schema.peers, name)
 
   function announce(context: StepContext, to: string, { hidden, version }: PeerVersion): void {
-    const text = hidden.length === 0 ? own.text : JSON.stringify(withoutNames(description, hidden))
+    // A follower's entries are whole, so they may touch fields that it can no longer read.
+    const text =
+      hidden.length === 0 || context.outbox.role === 'follower'
+        ? own.text
+        : JSON.stringify(withoutNames(description, hidden))
     send<SchemaMessage>(context, to, { to: 'schema', text, isAsking: version === undefined })
   }
 

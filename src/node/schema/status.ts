@@ -10,6 +10,7 @@ import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
 import type { DataClass } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
+import { shownOf } from '../outbox/context'
 import { hasMoreFields, layoutOfAll, withoutNames } from './description'
 import type { PeerVersion, SchemaState } from './state'
 
@@ -81,7 +82,7 @@ export function schemaStatus(
     if (bytes > 0) sizes.set(name, (sizes.get(name) ?? 0) + bytes)
   }
   for (const of of ['eventual', 'causal'] as const) {
-    const state = node[of].sync.replica.state as StructState
+    const state = shownOf(node, of).state as StructState
     for (const field of carriedIn(types[of], state)) count(field.name, field)
     types[of].children.forEach(([name, type], at) => {
       if (layoutOf(type)[1] !== undefined) count(labelOf(name), state[at])

@@ -12,9 +12,8 @@ import { type Delta, deltaOf, type Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
-import { type Filtered, filterChange } from './change-filter'
 import { limitsOf } from './decode-limit'
-import type { Context } from './extensions'
+import type { Context, Filtered } from './extensions'
 import { placesOf } from './leaf-fields'
 import { outboxPush } from './outbox'
 import type { SyncEffect } from './sync'
@@ -87,7 +86,11 @@ export function applyDelta<T extends AnyCrdt>(
       state.peers.get(source.from)?.role === 'server' ? undefined : seedingOf(type)?.forgery(type, delta, merged)
     const answer = forgery ?? canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
     if (answer !== true) return { kind: 'refused', reason: answer || 'It is forbidden by canApply.' }
-    const judged = filterChange(context, state, source.from, delta, merged)
+    const isTrusted = state.peers.get(source.from)?.role === 'server' && context.judge === undefined
+    const judged =
+      isTrusted && context.fits?.(delta, { before: replica, after: merged }, context.elsewhere) === undefined
+        ? undefined
+        : context.extensions.rejections().filterChange(context, state, source.from, delta, merged)
     if (judged !== undefined) return judged
     return recordJoin(type, state, merged, delta, source)
   })

@@ -1,6 +1,7 @@
 /**
  * Decides if a peer's changes are accepted. It checks changes discarded earlier, the application's rule, memory and stamps, in that order.
  */
+
 import {
   contextLeq,
   contextsDisjoint,
@@ -14,21 +15,9 @@ import type { DotWithStamp, Writer } from '../../core/codec/format'
 import { sizeWriter } from '../../core/codec/size-writer'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Context } from './extensions'
+import type { Context, Filtered, RejectionBody } from './extensions'
 import type { Barred, Rejection, Span } from './rejection'
-import type { MessageOf } from './sync-message'
 import type { SyncState } from './sync-state'
-
-/** The content of a `rejected` message. */
-type RejectionBody = Omit<MessageOf<'rejected'>, 'kind' | 'session' | 'by'>
-
-/** The reason why a delta is not joined. */
-export type Filtered =
-  /** The peer is to be told why. */
-  | { readonly kind: 'rejected'; readonly answer: RejectionBody }
-  /** It will be sent again: nothing is known yet that decides, or what it rests on is not here. */
-  | { readonly kind: 'later'; readonly note: string }
-  | { readonly kind: 'refused'; readonly reason: string }
 
 /** Returns the reason not to join a valid delta, or undefined to accept it. */
 export function filterChange<T extends AnyCrdt>(
@@ -119,7 +108,7 @@ function isTooFarAhead<T extends AnyCrdt>(
 }
 
 /** The largest stamp in a state. The marks of its changes may say less, if somebody forged it. */
-const latestStampIn = /* @__PURE__ */ stampFinder()
+export const latestStampIn: (type: AnyCrdt, state: unknown) => number = /* @__PURE__ */ stampFinder()
 
 /** Has one writer for all states: to make one takes longer than to look through a small change. */
 function stampFinder(): (type: AnyCrdt, state: unknown) => number {

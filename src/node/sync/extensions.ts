@@ -7,6 +7,7 @@
  */
 
 import type { Moment } from '../../core/base/protocol'
+import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { Room } from './decode-limit'
 import type { Span } from './rejection'
@@ -24,12 +25,14 @@ export interface SyncExtensions {
   fragments(): FragmentsExtension
   /** Returns `broadcast` of `broadcast.ts`. */
   broadcast(): BroadcastExtension
+  /** Returns `rejections` of `rejections.ts`. */
+  rejections(): RejectionsExtension
   /** Returns true if the getter of this name will not throw, now or later. */
   isLoaded(name: ExtensionName): boolean
 }
 
-/** The name of a getter. */
-export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded'>
+/** The name of a getter whose code may send. */
+export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'rejections'>
 
 /** Finds the difference to a peer by comparing fingerprints. */
 export interface RangesExtension {
@@ -67,6 +70,30 @@ export interface BroadcastExtension {
   /** Returns the send time of the oldest unacknowledged message, if there is one. */
   waitingSince(out: OutStream, shared: SharedStream): number | undefined
 }
+
+/** Both sides of a rejection. */
+export interface RejectionsExtension {
+  /** Returns the reason not to join a valid delta, or undefined to accept it. */
+  filterChange<T extends AnyCrdt>(
+    context: Context<T>,
+    state: SyncState<T>,
+    from: string,
+    delta: Delta<T>,
+    after: Replica<T>,
+  ): Filtered | undefined
+  readonly receiveRejection: Receive<'rejected'>
+}
+
+/** The content of a `rejected` message. */
+export type RejectionBody = Omit<MessageOf<'rejected'>, 'kind' | 'session' | 'by'>
+
+/** The reason why a delta is not joined. */
+export type Filtered =
+  /** The peer is to be told why. */
+  | { readonly kind: 'rejected'; readonly answer: RejectionBody }
+  /** It will be sent again: nothing is known yet that decides, or what it rests on is not here. */
+  | { readonly kind: 'later'; readonly note: string }
+  | { readonly kind: 'refused'; readonly reason: string }
 
 type Send<More extends unknown[] = []> = <T extends AnyCrdt>(
   context: Context<T>,

@@ -1,12 +1,14 @@
 /**
  * The sync machine with all extensions imported statically.
  */
+
 import { usable } from '../../replica/copies'
 import type { AnyCrdt } from '../../types/contract'
 import { broadcast } from './broadcast'
 import type { SyncExtensions } from './extensions'
 import { fragments } from './fragments/fragments'
 import { ranges } from './ranges/ranges'
+import { rejections } from './rejections'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { syncMachine } from './sync-machine'
 
@@ -15,6 +17,7 @@ export const allExtensions: SyncExtensions = {
   ranges: () => ranges,
   fragments: () => fragments,
   broadcast: () => broadcast,
+  rejections: () => rejections,
   isLoaded: () => true,
 }
 

@@ -18,7 +18,6 @@ import { messageBytesDefault } from './item-size'
 import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
 import { isReachable } from './queries'
 import { receiveChanges } from './receive-changes'
-import { receiveRejection } from './receive-rejection'
 import type { Span } from './rejection'
 import { sendBatch, sendOrBatch, sendTo, sendToAll } from './send'
 import { rewound, type SharedStream, streamWith } from './stream'
@@ -226,7 +225,7 @@ function onMessage<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, 
     case 'ack':
       return receiveAck(context, state, from, said, event)
     case 'rejected':
-      return receiveRejection(context, state, from, said, event)
+      return context.extensions.rejections().receiveRejection(context, state, from, said, event)
     case 'fragment':
     case 'part':
     case 'had':

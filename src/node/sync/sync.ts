@@ -95,7 +95,7 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly copied?: Copied | undefined
       }
     /** The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it. */
-    | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array; readonly from?: string | undefined } // biome-ignore format: one line
+    | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array | undefined; readonly from?: string | undefined } // biome-ignore format: one line
     /** Reports the changes that are now on disk. */
     | { readonly kind: 'saved'; readonly seen: CausalContext }
     /** Reports that a peer connected or disconnected. These events are optional. */

@@ -255,10 +255,11 @@ function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
   return left
 }
 
-/** The brief change of which so much was left out. */
-function withShared(left: Uint8Array, shared: number, before: Uint8Array): Uint8Array {
+/** Restores the bytes that a brief change shares with the previous one. Returns undefined if that has fewer. */
+function withShared(left: Uint8Array, shared: number, before: Uint8Array = nothing): Uint8Array | undefined {
   const start = stateStart(left)
   const startBefore = stateStart(before)
+  if (shared > before.length - startBefore) return undefined
   const brief = new Uint8Array(left.length + shared)
   for (let i = 0; i < start; i++) brief[i] = left[i] as number
   for (let i = 0; i < shared; i++) brief[start + i] = before[startBefore + i] as number
@@ -313,9 +314,10 @@ function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: Byt
   const writer = said.writer ?? reader.refuse('a writer', undefined)
   const shared = (flags & isAck) === 0 ? 0 : reader.uint()
   const left = bytes.subarray(reader.offset())
-  if (shared > 0 && shared > (said.brief?.length ?? 0) - stateStart(said.brief ?? nothing))
-    reader.refuse('a prefix of the previous change', shared)
-  const whole = shared === 0 ? left : withShared(left, shared, said.brief as Uint8Array)
+  const whole =
+    shared === 0
+      ? left
+      : (withShared(left, shared, said.brief) ?? reader.refuse('a prefix of the previous change', shared))
   said.brief = remembered(whole)
   const brief = { writer, bytes: whole }
   return { kind: 'changes', session, to, from, upTo, bytes: nothing, brief, isPatient: true }

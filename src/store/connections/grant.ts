@@ -50,8 +50,8 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
   return writer.copy()
 }
 
-/** What a release can do: 1 adds the short forms of messages, and 2 room names and tables of writers. */
-const ownLevel = 2
+/** What a release can do: 1 adds the short forms of messages, 2 room names and tables of writers, and 3 the outbox. */
+const ownLevel = 3
 
 /**
  * The body of a welcome: the peer's permissions, the level of this release, and the sender's room if it has one.

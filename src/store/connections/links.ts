@@ -50,6 +50,8 @@ export interface LinkedPeer {
   readonly given?: Grant | undefined
   /** This node's permissions at the peer. Undefined if the peer sent none. */
   readonly received?: Grant | undefined
+  /** True if its release has the outbox protocol. */
+  readonly hasOutbox?: boolean
 }
 
 /** Options of `links`. */
@@ -367,7 +369,7 @@ const peerOf = (link: Link): LinkedPeer => {
   const { name, life } = helloOf(link)
   const { label, isIncoming } = link.connection
   const role = isIncoming === undefined ? undefined : isIncoming ? 'client' : 'server'
-  return { name, life, label, role, given: link.given(), received: link.received() }
+  return { name, life, label, role, given: link.given(), received: link.received(), hasOutbox: link.level >= 3 }
 }
 
 const isPromise = (answer: Admission | Promise<Admission> | undefined): answer is Promise<Admission> =>

@@ -159,7 +159,7 @@ class PeerEvents implements LinkEvents {
     }
     this.instance.expect(name)
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
-    this.instance.shell.push({ kind: 'connected', peer: name, ...about })
+    this.instance.shell.push({ kind: 'connected', peer: name, hasOutbox: peer.hasOutbox, ...about })
   }
 }
 

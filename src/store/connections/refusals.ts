@@ -171,11 +171,12 @@ export function rejections(
   log: (text: string) => void,
 ): (rejection: Rejection) => void {
   const logged = new FewSet<string>()
-  return ({ by: peer, data, reason: given }) => {
+  return rejection => {
+    const { by: peer, data, reason: given } = rejection
     const reason = escapeControls(given)
     if (onRejected !== undefined) {
       try {
-        onRejected({ by: peer, data, reason })
+        onRejected(Object.assign(rejection, { reason }))
       } catch (error) {
         onError(error)
       }

@@ -29,6 +29,7 @@ import type { MembersMessage, ReplicatedMessage } from '../../../src/node/node-m
 import type * as states from '../../../src/node/node-state'
 import type { MessageCodec } from '../../../src/node/part'
 import { rebase } from '../../../src/node/rebase/rebase'
+import { peers } from '../../../src/node/replicated/peers'
 import { schemaCodec } from '../../../src/node/schema/part'
 import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
@@ -97,7 +98,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
     options,
     code({
       parts: [
-        membershipPart(options.sync?.isReliable === true, changeFilter),
+        membershipPart(options.sync?.isReliable === true, changeFilter, peers.areAble),
         weakPart(weak, changeFilter),
         agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, options, operationsMax),
@@ -107,6 +108,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       findPart: () => undefined,
       sync: allExtensions,
       rebase: () => rebase,
+      peers: () => peers,
     }),
   ) as never
 }

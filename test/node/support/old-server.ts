@@ -11,10 +11,12 @@ import type { NodeEvent } from '../../../src/node/node-event'
 import { classes, type DataClass } from '../../../src/node/node-message'
 import type { NodeOptions } from '../../../src/node/node-state'
 import type { Part, StepContext } from '../../../src/node/part'
+import { finishedWriters, part, summed } from '../../../src/node/rebase/edition-versions'
 import { rebase } from '../../../src/node/rebase/rebase'
 import { beginEdition, rememberAll } from '../../../src/node/rebase/restore-writers'
-import { type ClassSettings, pastKey } from '../../../src/node/replicated/class-data'
-import { finishedWriters, isSummary, part, summed } from '../../../src/node/replicated/edition'
+import { pastKey } from '../../../src/node/replicated/class-data'
+import type { ClassSettings } from '../../../src/node/replicated/class-settings'
+import { isSummary } from '../../../src/node/replicated/edition'
 import { peersOf } from '../../../src/node/replicated/partial-state'
 import { settingsOf } from '../../../src/node/replicated/settings'
 
@@ -37,7 +39,7 @@ type Context = StepContext & { plans: { readonly [Of in DataClass]?: Planned | u
 export const summaryWriter = (number: number): ReplicaId => replicaId('~retired', number)
 
 export function oldServer(options: NodeOptions & Retiring, code: NodeCode): ReturnType<typeof node> {
-  const settings = settingsOf(options, code.sync)
+  const settings = settingsOf(options, code)
   let event: NodeEvent
   const retiring: Part = {
     name: 'retiring',

@@ -2,8 +2,7 @@
 // change. A seed is a schedule. In the end all nodes must have the same bytes and the right value, and be quiet.
 
 import { operationId } from 'meldkit'
-import { joinsOf } from '../../../src/node/replicated/deferred-merge'
-import { isUnsent } from '../../../src/node/replicated/edition-handshake'
+import { isUnsent, joinsOf } from '../../../src/node/replicated/deferred-merge'
 import { connections, dataClasses } from './connections'
 import type { NodeMachine, NodeOptions, NodeState } from './full-node'
 import { handing } from './handing'

@@ -1,28 +1,26 @@
 /**
- * Answers to clients that know writers which are retired here, and imports of data that name such writers.
+ * Answers to clients that know writers which are retired here.
  */
 
 import { emptyContext } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { countReplicas, getOf, mapReplicas } from '../../core/clock/replica-map'
 import { DecodeError } from '../../core/codec/decode-error'
-import { diff } from '../../replica/diff'
 import { decode, encode } from '../../replica/encode'
-import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
 import { noFields, parseList, unite } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass, RetiredAnswer, RetiredAsk } from '../node-message'
 import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { editionOf, isSummary } from '../replicated/edition'
+import { fieldsOf, hiddenFor, peersOf } from '../replicated/partial-state'
+import { withoutFields } from '../replicated/partial-type'
 import { schemasOf } from '../schema/state'
-import type { ClassSettings } from './class-data'
-import { adopted, editionNumber, editionOf, isAncestor, isSummary, pastOf } from './edition'
-import { noLimits } from './load'
-import { fieldsOf, hiddenFor, peersOf } from './partial-state'
-import { withoutFields } from './partial-type'
+import { isAncestor, pastOf } from './edition-versions'
+import { pastSince } from './past-writers'
 
 /** Answers a client that asks about writers missing from this replica. An edge server that does not know asks its own server. */
 export function answerPast(context: StepContext, settings: ClassSettings, from: string, asked: RetiredAsk): void {
@@ -108,48 +106,4 @@ export function pastOfPeer(
     context.effects.push({ kind: 'disconnect', peer, reason: error.message })
     return undefined
   }
-}
-
-/**
- * Translates an imported version into the edition of this replica; returns the reason as a text if that is impossible.
- *
- * A client does not know which writers its server has retired, only until when the last of them wrote.
- */
-export function inEdition(
-  context: StepContext,
-  settings: ClassSettings,
-  version: Delta<AnyCrdt>,
-): Delta<AnyCrdt> | string {
-  const { of, type } = settings
-  const { replica } = context[of].sync
-  const [here, there] = [editionOf(replica.seen), editionOf(version.seen)]
-  if (here === there || countReplicas(replica.seen) === 0 || countReplicas(version.seen) === 0) return version
-  const past = pastSince(context, settings, there)
-  if (past !== undefined && isAncestor(there, past))
-    return diff(type, adopted(type, replica, pastOf(type, past, version.seen), version), replica)
-  const since = here === '' ? 0 : (getOf(replica.chains, here)?.at(-1)?.stamp ?? 0)
-  const isLater = (_: ReplicaId, i: number): boolean => (version.chains.values[i]?.at(-1)?.stamp ?? 0) > since
-  if (there === '' && version.seen.ids.every(isLater)) return version
-  return 'The data is older than the history of this client, or from another store. Import it on the server.'
-}
-
-/**
- * All that was retired since an edition, or since the beginning if that edition is unknown here; undefined if a part is missing. Each edition
- * retires the summary writer of the previous one.
- */
-export function pastSince(
-  context: StepContext,
-  { of, type }: Pick<ClassSettings, 'of' | 'type'>,
-  edition: string,
-): Delta<AnyCrdt> | undefined {
-  const { sync, retired } = context[of]
-  let all = emptyDelta<AnyCrdt>(type)
-  for (let at = editionOf(sync.replica.seen); at !== '' && at !== edition; ) {
-    const bytes = retired.pasts.get(editionNumber(at))
-    if (bytes === undefined) return undefined
-    const past = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
-    all = merge(type, all, past)
-    at = editionOf(past.seen)
-  }
-  return all
 }

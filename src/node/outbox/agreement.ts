@@ -1,0 +1,61 @@
+/**
+ * Compares the confirmed state of two stores by their dots and ledgers.
+ */
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { type FieldSet, hasField } from '../field-set'
+import { editionOf } from '../replicated/edition'
+import { commonDots, type Ledger, ledgerOf, missingIn } from './ledger'
+import type { Claim } from './messages'
+
+type Version = Pick<Claim, 'seen' | 'ledger'>
+
+const sameWithin = (dots: CausalContext, a: CausalContext, b: CausalContext): boolean =>
+  sameContexts(commonDots(a, dots), commonDots(b, dots))
+
+/** Returns true if no change is accepted in one version and void in the other. */
+export function haveSameVerdicts(a: Version, b: Version): boolean {
+  const voids = joinContexts(a.ledger.voids, b.ledger.voids)
+  const isAccepted = ({ seen, ledger }: Version): boolean =>
+    !contextsDisjoint(subtractContexts(voids, ledger.voids), seen)
+  return !isAccepted(a) && !isAccepted(b)
+}
+
+/** Returns the fields outside `lacks` for which two ledgers may differ. Undefined stands for all unlisted ones. */
+export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (string | undefined)[] {
+  if (lacks.isInverse) return [...lacks.names]
+  return [undefined, ...[...a.missing.keys(), ...b.missing.keys()].filter(field => !hasField(lacks, field))]
+}
+
+/** Returns true if two versions can be merged: their common dots have the same content in the fields outside `lacks`. */
+export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
+  // Data with retired writers cannot be merged with data that still has them.
+  if (!haveSameVerdicts(a, b) || editionOf(a.seen) !== editionOf(b.seen)) return false
+  const differing = listedFields(a.ledger, b.ledger, lacks)
+    .map(field => [missingIn(a.ledger, field), missingIn(b.ledger, field)] as const)
+    .filter(([ours, theirs]) => !sameContexts(ours, theirs))
+  if (differing.length === 0) return true
+  const common = commonDots(a.seen, b.seen)
+  return differing.every(([ours, theirs]) => sameWithin(common, ours, theirs))
+}
+
+/** Returns the ledger of a version that merges another one with which it agrees. */
+export function joinLedgers({ seen, ledger }: Version, other: Ledger): Ledger {
+  return ledgerOf(joinContexts(ledger.voids, other.voids), [...ledger.missing.keys(), ...other.missing.keys()], field =>
+    joinContexts(missingIn(ledger, field), subtractContexts(missingIn(other, field), seen)),
+  )
+}
+
+/** Returns a ledger that says nothing about hidden fields, not even their names. */
+export function withoutHidden(ledger: Ledger, hidden: FieldSet): Ledger {
+  const fields = hidden.isInverse ? hidden.names : [...ledger.missing.keys()].filter(field => !hasField(hidden, field))
+  return ledgerOf(ledger.voids, fields, field =>
+    field === undefined && hidden.isInverse ? emptyContext() : missingIn(ledger, field),
+  )
+}

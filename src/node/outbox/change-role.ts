@@ -1,0 +1,84 @@
+/**
+ * Changes a store's role. A client of one server never does.
+ */
+
+import { contextsDisjoint, countDots } from '../../core/clock/causal-context'
+import { logItems } from '../../core/collections/log'
+import { merge } from '../../replica/merge'
+import { replicaOf } from '../../replica/replica'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { keepOwn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import { schemasOf } from '../schema/state'
+import { isLong } from '../sync/item-size'
+import { confirmedOf, followerOf, markDirty, type OfNode, setClass, setContact, setOutbox } from './context'
+import { cancelResets, endLinks } from './follow'
+import type { Role } from './messages'
+import { emptyOutbox, endOf, entriesOf } from './pages'
+import { isDecided, pendingOf } from './pending'
+import type { OutboxSettings } from './settings'
+import { setReplica, startFollower } from './shown'
+
+/** Among stores that know of no server, an outbox holds this many dots at most. */
+const dotsWithoutServer = 10_000
+
+/**
+ * Returns true if an outbox is too large to be kept for a server that nobody has heard of. Entries that the state `from`
+ * had are not measured again.
+ */
+export function hasOutgrown(context: StepContext, settings: OutboxSettings, from?: OfNode): boolean {
+  return classes.some(of => {
+    const { outbox } = followerOf(context, of)
+    const before = from?.outbox[of].follower?.outbox
+    if (outbox === before) return false
+    if (outbox.pages.length > 0 || countDots(outbox.dots) > dotsWithoutServer) return true
+    const news = logItems(outbox.recent, before ? Math.max(0, endOf(before) - outbox.recentFirst) : 0)
+    return [...news].some(({ delta }) => isLong(settings[of].type, delta.state))
+  })
+}
+
+export function setRole(context: StepContext, settings: OutboxSettings, role: Role): void {
+  const before = context.outbox.role
+  if (before === 'follower') {
+    endLinks(context, settings)
+    cancelResets(context, settings)
+    setOutbox(context, { upstream: undefined })
+    for (const of of classes) endFollower(context, settings[of])
+  }
+  for (const [name, { isDirect, isSink }] of context.outbox.contacts) {
+    if (isSink || (isDirect && role === 'follower')) settings.direct.disconnected(context, name, false)
+    setContact(context, name, { isSink: false, asked: undefined, isDirect: isDirect && role !== 'follower' })
+  }
+  setOutbox(context, { role })
+  if (role !== 'follower') return
+  for (const of of classes) {
+    startFollower(context, settings[of], emptyOutbox(), context[of].sync.replica.seen)
+    markDirty(context, settings[of], true)
+  }
+}
+
+/** Merges the outbox into the replica. The latest changes stay separate, because a server may still reject one of them. */
+export function endFollower(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { shown, outbox } = followerOf(context, of)
+  const { ledger } = context.outbox[of]
+  const confirmed = confirmedOf(context, of)
+  const last = outbox.pages.at(-1)
+  const deltas = [...pendingOf(context, settings)].flatMap(({ delta }) =>
+    delta === last?.delta ? entriesOf(type, last, schemasOf(context)).map(entry => entry.delta) : [delta],
+  )
+  setClass(context, of, { follower: undefined })
+  setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
+  const { past } = context
+  for (const delta of deltas) {
+    const { replica } = context[of].sync
+    if (!isDecided(type, replica.seen, ledger, delta)) keepOwn(context, settings, merge(type, replica, delta), delta)
+  }
+  context.past = past
+  const { replica } = context[of].sync
+  if (deltas.length > 0 && contextsDisjoint(outbox.dots, ledger.voids) && replica.stamp === shown.stamp)
+    setReplica(context, settings, replicaOf(shown.id, shown, replica.log))
+  if (context.outbox[of].disk.records.length > 0 || context.outbox.contacted !== 'no peers')
+    markDirty(context, settings, true)
+}

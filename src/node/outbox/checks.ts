@@ -1,0 +1,129 @@
+/**
+ * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
+ */
+
+import { contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { hlcTick, type Stamp } from '../../core/clock/hlc'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf, mapReplicas } from '../../core/clock/replica-map'
+import { hashWriter } from '../../core/codec/hash-writer'
+import { latestStamp, type Mark } from '../../replica/chain'
+import { merge } from '../../replica/merge'
+import { type Delta, makeDelta, type Replica } from '../../replica/replica'
+import { blankDelta, emptyChange, hasCustomBlank, restampDelta } from '../../replica/settle'
+import { type AnyCrdt, shownState } from '../../types/contract'
+import { showsSame } from '../../types/looks-same'
+import { elsewhere, sizeProblem } from '../replicated/memory-limits'
+import { timeSpan } from '../steady-clock'
+import { latestStampIn } from '../sync/change-filter'
+import { fieldsAcross } from '../sync/leaf-fields'
+import type { Rejection } from '../sync/rejection'
+import { limitError } from './incoming'
+import type { Ledger } from './ledger'
+import { missingAnywhere, missingIn } from './ledger'
+import type { Judging } from './settings'
+
+type Version = Replica<AnyCrdt>
+
+/** Returns why the step from one version to the next is not allowed. Unless `isWhole`, only the fields that differ count as changed. */
+export function problemOf(
+  judging: Judging,
+  before: Version,
+  after: Version,
+  delta: Delta<AnyCrdt>,
+  isWhole = true,
+): Rejection | undefined {
+  const { context, settings, from, of } = judging
+  const { type, judge } = settings[of]
+  const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
+  if (rejection !== undefined) return rejection
+  const reason = sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  return reason === undefined
+    ? isWhole
+      ? missingCause(type, context.outbox[of].ledger, delta)
+      : undefined
+    : { reason, data: [] }
+}
+
+/** Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair. */
+export function missingCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>): Rejection | undefined {
+  if (contextsDisjoint(delta.ahead, missingAnywhere(ledger))) return undefined
+  const fields = fieldsAcross(type, delta.state).filter(field => {
+    const writer = hashWriter(0)
+    field.type.write(writer, field.parts[0])
+    return !contextsDisjoint(
+      subtractContexts(writer.ahead(), joinContexts(delta.seen, ledger.voids)),
+      missingIn(ledger, field.name),
+    )
+  })
+  const data = fields.map(({ name }) => name)
+  return data.length === 0 ? undefined : { reason: 'It depends on a change that the server has lost.', data }
+}
+
+/** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
+export function permissionProblem({ settings, from, of }: Judging, data: readonly string[]): string | undefined {
+  return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
+}
+
+/** Voids take room too, and may exceed the limits by a quarter. */
+const voidShare = 1.25
+
+/** Returns the blank of a change. One that would reveal content which no rule has seen is replaced by the empty change. */
+export function safeBlank({ context, settings, of }: Judging, before: Version, change: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { type } = settings[of]
+  const blank = blankDelta(type, change)
+  const after = merge(type, before, blank)
+  // A built-in blank shows something only if content was waiting for its dots. Comparing costs as much as the fields.
+  const isSafe =
+    after.state === before.state ||
+    (contextsDisjoint(before.ahead, blank.seen) && !hasCustomBlank(type)) ||
+    showsSame(type, shownState(type, before.state), shownState(type, after.state))
+  const delta = isSafe ? blank : emptyChange(type, change)
+  const { fieldBytesMax, storeBytesMax, writersMax } = settings.limits
+  const limits = {
+    fieldBytesMax: voidShare * fieldBytesMax,
+    storeBytesMax: voidShare * storeBytesMax,
+    writersMax: Math.ceil(voidShare * writersMax),
+  }
+  const problem = sizeProblem(limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  if (problem !== undefined) throw limitError(problem)
+  return delta
+}
+
+const stampsPerMs = 1024
+
+/** A stamp may always be a second later than those here, or writers who have seen them would be locked out. */
+function stampLimit({ context, settings }: Judging, { stamp }: Delta<AnyCrdt>): number {
+  const { fromMs } = timeSpan(context.clock, context.moment)
+  return Math.max((fromMs + settings.clockAheadMs) * stampsPerMs, stamp + 1000 * stampsPerMs)
+}
+
+/**
+ * Returns changes with stamps that fit a version: none is too far ahead of this clock, and each writer's stamps ascend from the mark
+ * that the version has. Returns `delta` itself if they do already.
+ */
+export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { context, settings, of } = judging
+  const { type } = settings[of]
+  const limit = stampLimit(judging, version)
+  const known = (id: ReplicaId, { counter }: Mark): Mark | undefined =>
+    getOf(version.chains, id)?.findLast(mark => mark.counter === counter)
+  const isAhead = Math.max(delta.stamp, latestStampIn(type, delta.state)) > limit
+  const isAligned = delta.chains.ids.every((id, i) => {
+    const first = delta.chains.values[i]?.[0] as Mark
+    return (known(id, first) ?? first).stamp === first.stamp
+  })
+  if (!isAhead && isAligned) return delta
+  const { fromMs } = timeSpan(context.clock, context.moment)
+  const stamp = hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs)))
+  const { state } = isAhead ? restampDelta(type, delta, limit, stamp) : delta
+  const chains = mapReplicas(delta.chains, (marks, id) => {
+    let last = 0
+    return marks.map(mark => {
+      const wanted = known(id, mark)?.stamp ?? (mark.stamp > limit ? stamp : mark.stamp)
+      last = Math.max(wanted, last + 1)
+      return { ...mark, stamp: last }
+    })
+  })
+  return makeDelta<AnyCrdt>(delta.names, delta.seen, delta.ahead, chains, latestStamp(chains), state)
+}

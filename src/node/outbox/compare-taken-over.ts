@@ -1,0 +1,56 @@
+/**
+ * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may differ.
+ */
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
+import type { Replica } from '../../replica/replica'
+import { deltaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { sameFields } from '../field-set'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import { setAside } from '../replicated/deferred-merge'
+import { lacksOf } from '../replicated/partial-state'
+import { agree, joinLedgers } from './agreement'
+import { confirmedOf, followerOf, setClass, setFollower } from './context'
+import { adoptLacks, claimOf } from './follow'
+import { hasDots } from './ledger'
+import type { Outbox } from './pages'
+import type { Base, OutboxSettings } from './settings'
+import { settleOutbox } from './settle'
+
+/** Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged. */
+export function compareTakenOver(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  previous: NodeState,
+): readonly [stored: Outbox, memory: Outbox, winner: Replica<AnyCrdt> | undefined] {
+  const stored = { ...claimOf(context, settings[of]), version: confirmedOf(context, of) }
+  const version = confirmedOf(previous, of)
+  const memory = {
+    seen: version.seen,
+    ledger: previous.outbox[of].ledger,
+    lacks: lacksOf(previous, settings[of]),
+    version,
+  }
+  const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
+  const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
+  // An import is the only copy of its changes, so one of another edition waits on disk until the server has translated it.
+  const isAside = !canMerge && hasDots(theirs.unverified) && setAside(context, settings[of], deltaOf(version))
+  // Of two that disagree, the one stays that has changes which only a repair could return.
+  const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
+  const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
+  const ledger = canMerge ? joinLedgers(stored, memory.ledger) : winner.ledger
+  setClass(context, of, { ledger })
+  const settled = (outbox: Outbox, base: Base): Outbox => {
+    if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) return outbox
+    setFollower(context, of, { outbox })
+    settleOutbox(context, settings, of, base)
+    return followerOf(context, of).outbox
+  }
+  const second = settled(theirs.outbox, memory)
+  const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
+  adoptLacks(context, settings, of, winner.lacks)
+  return [first, second, canMerge ? undefined : winner.version]
+}

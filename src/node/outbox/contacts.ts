@@ -1,0 +1,54 @@
+import { votersOf } from '../members'
+import type { StepContext } from '../part'
+import { partialWith } from '../replicated/partial-state'
+import { post, setOutbox } from './context'
+import { cancelResets, endLink, endLinks } from './follow'
+import { arrange, assumedHello, greet } from './roles'
+import type { OutboxSettings } from './settings'
+import { type Contact, newLink } from './state'
+
+export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
+  const { peer, role, hasOutbox, denied } = event
+  // The peer may not have seen a new connection.
+  if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
+  forget(context, settings, peer)
+  const decides = denied !== undefined || votersOf(context.members).includes(peer)
+  const hello = !hasOutbox
+    ? assumedHello('direct', decides)
+    : role === 'server'
+      ? assumedHello('authority', true)
+      : undefined
+  const contact = {
+    event,
+    hello,
+    hasAsked: false,
+    isDirect: false,
+    source: undefined,
+    isSink: false,
+    asked: undefined,
+    refusals: {},
+  }
+  const links = { isSlow: false, queue: [], chunks: [], eventual: newLink, causal: newLink }
+  setOutbox(context, { contacts: context.outbox.contacts.with(peer, { ...contact, ...links }) })
+  if (event.hidden?.length) setOutbox(context, { hidesFields: true })
+  if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
+  // The role comes first on a connection, unless this peer changes it.
+  if (role === undefined || context.outbox.role === 'direct') greet(context, settings, peer, true)
+  arrange(context, settings, peer)
+}
+
+export function forget(context: StepContext, settings: OutboxSettings, peer: string): void {
+  const contact = context.outbox.contacts.get(peer)
+  if (contact === undefined) return
+  if (context.outbox.role === 'follower') {
+    const { length } = context.effects
+    endLink(context, settings, peer)
+    // They would reach the next connection.
+    context.effects.push(...context.effects.splice(length).filter(({ kind }) => kind !== 'send'))
+  } else if (contact.isDirect || contact.isSink) settings.direct.disconnected(context, peer, false)
+  setOutbox(context, { contacts: context.outbox.contacts.without(peer) })
+  if (peer !== context.outbox.upstream) return
+  endLinks(context, settings)
+  cancelResets(context, settings)
+  setOutbox(context, { upstream: undefined })
+}

@@ -1,0 +1,158 @@
+import { type CausalContext, joinContexts } from '../../core/clock/causal-context'
+import type { Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { send, setTimer } from '../effects'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import type { Entry } from './entry'
+import type { Body, OutboxMessage, Reason } from './messages'
+import { withEntry } from './pages'
+import {
+  type ClassOutbox,
+  type Contact,
+  type Contacted,
+  contactLevels,
+  type Follower,
+  type Link,
+  type OutboxState,
+  type TimerName,
+} from './state'
+
+/** A node, or one in the middle of a step. */
+export type OfNode = Pick<NodeState, 'outbox' | DataClass>
+
+/** Returns the replica that the application sees. */
+export function shownOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
+  return node.outbox[of].follower?.shown ?? node[of].sync.replica
+}
+
+/** Returns the confirmed state that is in use and on disk. */
+export function confirmedOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
+  return node.outbox[of].follower?.reset?.old ?? node[of].sync.replica
+}
+
+/** Returns the shown dots that would survive a crash. */
+export function savedOf(node: OfNode, of: DataClass): CausalContext {
+  const { follower, disk } = node.outbox[of]
+  return follower === undefined
+    ? node[of].disk.saved
+    : joinContexts(node[of].disk.saved, disk.saved ?? follower.shown.seen)
+}
+
+export const followerOf = (node: OfNode, of: DataClass): Follower => node.outbox[of].follower as Follower
+export const contactOf = (node: OfNode, name: string): Contact => node.outbox.contacts.get(name) as Contact
+
+// Each change copies these three records. They are written out, because spreading them costs a fifth of the change.
+
+export function setOutbox(context: StepContext, parts: Partial<OutboxState>): void {
+  const {
+    eventual,
+    causal,
+    role,
+    decides,
+    expectsServer,
+    contacted,
+    hasMetServer,
+    contacts,
+    hidesFields,
+    upstream,
+    round,
+    hello,
+    awaiting,
+    timers,
+    stall,
+  } = context.outbox
+  context.outbox = Object.assign(
+    {
+      eventual,
+      causal,
+      role,
+      decides,
+      expectsServer,
+      contacted,
+      hasMetServer,
+      contacts,
+      hidesFields,
+      upstream,
+      round,
+      hello,
+      awaiting,
+      timers,
+      stall,
+    },
+    parts,
+  )
+}
+
+export function setClass(context: StepContext, of: DataClass, parts: Partial<ClassOutbox>): void {
+  const { ledger, holds, reasons, repaired, follower, disk } = context.outbox[of]
+  const next = Object.assign({ ledger, holds, reasons, repaired, follower, disk }, parts)
+  setOutbox(context, of === 'causal' ? { causal: next } : { eventual: next })
+}
+
+export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
+  const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset } = followerOf(context, of)
+  setClass(context, of, {
+    follower: Object.assign({ shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset }, parts),
+  })
+}
+
+export function setContact(context: StepContext, name: string, parts: Partial<Contact>): void {
+  setOutbox(context, { contacts: context.outbox.contacts.with(name, { ...contactOf(context, name), ...parts }) })
+}
+
+export function setLink(context: StepContext, name: string, of: DataClass, parts: Partial<Link>): void {
+  const link = { ...contactOf(context, name)[of], ...parts }
+  setContact(context, name, of === 'causal' ? { causal: link } : { eventual: link })
+}
+
+export function post(context: StepContext, to: string, body: Body): void {
+  send<OutboxMessage>(context, to, { to: 'outbox', body })
+}
+
+/** Sets a timer, unless it is running. */
+export function startTimer(context: StepContext, name: TimerName, afterMs: number): void {
+  if (context.outbox.timers[name]) return
+  setOutbox(context, { timers: { ...context.outbox.timers, [name]: true } })
+  setTimer(context, ['outbox', name], afterMs)
+}
+
+/** Schedules a write of the outbox, and with `isLedger` of the ledger record too. */
+export function markDirty(context: StepContext, { of, groupMs, isVolatile }: ClassSettings, isLedger = false): void {
+  const { disk } = context.outbox[of]
+  if (isVolatile) {
+    if (disk.saved !== undefined) setClass(context, of, { disk: { ...disk, saved: undefined } })
+  } else if (!disk.isDirty || (isLedger && !disk.isLedgerDirty)) {
+    setClass(context, of, { disk: { ...disk, isDirty: true, isLedgerDirty: disk.isLedgerDirty || isLedger } })
+    setTimer(context, [of, 'disk'], groupMs)
+  }
+}
+
+const reasonsMax = 1000
+
+/** Remembers the latest reasons for rejections. */
+export function keepReasons(context: StepContext, of: DataClass, reasons: readonly Reason[]): void {
+  setClass(context, of, { reasons: [...context.outbox[of].reasons, ...reasons].slice(-reasonsMax) })
+}
+
+/** Records a contact with a server. Returns true if it is closer than all earlier ones. */
+export function raiseContacted(context: StepContext, contacted: Contacted): boolean {
+  const level = contactLevels.indexOf(contacted)
+  if (level <= contactLevels.indexOf(context.outbox.contacted)) return false
+  setOutbox(context, { contacted, expectsServer: context.outbox.expectsServer || level > 1 })
+  return true
+}
+
+/** Returns the name of a store or writer without its incarnation, and without the suffix of a waiting tab. */
+export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(#\d+)?$/, '')
+
+/** Appends a local change to the outbox. `shown` has it already. */
+export function addChange(context: StepContext, settings: ClassSettings, shown: Replica<AnyCrdt>, entry: Entry): void {
+  const { of, type } = settings
+  const outbox = withEntry(type, followerOf(context, of).outbox, entry, context.outbox.upstream !== undefined)
+  if (of === 'causal') context.past = shown.seen
+  setFollower(context, of, { shown, outbox, hasPending: true })
+  markDirty(context, settings)
+}

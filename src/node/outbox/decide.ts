@@ -1,0 +1,348 @@
+/**
+ * An authority decides about submitted entries. Each is accepted or void, and both consume its dots.
+ *
+ * A void has two phases: the ledger with its hold is saved first, and only then is it published and its blank merged. So no crash can
+ * reverse a void that a follower knows.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+} from '../../core/clock/causal-context'
+import { replicaIdParts } from '../../core/clock/replica-id'
+import { countReplicas } from '../../core/clock/replica-map'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { Limits } from '../../core/codec/format'
+import { decode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import type { Delta, Replica } from '../../replica/replica'
+import type { AnyCrdt, Schemas } from '../../types/contract'
+import { note } from '../effects'
+import type { DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { keepOwn } from '../replicated/class-data'
+import { timeSpan } from '../steady-clock'
+import { deltaOfBrief, withWritersHash } from '../sync/brief'
+import type { Rejection } from '../sync/rejection'
+import type { MessageOf } from '../sync/sync-message'
+import { permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
+import { contactOf, keepReasons, markDirty, ownerOf, post, setClass, setLink } from './context'
+import { dotsOf, type Entry } from './entry'
+import { limitsFor, refuseForged, submittedEntries } from './incoming'
+import { hasDots, missingAnywhere } from './ledger'
+import type { Reason, Submit } from './messages'
+import { joinOf } from './pages'
+import { isDecided } from './pending'
+import { fillEntries } from './repair'
+import type { Judging, OutboxSettings } from './settings'
+import { advanced, needsVoid, type Pass, rebased } from './settle-step'
+import { addAwaited, publishVoids } from './source'
+
+/** Returns false for a submit that follows a void which its sender had not settled. */
+function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
+  const { isSink, [of]: link } = contactOf(context, from)
+  if (!isSink) return false
+  if (link.parked === undefined && (isRestart || !link.isBlocked)) {
+    if (link.isBlocked) setLink(context, from, of, { isBlocked: false, resend: 'no' })
+    return true
+  }
+  if (link.parked !== undefined) setLink(context, from, of, { resend: 'due' })
+  else if (link.resend !== 'asked') askAgain({ context, from, of })
+  return false
+}
+
+function askAgain({ context, from, of }: Omit<Judging, 'settings'>): void {
+  setLink(context, from, of, { isBlocked: true, resend: 'asked' })
+  post(context, from, { kind: 'resend', of, isSplit: true })
+}
+
+/** Handles a short join, which travels as a message of the sync protocol. */
+export function receiveChanges(judging: Judging, { from: position, bytes, brief }: MessageOf<'changes'>): void {
+  if (!admit(judging, position === 0)) return
+  const { context, settings, from, of } = judging
+  const { type } = settings[of]
+  const { replica } = context[of].sync
+  if (brief === undefined || bytes.length > 0) {
+    receiveJoin(judging, bytes)
+    return
+  }
+  const [limits, isTranslated] = notingLimits(judging)
+  let delta = deltaOfBrief(type, replica, brief, limits)
+  if (isTranslated() && delta !== undefined && 'state' in delta) delta = withWritersHash(delta, replica, brief, limits)
+  const { ledger } = context.outbox[of]
+  if (delta !== undefined && 'state' in delta) decideJoin(judging, delta)
+  else if (delta && [ledger.voids, missingAnywhere(ledger)].every(dots => contextsDisjoint(dots, delta.seen)))
+    addAwaited(context, settings, from, of, delta.seen)
+  else askAgain(judging)
+}
+
+export function receiveSubmit(judging: Judging, { isRestart, isJoined, bytes }: Submit): void {
+  if (!admit(judging, isRestart)) return
+  const { context, settings, from, of } = judging
+  if (isJoined) receiveJoin(judging, bytes)
+  else decideEach(judging, submittedEntries(settings[of].type, bytes, limitsFor(context, settings, from, of)))
+}
+
+/** Returns the limits for a follower's bytes, and a function that returns true once those were of another schema version. */
+function notingLimits({ context, settings, from, of }: Judging): readonly [Limits, () => boolean] {
+  const limits = limitsFor(context, settings, from, of)
+  const schemas = limits.schemas as Schemas | undefined
+  let isTranslated = false
+  const noting: Schemas = () => {
+    isTranslated = true
+    return (schemas as Schemas)()
+  }
+  return [{ ...limits, schemas: schemas && noting }, () => isTranslated]
+}
+
+/** Bytes of the own schema version go to the disk and to the other followers as they are. */
+function receiveJoin(judging: Judging, bytes: Uint8Array): void {
+  const [limits, isTranslated] = notingLimits(judging)
+  const delta = decode(judging.settings[judging.of].type, bytes, limits)
+  // The transport may reuse its buffer.
+  decideJoin(judging, delta, isTranslated() ? undefined : bytes.slice())
+}
+
+/** Accepts the join of several entries as one, or asks for each of them. */
+function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array): void {
+  const { context, settings, from, of } = judging
+  const { type } = settings[of]
+  const { ledger } = context.outbox[of]
+  const before = context[of].sync.replica
+  const dots = dotsOf(delta)
+  // Also what is no news is merged: it may be a fork.
+  const after = merge(type, before, delta)
+  const isNew = contextsDisjoint(dots, before.seen)
+  if (isNew) refuseForged(type, before, after, delta)
+  const isAllowed = isNew
+    ? contextsDisjoint(dots, ledger.voids) &&
+      withFittingStamps(judging, before, delta) === delta &&
+      problemOf(judging, before, after, delta) === undefined
+    : contextsDisjoint(dots, ledger.voids) && isDecided(type, before.seen, ledger, delta)
+  if (!isAllowed) {
+    askAgain(judging)
+    return
+  }
+  if (isNew && after !== before) keepOwn(context, settings[of], after, delta, undefined, bytes)
+  addAwaited(context, settings, from, of, dots)
+}
+
+type Version = Replica<AnyCrdt>
+
+/** The decisions about the entries of one message, before any of them takes effect. */
+interface Decisions {
+  pass: Pass<Version>
+  /** The changes that are merged now, and the replica with them. */
+  readonly ready: Pick<Entry, 'delta'>[]
+  replica: Version
+  /** The entries from the first void on that is not saved yet, in their settled form. */
+  readonly parked: Entry[]
+  /** The same changes in fewer deltas. */
+  readonly runs: Pick<Entry, 'delta'>[]
+  readonly reasons: Reason[]
+  /** The dots that were decided earlier. */
+  known: CausalContext
+  hasLowered: boolean
+}
+
+function decideEach(judging: Judging, entries: readonly Entry[]): void {
+  const { context, settings, from, of } = judging
+  const { type } = settings[of]
+  const { ledger } = context.outbox[of]
+  const { replica } = context[of].sync
+  const pass = { was: replica, now: replica, voids: ledger.voids }
+  const made: Decisions = {
+    pass,
+    ready: [],
+    replica,
+    parked: [],
+    runs: [],
+    reasons: [],
+    known: emptyContext(),
+    hasLowered: false,
+  }
+  let stop: 'unsettled' | 'missing' | Reason | undefined
+  let [at, size, voids] = [0, 1, 0]
+  while (at < entries.length && stop === undefined) {
+    const entry = entries[at] as Entry
+    const dots = dotsOf(entry.delta)
+    if (countReplicas(dots) !== 1) throw new DecodeError('malformed', 0, 'a change of one writer', dots.ids.length)
+    if (!entry.isVoid && !contextsDisjoint(dots, ledger.voids)) stop = 'unsettled'
+    else if (contextsDisjoint(dots, made.pass.now.seen)) {
+      const [count, problem] = entry.isVoid
+        ? [0, { reason: needsVoid, data: [] }]
+        : acceptRun(judging, made, entries.slice(at, at + size))
+      at += count
+      if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
+      if (problem !== undefined && stop === undefined) [at, voids] = [at + 1, voids + 1]
+      // A run that passes half of the time needs the fewest checks.
+      size = problem === undefined ? 2 * count : Math.ceil((0.7 * at) / voids)
+    } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
+      merge(type, made.pass.now, entry.delta)
+      made.known = joinContexts(made.known, dots)
+      at++
+    } else if (contextLeq(dots, replica.seen)) stop = 'missing'
+    else throw new DecodeError('malformed', 0, 'whole changes', 'a part of one')
+  }
+  commit(judging, made)
+  const isWaiting = made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].holds))
+  if (isWaiting) {
+    const parked =
+      made.parked.length === 0
+        ? { entries: entries.slice(at, at + 1) }
+        : { entries: made.parked, checked: { before: made.replica, after: made.pass.now, runs: made.runs } }
+    setLink(context, from, of, { isBlocked: true, parked, ...(stop && { resend: 'due' }) })
+  } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, entries.slice(at))
+  else if (typeof stop === 'object') {
+    setLink(context, from, of, { isBlocked: true, resend: 'asked' })
+    post(context, from, { kind: 'drop', of, reason: stop })
+  } else if (stop !== undefined) askAgain(judging)
+  else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
+}
+
+/** An entry in its rebased form, and the versions after it. */
+interface Step {
+  readonly entry: Entry
+  readonly pass: Pass<Version>
+}
+
+/** Rebases the first entries that are new. Returns the reason instead if the first one cannot be rebased. */
+function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): readonly Step[] | string {
+  const { type } = judging.settings[judging.of]
+  const { voids } = judging.context.outbox[judging.of].ledger
+  const steps: Step[] = []
+  let { pass } = made
+  for (const entry of entries) {
+    const dots = dotsOf(entry.delta)
+    const isNew = countReplicas(dots) === 1 && contextsDisjoint(dots, pass.now.seen) && contextsDisjoint(dots, voids)
+    if (entry.isVoid || !isNew) break
+    const form = rebased(type, pass, entry)
+    if (typeof form === 'string') return steps.length === 0 ? form : steps
+    const delta = withFittingStamps(judging, pass.now, form.delta)
+    made.hasLowered ||= delta.stamp < form.delta.stamp
+    const settled = delta === form.delta ? form : { ...form, delta }
+    // `was` must not differ from `now` by stamps alone.
+    pass = advanced(type, pass, pass.was === pass.now ? settled : entry, settled)
+    steps.push({ entry: settled, pass })
+  }
+  return steps
+}
+
+/** Checks new entries as one, and halves them on failure. Returns how many it has accepted, and the problem of the next one. */
+function acceptRun(
+  judging: Judging,
+  made: Decisions,
+  entries: readonly Entry[],
+): readonly [count: number, problem: Rejection | undefined] {
+  const { type } = judging.settings[judging.of]
+  const steps = stepsOf(judging, made, entries)
+  if (typeof steps === 'string') return [0, { reason: steps, data: [] }]
+  let [count, end] = [0, steps.length]
+  for (let upTo = end; count < end; upTo = (count + end + 1) >> 1) {
+    const run = steps.slice(count, upTo).map(({ entry }) => entry)
+    const { pass } = steps[upTo - 1] as Step
+    const delta = joinOf(type, run)
+    refuseForged(type, made.pass.now, pass.now, delta)
+    const problem = problemOf(judging, made.pass.now, pass.now, delta)
+    if (problem !== undefined && run.length === 1) return [count, problem]
+    if (problem !== undefined) end = upTo
+    else {
+      addSettled(made, pass, run, delta, false)
+      count = upTo
+    }
+  }
+  return [count, undefined]
+}
+
+function addSettled(
+  made: Decisions,
+  pass: Pass<Version>,
+  entries: readonly Entry[],
+  delta: Delta<AnyCrdt>,
+  waits: boolean,
+): void {
+  const isReady = !waits && made.parked.length === 0
+  ;(isReady ? made.ready : made.runs).push({ delta })
+  if (!isReady) for (const entry of entries) made.parked.push(entry)
+  made.pass = pass
+  if (isReady) made.replica = pass.now
+}
+
+/** Voids an entry. Returns the reason for a drop instead, if its sender may not cause a void. */
+function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data }: Rejection): Reason | undefined {
+  const { context, settings, from, of } = judging
+  const { type, isVolatile } = settings[of]
+  const { ledger, holds } = context.outbox[of]
+  const dots = dotsOf(entry.delta)
+  const isKnown = contextLeq(dots, ledger.voids)
+  if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
+  const { now } = made.pass
+  const delta = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
+  const blank = { delta, undoes: undefined, isVoid: true }
+  const pass = advanced(type, made.pass, entry, blank)
+  refuseForged(type, now, pass.now, delta)
+  if (!isKnown) made.reasons.push({ dots, reason, data, sender: from })
+  addSettled(made, pass, [blank], delta, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))
+  return undefined
+}
+
+/**
+ * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could use up those dots
+ * anyway, by forwarding a change under them.
+ */
+function mayVoid(judging: Judging, { delta }: Entry): boolean {
+  const { context, from } = judging
+  const { name } = replicaIdParts(dotsOf(delta).ids[0] as Version['id'])
+  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
+  return isAuthor || permissionProblem(judging, []) === undefined
+}
+
+function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }: Decisions): void {
+  const { context, settings, from, of } = judging
+  const { type, isVolatile } = settings[of]
+  const { fromMs, toMs } = timeSpan(context.clock, context.moment)
+  // After a jump of this clock, nobody should set theirs by it.
+  if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
+  if (reasons.length > 0) {
+    const { ledger, holds } = context.outbox[of]
+    const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
+    setClass(context, of, {
+      ledger: { ...ledger, voids: joinContexts(ledger.voids, voids) },
+      holds: isVolatile ? holds : joinContexts(holds, voids),
+    })
+    keepReasons(context, of, reasons)
+    markDirty(context, settings[of], true)
+    if (isVolatile) publishVoids(context, of, voids)
+    note(context, 'change voided')
+  }
+  const delta = ready.length > 0 ? joinOf(type, ready) : undefined
+  if (delta !== undefined) keepOwn(context, settings[of], replica, delta)
+  addAwaited(context, settings, from, of, delta === undefined ? known : joinContexts(known, dotsOf(delta)))
+}
+
+/** Publishes the holds that a write has saved, and returns the steps that decide about the entries behind them. */
+export function releaseHolds(context: StepContext, settings: OutboxSettings, of: DataClass, saved: CausalContext) {
+  publishVoids(context, of, saved)
+  return [...context.outbox.contacts]
+    .filter(([, contact]) => contact[of].parked !== undefined)
+    .map(([from]) => ({ from, resume: (): void => resume({ context, settings, from, of }) }))
+}
+
+function resume(judging: Judging): void {
+  const { context, settings, from, of } = judging
+  const { parked } = contactOf(context, from)[of]
+  if (parked === undefined) return
+  setLink(context, from, of, { parked: undefined })
+  const { entries, checked } = parked
+  // The checks still hold if nothing has changed since.
+  if (checked?.before === context[of].sync.replica && !hasDots(context.outbox[of].holds)) {
+    const delta = joinOf(settings[of].type, checked.runs)
+    keepOwn(context, settings[of], checked.after, delta)
+    addAwaited(context, settings, from, of, dotsOf(delta))
+  } else decideEach(judging, entries)
+  const link = contactOf(context, from)[of]
+  if (link.parked === undefined && link.resend === 'due') askAgain(judging)
+}

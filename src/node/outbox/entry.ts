@@ -1,0 +1,122 @@
+/**
+ * The entries of an outbox, and their bytes on disk and on a connection.
+ */
+import { type CausalContext, emptyContext, rangeContext, subtractContexts } from '../../core/clock/causal-context'
+import { counterMax } from '../../core/clock/dot'
+import { stampMax } from '../../core/clock/hlc'
+import { authoredDots } from '../../core/clock/initial-writer'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { countReplicas } from '../../core/clock/replica-map'
+import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import type { Limits } from '../../core/codec/format'
+import type { Mark } from '../../replica/chain'
+import { decode, encodeQuickly } from '../../replica/encode'
+import { type Delta, makeDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { readBlobs, withBlobs } from '../wire/blobs'
+import { readContext, writeContext } from '../wire/sync-codec'
+
+/** One pending change or transaction. */
+export interface Entry {
+  readonly delta: Delta<AnyCrdt>
+  /** The pending changes that it reverts. It is void if one of them is. */
+  readonly undoes: CausalContext | undefined
+  /** True if the change is rejected, and `delta` is its blank. */
+  readonly isVoid: boolean
+}
+
+/** One class of an export. */
+export interface Exported {
+  readonly version: Delta<AnyCrdt>
+  readonly voids: CausalContext
+  readonly entries: readonly Entry[]
+}
+
+/** Returns the dots that identify some changes: all but those of initial content. */
+export function dotsOf({ seen }: Delta<AnyCrdt>): CausalContext {
+  return countReplicas(seen) === 1 ? seen : authoredDots(seen)
+}
+
+const isVoidFlag = 1
+const undoesFlag = 2
+/** The entry is the next change of the previous entry's writer, so it has no header of its own. */
+const followsFlag = 4
+/** The longest change that takes the short form, in dots. Longer ones gain nothing by it. */
+const shortDotsMax = 256
+
+/** The writer and the last mark of an entry that has one writer. */
+type Last = readonly [ReplicaId, Mark] | undefined
+
+function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
+  const mark = countReplicas(seen) === 1 ? chains.values[0]?.at(-1) : undefined
+  return mark && [seen.ids[0] as ReplicaId, mark]
+}
+
+/**
+ * Encodes entries. Each has flags, the dots that it undoes, and a blob: `encode` of its delta, or for a writer's next change the growth of
+ * its counter and stamp, its hash and its state. The hash is explicit, because a rebase or another schema would compute a different one.
+ *
+ * @param mayShorten false where the reader may not know the schema, which the short form does not name.
+ */
+export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShorten = true): Uint8Array {
+  return withBlobs(to => {
+    let last: Last
+    to.head.list(entries, ({ delta, undoes, isVoid }) => {
+      const short = mayShorten && last ? encodeNext(type, last, delta) : undefined
+      to.head.uint((isVoid ? isVoidFlag : 0) | (undoes ? undoesFlag : 0) | (short ? followsFlag : 0))
+      if (undoes) writeContext(to.head, undoes)
+      to.blob(short ?? encodeQuickly(type, delta))
+      last = lastOf(delta)
+    })
+  })
+}
+
+function encodeNext(type: AnyCrdt, [id, before]: NonNullable<Last>, delta: Delta<AnyCrdt>): Uint8Array | undefined {
+  const [first, mark, more] = delta.chains.values[0] ?? []
+  if (lastOf(delta)?.[0] !== id || mark === undefined || more !== undefined) return undefined
+  const isNext = first?.counter === before.counter && first.hash === before.hash && first.stamp === before.stamp
+  if (!isNext || mark.counter - before.counter > shortDotsMax) return undefined
+  const writer = byteWriter([id])
+  writer.uint(mark.counter - before.counter)
+  writer.uint(mark.stamp - before.stamp)
+  writer.uint(mark.hash)
+  writer.at(id, before.counter)
+  type.write(writer, delta.state)
+  return writer.needsForm ? undefined : writer.done()
+}
+
+/** Throws `DecodeError`. */
+export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits): readonly Entry[] {
+  return readBlobs(bytes, { sizeMax: limits.sizeMax ?? Number.POSITIVE_INFINITY }, from => {
+    let last: Last
+    return from.head.list((): Entry => {
+      const flags = from.head.uint()
+      const undoes = flags & undoesFlag ? readContext(from.head) : undefined
+      const blob = from.blob()
+      const before = flags & followsFlag ? (last ?? from.head.refuse('a previous change', flags)) : undefined
+      const delta = before
+        ? lend(blob, 0, blob.length, limits, [before[0]], reader => readNext(type, reader, before, blob.length))
+        : decode(type, blob, limits)
+      last = lastOf(delta)
+      return { delta, undoes, isVoid: (flags & isVoidFlag) !== 0 }
+    })
+  })
+}
+
+function readNext(type: AnyCrdt, reader: ByteReader, [id, before]: NonNullable<Last>, end: number): Delta<AnyCrdt> {
+  const counter = before.counter + reader.uint()
+  const stamp = before.stamp + reader.uint()
+  if (counter <= before.counter || counter > counterMax || stamp <= before.stamp || stamp > stampMax)
+    reader.refuse('the next change of a writer', counter)
+  const chains = { ids: [id], values: [[before, { counter, hash: reader.uint(), stamp }]] }
+  const seen = rangeContext(id, before.counter + 1, counter)
+  reader.expect(seen, true)
+  reader.at(id, before.counter)
+  const state: unknown = type.read(reader)
+  if (reader.offset() < end) reader.refuse('the end', 'more bytes')
+  const ahead = countReplicas(reader.ahead()) === 0 ? emptyContext() : subtractContexts(reader.ahead(), seen)
+  return makeDelta<AnyCrdt>(true, seen, ahead, chains, stamp, state)
+}
+
+const lend = /* @__PURE__ */ readerLender()

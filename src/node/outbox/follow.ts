@@ -1,0 +1,181 @@
+/**
+ * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have none either.
+ */
+import { contextsDisjoint, emptyContext, sameContexts, subtractContexts } from '../../core/clock/causal-context'
+import { type Replica, replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { type FieldSet, noFields, sameFields } from '../field-set'
+import { votersOf } from '../members'
+import { classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { tell } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import { setLacks } from '../replicated/hidden-fields'
+import { lacksOf } from '../replicated/partial-state'
+import {
+  contactOf,
+  followerOf,
+  keepReasons,
+  markDirty,
+  post,
+  raiseContacted,
+  setClass,
+  setContact,
+  setFollower,
+  setOutbox,
+} from './context'
+import { emptyLedger, hasDots, type Ledger, missingAnywhere } from './ledger'
+import type { BodyOf, Claim, Verdict } from './messages'
+import type { OutboxSettings } from './settings'
+import { newLink } from './state'
+import { postInOrder } from './submit'
+
+/** Starts a new session of a sync machine, without peers. */
+export function restartMachine(context: StepContext, settings: ClassSettings, version: Replica<AnyCrdt>): void {
+  const { members } = context
+  const { saved } = context[settings.of].disk
+  tell(context, settings, { kind: 'start', replica: version, members: votersOf(members), epoch: members.epoch, saved })
+  // Another restart in the same step needs a session of its own.
+  context.moment = { ...context.moment, random: (context.moment.random + 1) >>> 0 }
+}
+
+/** Tells both sync machines that a peer has come or gone. */
+export function tellMachines(context: StepContext, settings: OutboxSettings, peer: string, isConnected: boolean): void {
+  const role = peer === context.outbox.upstream ? 'server' : undefined
+  for (const of of classes)
+    tell(context, settings[of], isConnected ? { kind: 'connected', peer, role } : { kind: 'disconnected', peer })
+}
+
+/** Ends a follower's sync with a peer in both directions. Its entries will be sent again. */
+export function endLink(context: StepContext, settings: OutboxSettings, name: string): void {
+  const contact = contactOf(context, name)
+  const { source, isSink, hello } = contact
+  if (source !== undefined && hello?.role === 'follower') post(context, name, { kind: 'unfollow' })
+  if (isSink) post(context, name, { kind: 'again' })
+  if (source !== undefined || isSink) tellMachines(context, settings, name, false)
+  // The authority may decide about submitted entries while this store does not listen.
+  for (const of of classes)
+    if (hello?.role === 'authority' && contact[of].count > 0 && followerOf(context, of).hasPending)
+      setFollower(context, of, { isExact: false })
+  const restarted = (of: DataClass) => ({ ...contact[of], next: undefined, isSplit: false, awaits: newLink.awaits })
+  const links = { eventual: restarted('eventual'), causal: restarted('causal') }
+  setContact(context, name, { source: undefined, isSink: false, queue: [], ...links })
+}
+
+export function endLinks(context: StepContext, settings: OutboxSettings): void {
+  for (const name of context.outbox.contacts.keys()) endLink(context, settings, name)
+}
+
+/** Gives up the resets in progress. All links must be ended. */
+export function cancelResets(context: StepContext, settings: OutboxSettings): void {
+  for (const of of classes) {
+    const { reset } = followerOf(context, of)
+    if (reset === undefined) continue
+    setFollower(context, of, { reset: undefined })
+    restartMachine(context, settings[of], reset.old)
+  }
+}
+
+export function claimOf(context: StepContext, settings: ClassSettings): Claim {
+  const { ledger, follower } = context.outbox[settings.of]
+  if (follower?.reset !== undefined) return { seen: emptyContext(), ledger: emptyLedger, lacks: noFields }
+  return { seen: context[settings.of].sync.replica.seen, ledger, lacks: lacksOf(context, settings) }
+}
+
+/** Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab. */
+export function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boolean {
+  return outbox.contacted === 'directly' && (options.dials || outbox.hasMetServer)
+}
+
+/** Asks a peer for confirmed state. For the upstream, all links must be ended. */
+export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
+  const { upstream } = context.outbox
+  const isAuthority = contactOf(context, name).hello?.role === 'authority'
+  // A new session has nothing queued that the upstream could take for a submit.
+  if (name === upstream)
+    for (const of of classes) {
+      const { replica: confirmed } = context[of].sync
+      const { reset } = followerOf(context, of)
+      restartMachine(context, settings[of], reset ? replica(settings[of].type, confirmed.id) : confirmed)
+      setFollower(context, of, { durable: emptyContext() })
+    }
+  const round = context.outbox.round + 1
+  // The usual answer is `open`, so the handshake does not wait for it.
+  const isGreeted = isAuthority && !hasRepaired
+  setOutbox(context, { round })
+  setContact(context, name, { source: { round, isOpen: false, isGreeted } })
+  postInOrder(context, settings, name, {
+    kind: 'follow',
+    round,
+    claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
+    isMutual: upstream === undefined,
+    // A store with a server of its own keeps its data until that server has seen it.
+    canReset: isAuthority || (name === upstream && !hasOwnServer(context, settings)),
+    hasRepaired,
+  })
+  if (isGreeted) tellMachines(context, settings, name, true)
+}
+
+export function receiveAnswer(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  answer: BodyOf<'answer'>,
+): void {
+  const { source, hello } = contactOf(context, from)
+  if (source?.round !== answer.round || source.isOpen) return
+  const { verdicts } = answer
+  if (classes.some(of => verdicts[of].action !== 'open')) {
+    if (from === context.outbox.upstream) settings.settling().repairOrReset(context, settings, from, verdicts)
+    return
+  }
+  if (from !== context.outbox.upstream) {
+    settings.serving().openMutual(context, settings, from, verdicts)
+    return
+  }
+  if (hello?.role === 'authority') setOutbox(context, { hasMetServer: true })
+  const isCloser = raiseContacted(context, hello?.role === 'authority' ? 'directly' : 'through a neighbor')
+  for (const of of classes) {
+    openClass(context, settings, of, verdicts[of])
+    if (isCloser) markDirty(context, settings[of], true)
+  }
+  setContact(context, from, { source: { ...source, isOpen: true } })
+  if (!source.isGreeted) tellMachines(context, settings, from, true)
+}
+
+function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {
+  const { ledger, lacks, isEmpty, reasons } = verdict
+  const { reset, unverified } = followerOf(context, of)
+  if (reasons.length > 0) keepReasons(context, of, reasons)
+  if (reset !== undefined) {
+    setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
+    return
+  }
+  adoptLacks(context, settings, of, lacks)
+  adoptLedger(context, settings, of, ledger)
+  if (!hasDots(unverified)) return
+  setFollower(context, of, { unverified: emptyContext() })
+  markDirty(context, settings[of], true)
+}
+
+export function adoptLacks(context: StepContext, settings: OutboxSettings, of: DataClass, lacks: FieldSet): void {
+  if (!sameFields(lacks, lacksOf(context, settings[of]))) setLacks(context, settings, of, lacks)
+}
+
+/** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */
+export function adoptLedger(context: StepContext, settings: OutboxSettings, of: DataClass, ledger: Ledger): void {
+  const before = context.outbox[of].ledger
+  if (
+    sameContexts(ledger.voids, before.voids) &&
+    !hasDots(missingAnywhere(ledger)) &&
+    !hasDots(missingAnywhere(before))
+  )
+    return
+  setClass(context, of, { ledger })
+  markDirty(context, settings[of], true)
+  const { outbox } = followerOf(context, of)
+  if (!contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids))
+    settings.settling().settleOutbox(context, settings, of)
+  const news = subtractContexts(ledger.voids, before.voids)
+  if (hasDots(news) && context.outbox.contacts.size > 1) settings.serving().publishVoids(context, of, news)
+}

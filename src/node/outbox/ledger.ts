@@ -1,0 +1,81 @@
+/**
+ * The ledger of a class: the dots that were rejected, and the dots that some fields lack after a partial repair.
+ *
+ * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before they sync.
+ */
+import { memoByIdentity } from '../../core/base/memo'
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { countReplicas } from '../../core/clock/replica-map'
+import type { ByteReader } from '../../core/codec/byte-reader'
+import type { ByteWriter } from '../../core/codec/byte-writer'
+import { readText } from '../wire/blobs'
+import { readContext, writeContext } from '../wire/sync-codec'
+
+export interface Ledger {
+  /** The dots of rejected changes. A void dot that is not seen yet is a hold: a promise never to accept it. */
+  readonly voids: CausalContext
+  /** By field, the seen dots whose content is unknown. */
+  readonly missing: ReadonlyMap<string, CausalContext>
+  /** The same for every field that `missing` does not list. */
+  readonly missingElsewhere: CausalContext
+}
+
+export const emptyLedger: Ledger = {
+  voids: /* @__PURE__ */ emptyContext(),
+  missing: /* @__PURE__ */ new Map(),
+  missingElsewhere: /* @__PURE__ */ emptyContext(),
+}
+
+export const hasDots = (dots: CausalContext): boolean => countReplicas(dots) > 0
+
+export const commonDots = (a: CausalContext, b: CausalContext): CausalContext =>
+  contextsDisjoint(a, b) ? emptyContext() : subtractContexts(a, subtractContexts(a, b))
+
+/** Returns the dots that a field lacks. Undefined stands for the fields that no ledger lists. */
+export function missingIn({ missing, missingElsewhere }: Ledger, field: string | undefined): CausalContext {
+  return (field === undefined ? undefined : missing.get(field)) ?? missingElsewhere
+}
+
+/** Returns the dots that at least one field lacks. */
+export const missingAnywhere: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
+  [...ledger.missing.values()].reduce(joinContexts, ledger.missingElsewhere),
+)
+
+/** Builds a ledger from the missing dots of some fields, and of all unlisted ones. */
+export function ledgerOf(
+  voids: CausalContext,
+  fields: Iterable<string>,
+  missingOf: (field: string | undefined) => CausalContext,
+): Ledger {
+  const missingElsewhere = missingOf(undefined)
+  const listed = Array.from(new Set(fields), field => [field, missingOf(field)] as const)
+  return {
+    voids,
+    missing: new Map(listed.filter(([, dots]) => !sameContexts(dots, missingElsewhere))),
+    missingElsewhere,
+  }
+}
+
+export function writeLedger(head: ByteWriter, { voids, missing, missingElsewhere }: Ledger): void {
+  writeContext(head, voids)
+  writeContext(head, missingElsewhere)
+  head.list([...missing], ([field, dots]) => {
+    head.value(field)
+    writeContext(head, dots)
+  })
+}
+
+export function readLedger(head: ByteReader): Ledger {
+  const [voids, missingElsewhere] = [readContext(head), readContext(head)]
+  const missing = new Map(head.list(() => [readText({ head }), readContext(head)] as const))
+  return hasDots(voids) || hasDots(missingElsewhere) || missing.size > 0
+    ? { voids, missing, missingElsewhere }
+    : emptyLedger
+}

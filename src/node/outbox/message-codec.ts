@@ -1,0 +1,138 @@
+/**
+ * The bytes of the outbox protocol's messages.
+ */
+import type { CausalContext } from '../../core/clock/causal-context'
+import { type FieldSet, fieldSet } from '../field-set'
+import { classes } from '../node-message'
+import type { MessageCodec } from '../part'
+import { type BlobReader, type BlobWriter, readFlag, readText } from '../wire/blobs'
+import { readContext, writeContext } from '../wire/sync-codec'
+import { type Ledger, readLedger, writeLedger } from './ledger'
+import type { Body, BodyOf, ByClass, Claim, OutboxMessage, Reason, Role, Verdict } from './messages'
+
+/** Writes and reads one value. */
+interface Format<Value> {
+  write(to: BlobWriter, value: Value): void
+  read(from: BlobReader): Value
+}
+
+const flag: Format<boolean> = { write: (to, value) => to.head.uint(Number(value)), read: readFlag }
+const number: Format<number> = { write: (to, value) => to.head.uint(value), read: from => from.head.uint() }
+const text: Format<string> = {
+  write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
+  read: readText,
+}
+const bytes: Format<Uint8Array> = { write: (to, value) => to.blob(value), read: from => from.blob() }
+const dots: Format<CausalContext> = { write: (to, value) => writeContext(to.head, value), read: from => readContext(from.head) } // biome-ignore format: one line
+const ledger: Format<Ledger> = { write: (to, value) => writeLedger(to.head, value), read: from => readLedger(from.head) } // biome-ignore format: one line
+
+const oneOf = <Value>(values: readonly Value[]): Format<Value> => ({
+  write: (to, value) => to.head.uint(values.indexOf(value)),
+  read({ head }) {
+    const at = head.uint()
+    return values[at] ?? head.refuse(`a number below ${values.length}`, at)
+  },
+})
+
+const listOf = <Item>(item: Format<Item>): Format<readonly Item[]> => ({
+  write: (to, items) => to.head.list(items, each => item.write(to, each)),
+  read: from => from.head.list(() => item.read(from)),
+})
+
+type Formats<Value> = { readonly [Name in keyof Value]: Format<Value[Name]> }
+
+function recordOf<Value>(formats: Formats<Value>): Format<Value> {
+  const names = Object.keys(formats) as (keyof Value)[]
+  return {
+    write(to, value) {
+      for (const name of names) formats[name].write(to, value[name])
+    },
+    read(from) {
+      const value = {} as Value
+      for (const name of names) value[name] = formats[name].read(from)
+      return value
+    },
+  }
+}
+
+const byClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
+const of = /* @__PURE__ */ oneOf(classes)
+const texts = /* @__PURE__ */ listOf(text)
+
+const lacks: Format<FieldSet> = {
+  write(to, { names, isInverse }) {
+    texts.write(to, [...names])
+    flag.write(to, isInverse)
+  },
+  read: from => fieldSet(texts.read(from), readFlag(from)),
+}
+
+const reason = /* @__PURE__ */ recordOf<Omit<Reason, 'sender'>>({ dots, reason: text, data: texts })
+export const reasons: Format<readonly Reason[]> = /* @__PURE__ */ listOf(reason)
+
+type BodyFormats = { readonly [Kind in Body['kind']]: Formats<Omit<BodyOf<Kind>, 'kind'>> }
+
+/** The position of a kind is its number on the wire, so new kinds go last. */
+const formats: BodyFormats = {
+  hello: {
+    role: oneOf<Role>(['authority', 'follower', 'equal', 'direct']),
+    decides: flag,
+    expectsServer: flag,
+    path: texts,
+    lacks: byClass(lacks),
+    isAsking: flag,
+  },
+  follow: {
+    round: number,
+    claims: byClass(recordOf<Claim>({ seen: dots, ledger, lacks })),
+    isMutual: flag,
+    canReset: flag,
+    hasRepaired: flag,
+  },
+  answer: {
+    round: number,
+    verdicts: byClass(
+      recordOf<Verdict>({
+        action: oneOf(['open', 'repair', 'reset']),
+        seen: dots,
+        ledger,
+        lacks,
+        isEmpty: flag,
+        reasons,
+      }),
+    ),
+  },
+  again: {},
+  unfollow: {},
+  submit: { of, isRestart: flag, isJoined: flag, version: dots, bytes },
+  repair: { of, unverified: dots, ledger, lacks, bytes },
+  voids: { of, dots, reasons },
+  taken: { of, dots },
+  resend: { of, isSplit: flag },
+  drop: { of, reason },
+  await: { of, dots },
+  saved: { of, dots },
+  clock: { wallMs: number },
+  chunk: { isFirst: flag, isLast: flag, bytes },
+}
+
+const kinds: readonly Body['kind'][] = Object.keys(formats) as Body['kind'][]
+const bodies: readonly Format<object>[] = kinds.map(kind => recordOf(formats[kind] as Formats<object>))
+
+export function writeBody(to: BlobWriter, body: Body): void {
+  const at = kinds.indexOf(body.kind)
+  to.head.uint(at)
+  bodies[at]?.write(to, body)
+}
+
+/** Throws `DecodeError`, with the code `upgrade` for a kind of a later release. */
+export function readBody(from: BlobReader): Body {
+  const at = from.head.uint()
+  const body = bodies[at]?.read(from) ?? from.head.refuse('a kind of message', at, 'upgrade')
+  return Object.assign(body, { kind: kinds[at] }) as Body
+}
+
+export const outboxCodec: MessageCodec<OutboxMessage> = {
+  write: (to, { body }) => writeBody(to, body),
+  read: from => ({ to: 'outbox', body: readBody(from) }),
+}

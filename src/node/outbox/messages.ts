@@ -1,0 +1,129 @@
+/**
+ * The messages of the outbox protocol. They need an ordered, lossless connection.
+ *
+ * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections compress.
+ */
+import type { CausalContext } from '../../core/clock/causal-context'
+import type { FieldSet } from '../field-set'
+import type { DataClass } from '../node-message'
+import type { Ledger } from './ledger'
+
+/**
+ * - `authority`: the only store that decides about changes.
+ * - `follower`: keeps its changes in the outbox until an authority has saved them.
+ * - `equal`: has given up its outbox, because no peer knows of a server. Its changes are final at once.
+ * - `direct`: is one of several servers, or their client. It merges changes first, and replays them after a rejection (`node/rebase/`).
+ */
+export type Role = 'authority' | 'follower' | 'equal' | 'direct'
+
+export interface OutboxMessage {
+  readonly to: 'outbox'
+  readonly body: Body
+}
+
+export type ByClass<Part> = Readonly<Record<DataClass, Part>>
+
+/** Announces a store's role. It is sent on connecting and after each change. */
+export interface Hello {
+  readonly kind: 'hello'
+  readonly role: Role
+  readonly decides: boolean
+  readonly expectsServer: boolean
+  /** A follower's upstream stores, starting with the authority. Empty while it reaches none. */
+  readonly path: readonly string[]
+  /** The fields that it may not read. */
+  readonly lacks: ByClass<FieldSet>
+  /** True if the sender does not know the receiver's role. */
+  readonly isAsking: boolean
+}
+
+/** Describes the confirmed state of a class. */
+export interface Claim {
+  readonly seen: CausalContext
+  readonly ledger: Ledger
+  readonly lacks: FieldSet
+}
+
+/** Asks for confirmed state. */
+export interface Follow {
+  readonly kind: 'follow'
+  readonly round: number
+  readonly claims: ByClass<Claim>
+  /** True between neighbors that reach no authority, and follow each other. */
+  readonly isMutual: boolean
+  /** True if the sender gives up its confirmed state when the two disagree. */
+  readonly canReset: boolean
+  /** True if the sender has just sent a repair. */
+  readonly hasRepaired: boolean
+}
+
+/** Why changes were rejected, and in which fields. */
+export interface Reason {
+  readonly dots: CausalContext
+  readonly reason: string
+  readonly data: readonly string[]
+  /** The peer that submitted them. Only its authority knows this. */
+  readonly sender?: string
+}
+
+/** The answer to `follow` for one class. `seen` is only sent with `repair`. */
+export interface Verdict extends Claim {
+  readonly action: 'open' | 'repair' | 'reset'
+  readonly isEmpty: boolean
+  /** With `open`, the reasons for the follower's voids. With `reset`, the reasons why fields of its repair were refused. */
+  readonly reasons: readonly Reason[]
+}
+
+/** Entries of the sender's outbox, in order: their join, or each of them. */
+export interface Submit {
+  readonly kind: 'submit'
+  readonly of: DataClass
+  /** True if it starts with the sender's first undecided entry. */
+  readonly isRestart: boolean
+  readonly isJoined: boolean
+  /** For a neighbor: the confirmed dots that the entries depend on, beyond those of earlier submits. */
+  readonly version: CausalContext
+  readonly bytes: Uint8Array
+}
+
+/** Confirmed state that the receiver lacks. */
+export interface Repair extends Omit<Claim, 'seen'> {
+  readonly kind: 'repair'
+  readonly of: DataClass
+  /** The dots that came without a ledger. A void among them is not listed as one. */
+  readonly unverified: CausalContext
+  readonly bytes: Uint8Array
+}
+
+export type Body =
+  | Hello
+  | Follow
+  | Submit
+  | Repair
+  /** Sync starts if both classes are `open`. */
+  | { readonly kind: 'answer'; readonly round: number; readonly verdicts: ByClass<Verdict> }
+  /** The sender has ended sync with its follower, which must follow again. */
+  | { readonly kind: 'again' }
+  | { readonly kind: 'unfollow' }
+  /** New voids. They precede their blanks. */
+  | {
+      readonly kind: 'voids'
+      readonly of: DataClass
+      readonly dots: CausalContext
+      readonly reasons: readonly Reason[]
+    }
+  /** A neighbor has these entries. */
+  | { readonly kind: 'taken'; readonly of: DataClass; readonly dots: CausalContext }
+  /** The sender has ignored submits, and waits for a restart. */
+  | { readonly kind: 'resend'; readonly of: DataClass; readonly isSplit: boolean }
+  /** The authority neither accepts nor voids an entry. */
+  | { readonly kind: 'drop'; readonly of: DataClass; readonly reason: Reason }
+  /** Asks for `saved` about dots that were not submitted to the authority. */
+  | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
+  | { readonly kind: 'saved'; readonly of: DataClass; readonly dots: CausalContext }
+  /** The authority has lowered stamps that were too far ahead of its time. */
+  | { readonly kind: 'clock'; readonly wallMs: number }
+  /** A part of the bytes of a long message. */
+  | { readonly kind: 'chunk'; readonly isFirst: boolean; readonly isLast: boolean; readonly bytes: Uint8Array }
+
+export type BodyOf<Kind extends Body['kind']> = Extract<Body, { kind: Kind }>

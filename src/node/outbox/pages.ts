@@ -1,0 +1,135 @@
+/**
+ * The outbox: pending changes in order. Full pages keep the join of their entries, so a long outbox opens and uploads in few merges.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { mapReplicas } from '../../core/clock/replica-map'
+import { emptyLog, type Log, logDropFirst, logItems, logPush } from '../../core/collections/log'
+import { latestStamp, type Mark } from '../../replica/chain'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import { deltaOf } from '../../replica/replica'
+import type { AnyCrdt, Schemas } from '../../types/contract'
+import { noLimits } from '../replicated/load'
+import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
+import { commonDots } from './ledger'
+
+const pageEntries = 1000
+
+export interface Page {
+  readonly count: number
+  /** The join of its entries. */
+  readonly delta: Delta<AnyCrdt>
+  /** The dots of its void entries. */
+  readonly voids: CausalContext
+  /** The entries, which take a fiftieth of the memory as bytes. */
+  readonly bytes: Uint8Array
+}
+
+export interface Outbox {
+  /** The position of the first entry. Positions only grow. */
+  readonly first: number
+  readonly pages: readonly Page[]
+  /** The entries after the last page. */
+  readonly recent: Log<Entry>
+  /** The position of the first recent entry. */
+  readonly recentFirst: number
+  /** The dots of all entries. */
+  readonly dots: CausalContext
+  /** The dots of the void entries, including dropped ones. */
+  readonly voids: CausalContext
+}
+
+export function emptyOutbox(first = 0): Outbox {
+  return { first, pages: [], recent: emptyLog(), recentFirst: first, dots: emptyContext(), voids: emptyContext() }
+}
+
+/** The position after the last entry. */
+export const endOf = ({ recent, recentFirst }: Outbox): number => recentFirst + recent.length
+
+/** @param isConnected true if the entries will probably be gone soon, so that a page is rarely worth its work. */
+export function withEntry(type: AnyCrdt, outbox: Outbox, entry: Entry, isConnected = false): Outbox {
+  const { first, pages, recentFirst } = outbox
+  const recent = logPush(outbox.recent, entry)
+  const dots = joinContexts(outbox.dots, dotsOf(entry.delta))
+  const voids = entry.isVoid ? joinContexts(outbox.voids, dotsOf(entry.delta)) : outbox.voids
+  if (recent.length < (isConnected ? 8 : 1) * pageEntries) return { first, pages, recent, recentFirst, dots, voids }
+  const entries = [...logItems(recent)]
+  const delta = joinOf(type, entries)
+  const page = {
+    count: entries.length,
+    delta,
+    voids: commonDots(voids, delta.seen),
+    bytes: encodeEntries(type, entries),
+  }
+  return withPage({ ...outbox, recent: emptyLog() }, page)
+}
+
+/** Appends a page to an outbox without recent entries. */
+export function withPage(outbox: Outbox, page: Page): Outbox {
+  return {
+    ...outbox,
+    pages: [...outbox.pages, page],
+    recentFirst: outbox.recentFirst + page.count,
+    dots: joinContexts(outbox.dots, dotsOf(page.delta)),
+    voids: joinContexts(outbox.voids, page.voids),
+  }
+}
+
+/** Joins at least one entry. */
+export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]): Delta<AnyCrdt> {
+  // By halves, because each merge copies the insertions that wait for their neighbors.
+  const join = (from: number, to: number): Delta<AnyCrdt> =>
+    to - from === 1
+      ? (entries[from] as Entry).delta
+      : merge(type, join(from, (from + to) >> 1), join((from + to) >> 1, to))
+  return withAscendingStamps(join(0, entries.length))
+}
+
+/** A change that follows lowered stamps is older than the entries before it. No decoder accepts such marks, so this raises them. */
+export function withAscendingStamps(delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const chains = mapReplicas(delta.chains, marks => {
+    let last = 0
+    const raised = marks.map(mark => {
+      last = Math.max(mark.stamp, last + 1)
+      return { ...mark, stamp: last }
+    })
+    return marks.some((mark, at) => mark.stamp < (raised[at] as Mark).stamp) ? raised : marks
+  })
+  return chains === delta.chains
+    ? delta
+    : { ...deltaOf(delta), chains, stamp: Math.max(delta.stamp, latestStamp(chains)) }
+}
+
+/** @param schemas reads pages that another version of the schema has stored. */
+export function entriesOf(type: AnyCrdt, { bytes }: Page, schemas: Schemas | undefined): readonly Entry[] {
+  return decodeEntries(type, bytes, { ...noLimits, schemas })
+}
+
+export function allEntries(type: AnyCrdt, { pages, recent }: Outbox, schemas: Schemas | undefined): readonly Entry[] {
+  return [...pages.flatMap(page => entriesOf(type, page, schemas)), ...logItems(recent)]
+}
+
+/** Drops the first pages and entries, as long as all their dots are in `done`. */
+export function withoutFirst(outbox: Outbox, done: CausalContext): Outbox {
+  if (contextLeq(outbox.dots, done)) return emptyOutbox(endOf(outbox))
+  let { first, pages, recent, recentFirst, dots } = outbox
+  for (const { delta, count } of outbox.pages) {
+    if (!contextLeq(dotsOf(delta), done)) break
+    ;[first, pages, dots] = [first + count, pages.slice(1), subtractContexts(dots, delta.seen)]
+  }
+  if (pages.length === 0) {
+    for (const { delta } of logItems(recent)) {
+      if (!contextLeq(dotsOf(delta), done)) break
+      ;[first, dots] = [first + 1, subtractContexts(dots, delta.seen)]
+    }
+    ;[recent, recentFirst] = [logDropFirst(recent, first - recentFirst), first]
+  }
+  return first === outbox.first ? outbox : { first, pages, recent, recentFirst, dots, voids: outbox.voids }
+}

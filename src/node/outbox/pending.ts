@@ -1,0 +1,88 @@
+/**
+ * Finds the entries of a follower that are still undecided, and joins them with confirmed state.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { logItems } from '../../core/collections/log'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { schemasOf } from '../schema/state'
+import { namesHeld } from '../sync/leaf-fields'
+import { confirmedOf, followerOf, type OfNode, setFollower } from './context'
+import { dotsOf, type Entry } from './entry'
+import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { entriesOf, withAscendingStamps } from './pages'
+
+export type OfClass = Pick<ClassSettings, 'of' | 'type'>
+type Reading = OfNode & Pick<NodeState, 'schema'>
+
+/** Returns true if a version has some changes in every field that they touch. */
+export function isDecided(type: AnyCrdt, seen: CausalContext, ledger: Ledger, delta: Delta<AnyCrdt>): boolean {
+  const dots = dotsOf(delta)
+  if (!contextLeq(dots, seen)) return false
+  if (contextsDisjoint(dots, missingAnywhere(ledger)) || contextLeq(dots, ledger.voids)) return true
+  return namesHeld(type, delta.state).every(field => contextsDisjoint(dots, missingIn(ledger, field)))
+}
+
+/** Undecided changes: one entry, or a whole page. */
+export interface Pending {
+  readonly delta: Delta<AnyCrdt>
+  readonly count: number
+}
+
+/** Lists the undecided changes in order. It decodes a page only if some of its entries are decided. */
+export function* pendingOf(node: Reading, { of, type }: OfClass): Generator<Pending> {
+  const { ledger } = node.outbox[of]
+  const { outbox } = followerOf(node, of)
+  const { seen } = confirmedOf(node, of)
+  function* undecided(entries: Iterable<Entry>): Generator<Pending> {
+    for (const { delta } of entries) if (!isDecided(type, seen, ledger, delta)) yield { delta, count: 1 }
+  }
+  if (contextLeq(outbox.dots, seen) && contextsDisjoint(outbox.dots, missingAnywhere(ledger))) return
+  for (const page of outbox.pages) {
+    if (contextsDisjoint(dotsOf(page.delta), seen)) yield { delta: page.delta, count: page.count }
+    else if (!isDecided(type, seen, ledger, page.delta)) yield* undecided(entriesOf(type, page, schemasOf(node)))
+  }
+  yield* undecided(logItems(outbox.recent))
+}
+
+/** Returns the dots of the undecided changes. */
+export function pendingDots(node: Reading, settings: OfClass): CausalContext {
+  const { ledger } = node.outbox[settings.of]
+  const { dots } = followerOf(node, settings.of).outbox
+  if (contextsDisjoint(dots, missingAnywhere(ledger)))
+    return subtractContexts(dots, confirmedOf(node, settings.of).seen)
+  return [...pendingOf(node, settings)].reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+}
+
+/** Returns a version that has not seen some dots, so that changes which it lacks in some fields can be merged again. */
+export function withoutDots(version: Delta<AnyCrdt>, dots: CausalContext): Delta<AnyCrdt> {
+  if (contextsDisjoint(version.seen, dots)) return deltaOf(version)
+  return { ...deltaOf(version), seen: subtractContexts(version.seen, dots) }
+}
+
+/** Computes what the application sees from confirmed state and the outbox. */
+export function rebuildShown(context: StepContext, settings: OfClass): void {
+  const { of, type } = settings
+  const { shown, isExact } = followerOf(context, of)
+  const dots = pendingDots(context, settings)
+  let version = withoutDots(confirmedOf(context, of), dots)
+  for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
+  const hasPending = hasDots(dots)
+  setFollower(context, of, {
+    shown: replicaOf(shown.id, withAscendingStamps(version), emptyDeltaLog()),
+    hasPending,
+    isExact: isExact || !hasPending,
+  })
+}

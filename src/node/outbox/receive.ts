@@ -1,0 +1,176 @@
+import { emptyContext } from '../../core/clock/causal-context'
+import { DecodeError } from '../../core/codec/decode-error'
+import { ForkedReplicaError } from '../../replica/chain'
+import { type ClassMessage, classes, type ReplicatedMessage } from '../node-message'
+import type { StepContext } from '../part'
+import { hearMessage, type replicatedPart } from '../replicated/part'
+import { lacksOf } from '../replicated/partial-state'
+import { markNeedsUpgrade } from '../sync/receive-changes'
+import type { SyncState } from '../sync/sync-state'
+import { confirmedOf, contactOf, followerOf, setContact, setFollower, setLink } from './context'
+import { endLinks, receiveAnswer, restartMachine } from './follow'
+import type { Body, OutboxMessage } from './messages'
+import { arrange, greet } from './roles'
+import type { OutboxSettings } from './settings'
+import { dropSaved, showConfirmed } from './shown'
+import type { Contact } from './state'
+
+export type Plain = Required<ReturnType<typeof replicatedPart>>
+export type Message = ReplicatedMessage | OutboxMessage
+
+/** Returns a function that takes back all that the step does from now on. */
+export function checkpoint(context: StepContext): () => void {
+  const { eventual, causal, outbox, partial, token } = context
+  const [effects, gained] = [context.effects.length, context.gained.length]
+  return () => {
+    Object.assign(context, { eventual, causal, outbox, partial, token })
+    context.effects.length = effects
+    context.gained.length = gained
+    context.joined.length = 0
+  }
+}
+
+/** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
+export function guarded(context: StepContext, from: string, message: Message, run: () => void): void {
+  const restore = checkpoint(context)
+  try {
+    run()
+  } catch (error) {
+    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
+    restore()
+    const of = 'sync' in message ? message.to : 'body' in message && 'of' in message.body ? message.body.of : undefined
+    if (error instanceof DecodeError && error.code === 'upgrade') {
+      // Its later entries must wait too.
+      for (const each of of ? [of] : classes) {
+        setLink(context, from, each, { isBlocked: true, resend: 'asked' })
+        const sync = context[each].sync as SyncState<never>
+        if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
+      }
+    } else context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+  }
+}
+
+export function receive(
+  context: StepContext,
+  settings: OutboxSettings,
+  plain: Plain,
+  from: string,
+  message: Message,
+): void {
+  const { role, contacts, upstream } = context.outbox
+  const contact = contacts.get(from)
+  if (message.to === 'outbox') {
+    if (contact?.event.hasOutbox) receiveBody(context, settings, from, message.body)
+  } else if (from === context.self || (message.to === 'retired' && (contact?.isSink || from === upstream)))
+    plain.message(context, from, message)
+  else if (contact?.isDirect) {
+    const isEarlier = role === 'authority' && !contact.event.hasOutbox && 'sync' in message
+    if (!(isEarlier && settings.serving().refusesEarlier(context, from, message))) plain.message(context, from, message)
+  } else if (message.to === 'withheld') {
+    const { of } = message
+    const isOpen = role === 'follower' && from === upstream && contact?.source?.isOpen
+    // The class has gained a field that this store may not read.
+    if (isOpen && !(followerOf(context, of).reset?.lacks ?? lacksOf(context, settings[of])).isInverse)
+      refollow(context, settings)
+  } else if (contact === undefined || !('sync' in message)) return
+  else if (role === 'follower') receiveSync(context, settings, from, contact, message)
+  else if (contact.isSink && message.sync.kind === 'changes')
+    settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
+  else if (contact.isSink && !hasData(message)) plain.message(context, from, message)
+}
+
+const hasData = ({ sync: { kind } }: ClassMessage): boolean =>
+  kind === 'changes' || kind === 'fragment' || kind === 'part'
+
+function receiveSync(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  contact: Contact,
+  message: ClassMessage,
+): void {
+  if (!contact.source?.isOpen && (!contact.isSink || hasData(message))) return
+  hearMessage(context, settings, from, message)
+  // Confirmed state cannot be rejected; the machine has stopped that stream.
+  context.rejected.length = 0
+  showJoined(context, settings)
+  if (message.to === 'eventual') for (const part of context.parts) part.peerHeard?.(context, from)
+}
+
+/** Updates what the application sees after confirmed state has grown. Returns false if it has not. */
+export function showJoined(context: StepContext, settings: OutboxSettings): boolean {
+  if (context.joined.length === 0) return false
+  const joined = context.joined.splice(0)
+  for (const of of context.outbox.role === 'follower' ? classes : []) {
+    const own = joined.filter(each => each.of === of)
+    if (own.length === 0) continue
+    showConfirmed(
+      context,
+      settings[of],
+      own.map(({ delta }) => delta),
+    )
+    if (!own.some(({ isUnverified }) => isUnverified)) continue
+    // The sync machine does not know that it has gained these changes, and the authority must see them as a repair.
+    endLinks(context, settings)
+    restartMachine(context, settings[of], confirmedOf(context, of))
+    arrange(context, settings)
+  }
+  return true
+}
+
+function refollow(context: StepContext, settings: OutboxSettings): void {
+  endLinks(context, settings)
+  arrange(context, settings)
+}
+
+function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  const { role } = context.outbox
+  const contact = contactOf(context, from)
+  if (body.kind === 'hello') {
+    // The peer has seen a new connection where this store has not.
+    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
+    if (isRenewed) settings.serving().connectAgain(context, settings, contact)
+    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined && role !== 'direct'))
+      greet(context, settings, from)
+    arrange(context, settings, from)
+  } else if (body.kind === 'chunk') {
+    const whole =
+      role === 'authority' || role === 'follower'
+        ? settings.serving().receiveChunk(context, settings, from, body)
+        : undefined
+    if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
+  } else if (role === 'authority') settings.serving().receiveAsAuthority(context, settings, from, body)
+  else if (role === 'follower') receiveAsFollower(context, settings, from, contact, body)
+}
+
+function receiveAsFollower(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  contact: Contact,
+  body: Body,
+): void {
+  const { upstream } = context.outbox
+  const isOpen = contact.source?.isOpen === true
+  const isAuthority = isOpen && contact.hello?.role === 'authority'
+  if (body.kind === 'answer') {
+    receiveAnswer(context, settings, from, body)
+    arrange(context, settings)
+  } else if (
+    body.kind === 'again' ||
+    (body.kind === 'voids' && isOpen && !settings.settling().receiveVoids(context, settings, body))
+  ) {
+    if (contact.source === undefined) return
+    if (from === upstream) endLinks(context, settings)
+    else setContact(context, from, { source: undefined })
+    arrange(context, settings)
+  } else if (body.kind === 'resend')
+    setLink(context, from, body.of, { next: undefined, isSplit: body.isSplit, received: emptyContext() })
+  else if (body.kind === 'saved' && isOpen && from === upstream) dropSaved(context, settings[body.of], body.dots)
+  else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
+  else if (body.kind === 'clock' && isAuthority) {
+    context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
+    for (const of of classes) if (followerOf(context, of).hasPending) setFollower(context, of, { isExact: false })
+  } else if (contact.hello?.role === 'follower') settings.serving().receiveAsNeighbor(context, settings, from, body)
+}

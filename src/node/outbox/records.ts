@@ -1,0 +1,196 @@
+/**
+ * The ledger and the outbox on disk. Both are written in the same atomic write as confirmed state.
+ *
+ * `<class>/ledger` holds the ledger, and what a follower knows about its server. `<class>/outbox/<number>` holds a page with its join, or
+ * the recent entries of one write.
+ */
+import { InvariantError } from '../../core/base/error'
+import { type CausalContext, emptyContext, subtractContexts } from '../../core/clock/causal-context'
+import { DecodeError } from '../../core/codec/decode-error'
+import { logItems } from '../../core/collections/log'
+import { decode, encodeQuickly } from '../../replica/encode'
+import type { AnyCrdt } from '../../types/contract'
+import { persist } from '../effects'
+import type { NodeStart } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { noLimits, numbersOf } from '../replicated/load'
+import { schemasOf } from '../schema/state'
+import { type BlobReader, checked, opened, readFlag } from '../wire/blobs'
+import { readContext, writeContext } from '../wire/sync-codec'
+import { type OfNode, raiseContacted, setClass, shownOf } from './context'
+import { decodeEntries, encodeEntries } from './entry'
+import { readLedger, writeLedger } from './ledger'
+import { reasons } from './message-codec'
+import { emptyOutbox, endOf, type Outbox, withEntry, withPage } from './pages'
+import { contactLevels, type OutboxDisk } from './state'
+
+const ledgerMark = 0x6c656431
+const outboxMark = 0x6f757431
+/** A follower's receipts keep this many reasons across a restart. */
+const storedReasons = 100
+
+export const ledgerKey = (of: DataClass): string => `${of}/ledger`
+const outboxKey = (of: DataClass, number: number | ''): string => `${of}/outbox/${number}`
+
+export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Array {
+  const { ledger, repaired, follower } = outbox[of]
+  return checked(ledgerMark, to => {
+    writeLedger(to.head, ledger)
+    writeContext(to.head, repaired)
+    to.head.uint(Number(follower !== undefined))
+    if (follower === undefined) return
+    to.head.uint(contactLevels.indexOf(outbox.contacted))
+    writeContext(to.head, follower.unverified)
+    writeContext(to.head, follower.doubtful)
+    reasons.write(to, outbox[of].reasons.slice(-storedReasons))
+  })
+}
+
+/** Returns the records that an outbox needs beside the `kept` ones, numbered from `next`. */
+export function outboxRecords(
+  { of, type }: Pick<ClassSettings, 'of' | 'type'>,
+  outbox: Outbox,
+  kept: OutboxDisk['records'] = [],
+  next = 1,
+): readonly (OutboxDisk['records'][number] & { readonly key: string; readonly value: Uint8Array })[] {
+  const { pages, recent, recentFirst } = outbox
+  const last = kept.at(-1)?.content
+  const entries = [...logItems(recent, typeof last === 'number' ? last - recentFirst : 0)]
+  const stored = new Set(kept.map(({ content }) => content))
+  const contents = [...pages.filter(page => !stored.has(page)), ...(entries.length > 0 ? [endOf(outbox)] : [])]
+  return contents.map((content, i) => ({
+    number: next + i,
+    content,
+    key: outboxKey(of, next + i),
+    value: checked(outboxMark, to => {
+      const isPage = typeof content !== 'number'
+      to.head.uint(isPage ? content.count : 0)
+      to.blob(isPage ? content.bytes : encodeEntries(type, entries))
+      if (!isPage) return
+      writeContext(to.head, content.voids)
+      to.blob(encodeQuickly(type, content.delta))
+    }),
+  }))
+}
+
+/** Writes what has changed. The caller writes confirmed state in the same step. */
+export function writeOutbox(context: StepContext, settings: ClassSettings): void {
+  const { of } = settings
+  const { disk, follower, holds } = context.outbox[of]
+  if (!disk.isDirty) return
+  const { token } = context
+  const outbox = follower?.outbox ?? emptyOutbox(Number.POSITIVE_INFINITY)
+  const pages = new Set(outbox.pages)
+  const kept = disk.records.filter(({ number, content }) => {
+    const isKept = typeof content === 'number' ? content > outbox.recentFirst : pages.has(content)
+    if (!isKept) persist(context, outboxKey(of, number), undefined)
+    return isKept
+  })
+  const added = outboxRecords(settings, outbox, kept, disk.next)
+  for (const { key, value } of added) persist(context, key, value)
+  if (disk.isLedgerDirty) persist(context, ledgerKey(of), encodeLedgerRecord(context, of))
+  // Entries that were dropped before their first write are saved with confirmed state.
+  const last = context.token > token ? context.token : context[of].disk.writing?.token
+  const { seen } = shownOf(context, of)
+  const writing = last === undefined ? undefined : { token: last, seen, holds }
+  const records = [...kept, ...added.map(({ number, content }) => ({ number, content }))]
+  const next = disk.next + added.length
+  setClass(context, of, {
+    disk: { isDirty: false, isLedgerDirty: false, writing, saved: writing ? disk.saved : seen, records, next },
+  })
+}
+
+/** Records a finished write. Returns false if the write of this class is not among those up to `token`. */
+export function outboxSaved(context: StepContext, of: DataClass, token: number): boolean {
+  const { disk, holds } = context.outbox[of]
+  if (disk.writing === undefined || disk.writing.token > token) return false
+  setClass(context, of, {
+    holds: subtractContexts(holds, disk.writing.holds),
+    disk: { ...disk, writing: undefined, saved: disk.writing.seen },
+  })
+  return true
+}
+
+/** What a follower had stored. */
+export interface Stored {
+  readonly outbox: Outbox
+  /** Undefined if the storage was not a follower's. */
+  readonly unverified: CausalContext | undefined
+  readonly doubtful: CausalContext
+}
+
+/**
+ * Reads the ledger into the context, and returns the outbox.
+ *
+ * @throws InvariantError `schema` if pending changes have another type.
+ */
+export function loadOutbox(context: StepContext, settings: ClassSettings, start: NodeStart): Stored {
+  const { of, type, isOrdered } = settings
+  const numbers = numbersOf(outboxKey(of, ''), [...start.records.keys(), ...start.damaged])
+  let records: OutboxDisk['records'][number][] = []
+  let outbox = emptyOutbox()
+  let [isCut, isRepaged] = [false, false]
+  for (const number of numbers) {
+    const key = outboxKey(of, number)
+    const next: Outbox | undefined = isCut
+      ? undefined
+      : readRecord(context, start, key, outboxMark, from => withRecord(context, type, outbox, from))
+    // Causal entries after a damaged record would lack their causes.
+    isCut = next === undefined && isOrdered
+    if (next === undefined && !context.damaged.includes(key)) context.damaged = [...context.damaged, key]
+    const page = next?.pages === outbox.pages ? undefined : next?.pages.at(-1)
+    // Entries that were dropped but are still on disk have filled a page, so all records are written again.
+    isRepaged ||= page !== undefined && outbox.recent.length > 0
+    records.push({ number, content: page ?? (next ? endOf(next) : 0) })
+    outbox = next ?? outbox
+  }
+  if (isRepaged) records = records.map(({ number }) => ({ number, content: 0 }))
+  const { disk } = context.outbox[of]
+  if (numbers.length > 0) setClass(context, of, { disk: { ...disk, records, next: (numbers.at(-1) as number) + 1 } })
+  const known = readRecord(context, start, ledgerKey(of), ledgerMark, from => readLedgerRecord(context, of, from))
+  return { outbox, unverified: undefined, doubtful: emptyContext(), ...known }
+}
+
+function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader): Omit<Stored, 'outbox'> | undefined {
+  const { head } = from
+  setClass(context, of, { ledger: readLedger(head), repaired: readContext(head) })
+  if (!readFlag(from)) return undefined
+  raiseContacted(context, contactLevels[head.uint()] ?? 'none')
+  const known = { unverified: readContext(head), doubtful: readContext(head) }
+  setClass(context, of, { reasons: reasons.read(from) })
+  return known
+}
+
+function withRecord(context: StepContext, type: AnyCrdt, outbox: Outbox, from: BlobReader): Outbox {
+  const limits = { ...noLimits, schemas: schemasOf(context) }
+  const [count, bytes] = [from.head.uint(), from.blob()]
+  if (count > 0)
+    return withPage(outbox, { count, bytes, voids: readContext(from.head), delta: decode(type, from.blob(), limits) })
+  return decodeEntries(type, bytes, limits).reduce((all, entry) => withEntry(type, all, entry), outbox)
+}
+
+/** Returns undefined for a record that is absent or damaged. A damaged one is reported. */
+function readRecord<Content>(
+  context: StepContext,
+  { records, damaged }: NodeStart,
+  key: string,
+  mark: number,
+  read: (from: BlobReader) => Content,
+): Content | undefined {
+  const bytes = records.get(key)
+  try {
+    if (bytes !== undefined) return opened(bytes, mark, read, noLimits)
+    if (!damaged.includes(key)) return undefined
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    if (error.code !== 'checksum')
+      throw new InvariantError(
+        'schema',
+        `The pending changes in the record ${key} are of another type. ${error.message} Declare the change with evolve(previousSchema, …) of meldkit/schema. Nothing was written.`,
+      )
+  }
+  context.damaged = [...context.damaged, key]
+  return undefined
+}

@@ -1,0 +1,158 @@
+/**
+ * A follower whose confirmed state differs from its upstream's first offers it as a repair. If they still differ, it fetches theirs.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf, mapReplicas } from '../../core/clock/replica-map'
+import { collectIds } from '../../core/codec/id-collector'
+import { loggedChanges } from '../../replica/diff'
+import { encodeQuickly } from '../../replica/encode'
+import { deltaOf, replicaOf } from '../../replica/replica'
+import { lifeIn, note } from '../effects'
+import { isEmpty, noFields } from '../field-set'
+import { classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { write, writerIn } from '../replicated/class-data'
+import { replaced } from '../replicated/disk'
+import { editionOf } from '../replicated/edition'
+import { fieldsAcross } from '../sync/leaf-fields'
+import { contactOf, followerOf, markDirty, ownerOf, setClass, setFollower, setLink } from './context'
+import { adoptLacks, claimOf, endLinks, follow } from './follow'
+import type { Ledger } from './ledger'
+import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
+import type { BodyOf } from './messages'
+import { rebuildShown } from './pending'
+import type { OutboxSettings } from './settings'
+import { settleOutbox } from './settle'
+import type { Reset } from './state'
+import { postInOrder } from './submit'
+
+/** Does what the upstream asks for, and follows it again. */
+export function repairOrReset(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  verdicts: BodyOf<'answer'>['verdicts'],
+): void {
+  endLinks(context, settings)
+  const repairs = classes.filter(of => verdicts[of].action === 'repair')
+  for (const of of repairs) {
+    const { type } = settings[of]
+    const { replica } = context[of].sync
+    const { ledger, lacks } = claimOf(context, settings[of])
+    const { seen } = verdicts[of]
+    const { hello, [of]: link } = contactOf(context, from)
+    // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it in turn for ever.
+    if (link.offered !== undefined && sameContexts(link.offered, replica.seen)) continue
+    if (hello?.role === 'follower') setLink(context, from, of, { offered: replica.seen })
+    const isWhole = !hasDots(seen) || hasDots(missingAnywhere(ledger)) || editionOf(replica.seen) !== ''
+    const bytes = encodeQuickly(type, isWhole ? deltaOf(replica) : loggedChanges(type, replica, seen).delta)
+    postInOrder(context, settings, from, {
+      kind: 'repair',
+      of,
+      unverified: followerOf(context, of).unverified,
+      ledger,
+      lacks,
+      bytes,
+    })
+    note(context, 'repair sent')
+  }
+  for (const of of repairs.length > 0 ? [] : classes) {
+    if (verdicts[of].action !== 'reset' || followerOf(context, of).reset !== undefined) continue
+    const old = context[of].sync.replica
+    const reset = { old, ledger: emptyLedger, lacks: noFields, refusals: verdicts[of].reasons, isEmpty: false }
+    setFollower(context, of, { reset })
+    note(context, 'follower reset')
+  }
+  follow(context, settings, from, true)
+}
+
+/** Replaces confirmed state in one write, once the sync machine has all that the upstream had. */
+export function finishReset(context: StepContext, settings: OutboxSettings, of: DataClass, upstream: string): void {
+  const { reset, outbox, shown, unverified, doubtful } = followerOf(context, of)
+  const { replica, peers } = context[of].sync
+  const peer = peers.get(upstream)
+  if (reset === undefined || !(reset.isEmpty || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))))
+    return
+  const { old, ledger, lacks } = reset
+  const base = { version: old, ledger: context.outbox[of].ledger }
+  const held = subtractContexts(old.seen, commonDots(missingAnywhere(base.ledger), old.seen))
+  const lost = subtractContexts(
+    subtractContexts(held, outbox.dots),
+    subtractContexts(replica.seen, missingAnywhere(ledger)),
+  )
+  // Counter sums must never fall back under one writer.
+  const id = getOf(lost, shown.id) === undefined ? shown.id : writerIn(context, of, lifeIn(context.moment))
+  if (of === 'causal') context.past = emptyContext()
+  setClass(context, of, { ledger })
+  setFollower(context, of, {
+    reset: undefined,
+    shown: replicaOf(id, shown, shown.log),
+    isExact: false,
+    unverified: emptyContext(),
+    doubtful: doubtfulAfter(
+      reset,
+      base.ledger,
+      replica.seen,
+      reset.refusals.reduce(
+        (all, { dots }) => [lost, subtractContexts(dots, outbox.dots)].reduce(joinContexts, all),
+        doubtful,
+      ),
+    ),
+  })
+  adoptLacks(context, settings, of, lacks)
+  if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
+  else settleOutbox(context, settings, of, base)
+  reportRefusals(context, settings, of, upstream, reset, lost, unverified)
+  context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
+  markDirty(context, settings[of], true)
+  write(context, settings[of])
+}
+
+/** Changes that were restored in all fields are doubtful no more. Those whose voids the authority has forgotten become so. */
+function doubtfulAfter(
+  { ledger, lacks }: Reset,
+  before: Ledger,
+  seen: CausalContext,
+  doubtful: CausalContext,
+): CausalContext {
+  const restored = isEmpty(lacks) ? subtractContexts(missingAnywhere(before), missingAnywhere(ledger)) : emptyContext()
+  const forgotten = subtractContexts(commonDots(before.voids, seen), ledger.voids)
+  return joinContexts(subtractContexts(doubtful, commonDots(restored, seen)), forgotten)
+}
+
+/** Reports the refused fields that held an import, pending changes of an earlier release, or this store's own lost changes. */
+function reportRefusals(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  peer: string,
+  { old, refusals }: Reset,
+  lost: CausalContext,
+  unverified: CausalContext,
+): void {
+  const own = mapReplicas(lost, (runs, id) => (ownerOf(id) === ownerOf(context.self) ? runs : undefined))
+  const fields = fieldsAcross(settings[of].type, old.state)
+  const namesWriter = (name: string, { ids }: CausalContext): boolean => {
+    const writers = new Set<ReplicaId>()
+    for (const { type, parts } of fields.filter(field => field.name === name))
+      collectIds(writers, writer => type.write(writer, parts[0]))
+    return ids.some(id => writers.has(id))
+  }
+  for (const { dots, data, reason } of refusals) {
+    // A refusal with dots names a field that has become hidden, whether it had news or not.
+    const isAffected = hasDots(dots)
+      ? data.some(name => namesWriter(name, commonDots(dots, unverified)))
+      : !contextsDisjoint(lost, unverified) || data.some(name => namesWriter(name, own))
+    if (isAffected) context.effects.push({ kind: 'rejected', peer, of, data, reason })
+  }
+}

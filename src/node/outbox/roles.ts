@@ -1,0 +1,135 @@
+import { covers, noFields, sameFields } from '../field-set'
+import { votersOf } from '../members'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { lacksOf } from '../replicated/partial-state'
+import { contactOf, followerOf, post, setOutbox } from './context'
+import { cancelResets, endLink, endLinks, follow, hasOwnServer } from './follow'
+import { hasDots } from './ledger'
+import type { Hello, Role } from './messages'
+import type { OutboxSettings } from './settings'
+import type { Contact } from './state'
+
+/** Stands for a `hello` that a peer does not need to send, or cannot. */
+export function assumedHello(role: Role, decides: boolean): Hello {
+  const lacks = { eventual: noFields, causal: noFields }
+  return { kind: 'hello', role, decides, expectsServer: false, path: [], lacks, isAsking: false }
+}
+
+/** Returns the role that a store has before it meets a peer. */
+export function firstRole({ self, members }: StepContext, { options, eventual }: OutboxSettings): Role {
+  const voters = votersOf(members)
+  if (options.isRelayed || voters.length > 1) return 'direct'
+  if (options.decides || voters.includes(self)) return options.dials ? 'direct' : 'authority'
+  // Its changes can never meet a server.
+  return eventual.isVolatile && !options.hasPeers ? 'equal' : 'follower'
+}
+
+/** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
+function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
+  const { role, decides, expectsServer, contacts } = context.outbox
+  if (role === 'direct' || firstRole(context, settings) === 'direct') return 'direct'
+  if (role === 'authority') return changed?.hello?.decides && changed.event.role !== 'client' ? 'direct' : role
+  const hellos = Array.from(contacts.values(), ({ hello }) => hello)
+  const servers = hellos.filter(hello => hello?.decides)
+  if (decides) return servers.length > 0 || settings.options.dials ? 'direct' : 'authority'
+  if (servers.length > 0) return servers.length === 1 && servers[0]?.role === 'authority' ? 'follower' : 'direct'
+  if (hellos.some(hello => hello?.path.length)) return 'follower'
+  if (hellos.some(hello => hello?.role === 'direct')) return 'equal'
+  if (hellos.length === 0 || hellos.includes(undefined)) return role
+  if (expectsServer) return 'follower'
+  return role === 'equal' ||
+    hellos.some(hello => hello?.role === 'equal') ||
+    settings.serving().hasOutgrown(context, settings)
+    ? 'equal'
+    : role
+}
+
+/** Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced something. */
+export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
+  const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
+  const { role: before, decides, expectsServer } = context.outbox
+  if (!decides && (changed?.event.role === 'client' || votersOf(context.members).includes(context.self)))
+    setOutbox(context, { decides: true })
+  if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
+  const role = nextRole(context, settings, changed)
+  if (role !== before) settings.serving().setRole(context, settings, role)
+  // A peer must know the role before it gets `follow`, and the choice of sources changes the path.
+  announce(context, settings, role !== before)
+  if (role === 'follower') {
+    chooseSources(context, settings)
+    announce(context, settings)
+    return
+  }
+  for (const each of role !== before ? context.outbox.contacts.keys() : changed ? [name as string] : [])
+    settings.serving().updateDirect(context, settings, each)
+}
+
+/** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
+function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
+  if (hello?.role !== 'follower' || hello.path.length === 0 || hello.path.includes(context.self)) return false
+  if (!hasOwnServer(context, settings)) return true
+  return classes.every(of => {
+    const lacks = lacksOf(context, settings[of])
+    return (hasDots(context[of].sync.replica.seen) ? sameFields : covers)(hello.lacks[of], lacks)
+  })
+}
+
+function chooseSources(context: StepContext, settings: OutboxSettings): void {
+  const { contacts, upstream: before } = context.outbox
+  const all = [...contacts]
+  const leaders = all.filter(([, { hello }]) => canLead(context, settings, hello)).map(([name]) => name)
+  const authority = all.find(([, { hello }]) => hello?.role === 'authority')?.[0]
+  const upstream = authority ?? leaders.find(name => name === before) ?? leaders[0]
+  if (upstream !== before) {
+    endLinks(context, settings)
+    cancelResets(context, settings)
+    setOutbox(context, { upstream })
+  }
+  for (const [name, { hello }] of all) {
+    const isWanted = upstream === undefined ? hello?.role === 'follower' && hello.path.length === 0 : name === upstream
+    const { source, isSink } = contactOf(context, name)
+    if (isWanted && source === undefined) {
+      if (name === upstream) endLinks(context, settings)
+      follow(context, settings, name)
+    } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
+      endLink(context, settings, name)
+  }
+}
+
+/** Returns true if a follower's confirmed state is that of its upstream, as far as it has arrived. */
+export function isFollowing(context: StepContext): boolean {
+  const { upstream, contacts } = context.outbox
+  const isOpen = upstream !== undefined && contacts.get(upstream)?.source?.isOpen === true
+  return isOpen && classes.every(of => followerOf(context, of).reset === undefined)
+}
+
+function ownHello(context: StepContext, settings: OutboxSettings): Hello {
+  const { role, decides, expectsServer, upstream } = context.outbox
+  const above = upstream === undefined || !isFollowing(context) ? undefined : contactOf(context, upstream).hello?.path
+  const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
+  return { kind: 'hello', role, decides, expectsServer, path: above ? [...above, upstream as string] : [], lacks, isAsking: false } // biome-ignore format: one line
+}
+
+/** Sends `hello` to a peer, unless that would assume this role anyway. */
+export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
+  const { event, hasAsked } = contactOf(context, name)
+  const { hasOutbox, role } = event
+  const assumed = hasAsked ? undefined : role === 'client' ? 'authority' : role === 'server' ? 'follower' : undefined
+  if (hasOutbox && context.outbox.role !== assumed) post(context, name, { ...ownHello(context, settings), isAsking })
+}
+
+/** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
+export function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
+  const { role, hello: last, contacts } = context.outbox
+  if (!isNewRole && role !== 'follower') return
+  const hello = ownHello(context, settings)
+  const isSame =
+    !isNewRole &&
+    last?.expectsServer === hello.expectsServer &&
+    last.path.join('\n') === hello.path.join('\n') &&
+    classes.every(of => sameFields(last.lacks[of], hello.lacks[of]))
+  if (isSame) return
+  setOutbox(context, { hello })
+  for (const name of contacts.keys()) greet(context, settings, name)
+}

@@ -1,0 +1,96 @@
+/**
+ * What the steps of the outbox protocol need besides the state. This file has types only.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import type { Delta, Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { ClassMessage, DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import type { Part, StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import type { Replicated } from '../replicated/peers'
+import type { MessageOf } from '../sync/sync-message'
+import type { OfNode } from './context'
+import type { Ledger } from './ledger'
+import type { Body, BodyOf, Follow, Repair, Role, Submit } from './messages'
+import type { Outbox } from './pages'
+import type { settleAll } from './settle-step'
+import type { Contact, OutboxOptions } from './state'
+
+/** The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats the step. */
+export interface OutboxCode {
+  /** For a store that others follow: an authority, or a follower with neighbors. */
+  readonly serving: () => Serving
+  /** For an authority. */
+  readonly deciding: () => Deciding
+  /** For a follower after a rejection, or after its authority lost data. */
+  readonly settling: () => Settling
+}
+
+export interface OutboxSettings extends Replicated, OutboxCode {
+  readonly options: OutboxOptions
+  /** The replicated part without the outbox. It runs the sync machines of every store but a follower. */
+  readonly direct: Required<Pick<Part, 'connected' | 'disconnected'>>
+}
+
+/** A follower's message about one class. */
+export interface Judging {
+  readonly context: StepContext
+  readonly settings: OutboxSettings
+  readonly from: string
+  readonly of: DataClass
+}
+
+/** The confirmed state on which the entries were made. */
+export interface Base {
+  readonly version: Delta<AnyCrdt>
+  readonly ledger: Ledger
+  /** The voids that the application knows already. */
+  readonly reported?: CausalContext
+}
+
+type Step<More extends unknown[], Result = void> = (
+  context: StepContext,
+  settings: OutboxSettings,
+  ...more: More
+) => Result
+type Verdicts = BodyOf<'answer'>['verdicts']
+
+export interface Serving {
+  readonly answerFollow: Step<[from: string, asked: Follow]>
+  readonly receiveAsAuthority: Step<[from: string, body: Body]>
+  readonly receiveAsNeighbor: Step<[from: string, body: Body]>
+  readonly receiveChunk: Step<[from: string, chunk: BodyOf<'chunk'>], Body | undefined>
+  readonly openMutual: Step<[from: string, verdicts: Verdicts]>
+  readonly connectAgain: Step<[contact: Contact]>
+  readonly setRole: Step<[role: Role]>
+  readonly hasOutgrown: Step<[from?: OfNode], boolean>
+  readonly updateDirect: Step<[name: string]>
+  publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void
+  endFollower(context: StepContext, settings: ClassSettings): void
+  reportSaved(context: StepContext): void
+  refusesEarlier(context: StepContext, from: string, message: ClassMessage): boolean
+  resumeNeighbors(context: StepContext): void
+}
+
+export interface Deciding {
+  receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
+  receiveSubmit(judging: Judging, submit: Submit): void
+  receiveRepair(judging: Judging, repair: Repair): void
+  readonly releaseHolds: Step<[of: DataClass, saved: CausalContext], readonly { from: string; resume(): void }[]>
+}
+
+export interface Settling {
+  readonly settleOutbox: Step<[of: DataClass, base?: Base]>
+  readonly dropEntry: Step<[from: string, drop: BodyOf<'drop'>]>
+  readonly repairOrReset: Step<[from: string, verdicts: Verdicts]>
+  readonly finishReset: Step<[of: DataClass, upstream: string]>
+  readonly receiveVoids: Step<[voids: BodyOf<'voids'>], boolean>
+  readonly restartSync: Step<[]>
+  readonly settleAll: typeof settleAll
+  readonly compareTakenOver: Step<
+    [of: DataClass, previous: NodeState],
+    readonly [Outbox, Outbox, Replica<AnyCrdt> | undefined]
+  >
+}

@@ -1,0 +1,98 @@
+/**
+ * One step of settling: an entry becomes its blank, or the change that its author would have made without the voids before it.
+ */
+
+import { type CausalContext, contextsDisjoint, hasSeen, joinContexts } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import { makeDelta } from '../../replica/replica'
+import { blankDelta, rebaseDelta } from '../../replica/settle'
+import type { AnyCrdt } from '../../types/contract'
+import { namedSeen } from '../../types/contract'
+import { dotsOf, type Entry } from './entry'
+
+/** Two versions that start from the same confirmed state. */
+export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> {
+  /** With each entry as it was made. */
+  readonly was: Delta<AnyCrdt>
+  /** With the blank or the rebased form of each entry. */
+  readonly now: Version
+  readonly voids: CausalContext
+}
+
+const undoesVoid = 'It reverts a change that was rejected.'
+export const needsVoid = 'It depends on a change that was rejected.'
+
+/** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
+export function rebased(type: AnyCrdt, { was, now, voids }: Pass, entry: Entry): Entry | string {
+  if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
+  const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now)
+  if (delta === undefined) return needsVoid
+  return delta === entry.delta ? entry : { ...entry, delta }
+}
+
+/** Returns true if the dots of an entry are among some voids. O(log n), since they are void together. */
+export function isIn(voids: CausalContext, { delta }: Entry): boolean {
+  const { ids, values } = dotsOf(delta)
+  return hasSeen(voids, ids[0] as ReplicaId, values[0]?.[0] as number)
+}
+
+export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
+  return { delta: blankDelta(type, delta), undoes: undefined, isVoid: true }
+}
+
+/** @param settled undefined for an entry that is dropped. */
+export function advanced<Version extends Delta<AnyCrdt>>(
+  type: AnyCrdt,
+  { was, now, voids }: Pass<Version>,
+  made: Entry,
+  settled: Entry | undefined,
+): Pass<Version> {
+  const next = settled === undefined ? now : (merge(type, now, settled.delta) as Version)
+  const isSame = was === now && (made === settled || made.isVoid)
+  return {
+    was: isSame
+      ? next
+      : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta)),
+    now: next,
+    voids: settled?.isVoid === false || isIn(voids, made) ? voids : joinContexts(voids, dotsOf(made.delta)),
+  }
+}
+
+/**
+ * Merges a change into `was` by joining only the fields that differ from `now`. So the other fields need no rebase either.
+ * Returns undefined if the two differ in their dots too, or carry unknown fields.
+ */
+function sharing(
+  type: AnyCrdt,
+  { was, now, next }: Readonly<Record<'was' | 'now' | 'next', Delta<AnyCrdt>>>,
+  made: Delta<AnyCrdt>,
+  settled: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | undefined {
+  const isPlain = [was, made, next].every(({ state }) => state.length === type.children.length)
+  if (!isPlain || !made.names || next === now || was.seen !== now.seen || made.seen !== settled.seen) return undefined
+  const state = type.children.map(([, child], at): unknown => {
+    const [old, part] = [was.state[at], made.state[at]]
+    if (old === now.state[at] && part === settled.state[at]) return next.state[at]
+    return part === child.bottom ? old : child.join(old, part, was.seen, namedSeen(made.seen), null)
+  })
+  return makeDelta<AnyCrdt>(false, next.seen, next.ahead, next.chains, next.stamp, state)
+}
+
+/** Settles entries that were made on `base` against some voids. */
+export function settleAll(
+  type: AnyCrdt,
+  base: Delta<AnyCrdt>,
+  voids: CausalContext,
+  entries: readonly Entry[],
+): readonly Entry[] {
+  let pass: Pass = { was: base, now: base, voids }
+  return entries.map(entry => {
+    const isVoided = isIn(voids, entry)
+    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebased(type, pass, entry)
+    const settled = typeof form === 'string' ? blanked(type, entry) : form
+    pass = advanced(type, pass, entry, settled)
+    return settled
+  })
+}

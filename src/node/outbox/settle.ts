@@ -1,0 +1,148 @@
+/**
+ * Settles a follower's outbox after a rejection, in one pass, and reports the rejected changes to the application.
+ */
+
+import { operationId } from '../../core/base/operation-id'
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  rangeContext,
+} from '../../core/clock/causal-context'
+import { counterMax } from '../../core/clock/dot'
+import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
+import type { Delta } from '../../replica/replica'
+import { replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { lifeIn } from '../effects'
+import type { DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { writerIn } from '../replicated/class-data'
+import { schemasOf } from '../schema/state'
+import { namesHeld } from '../sync/leaf-fields'
+import { confirmedOf, contactOf, followerOf, keepReasons, markDirty, post, setFollower, setLink } from './context'
+import { dotsOf, type Entry } from './entry'
+import { commonDots, hasDots } from './ledger'
+import type { BodyOf, Reason } from './messages'
+import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
+import { isDecided, rebuildShown, withoutDots } from './pending'
+import type { Base, OutboxSettings } from './settings'
+import { advanced, blanked, isIn, type Pass, rebased } from './settle-step'
+
+const unknownReason = 'The server rejected the change.'
+
+/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a blank. */
+export function settleOutbox(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  base?: Base,
+  dropped?: Reason,
+): void {
+  const { type } = settings[of]
+  const { ledger, reasons } = context.outbox[of]
+  const { version, ledger: baseLedger } = base ?? { version: confirmedOf(context, of), ledger }
+  const before = followerOf(context, of).outbox
+  const entries = allEntries(type, before, schemasOf(context))
+  const open = entries.filter(({ delta }) => !isDecided(type, version.seen, baseLedger, delta))
+  const start = withoutDots(
+    version,
+    open.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext()),
+  )
+  const isOpen = new Set(open)
+  const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
+  const found: Reason[] = []
+  let pass: Pass = { was: start, now: start, voids: ledger.voids }
+  let outbox = emptyOutbox(endOf(before))
+  for (const entry of entries) {
+    const dots = dotsOf(entry.delta)
+    const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
+    // Another follower may still restore a change that the authority has lost, so later entries stay as they are.
+    if (isDropped && contextLeq(dots, version.seen)) {
+      pass = advanced(type, pass, entry, entry)
+      continue
+    }
+    const isVoided = !entry.isVoid && isIn(ledger.voids, entry)
+    const form =
+      isDropped || isVoided ? unknownReason : entry.isVoid || !isOpen.has(entry) ? entry : rebased(type, pass, entry)
+    const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
+    const { was } = pass
+    if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
+    if (settled !== undefined) outbox = withEntry(type, outbox, settled)
+    if (typeof form !== 'string' || entry.isVoid) continue
+    const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
+    if (!known.has(keyOf(dots))) found.push(reason)
+    if (!base?.reported || !isIn(base.reported, entry)) report(context, type, of, entry, reason, was)
+  }
+  keepReasons(context, of, found)
+  setFollower(context, of, { outbox, isExact: false })
+  rebuildShown(context, settings[of])
+  markDirty(context, settings[of], true)
+  for (const [name, { hello, [of]: link }] of context.outbox.contacts) {
+    const isAuthority = hello?.role === 'authority'
+    // The authority asks for a restart if it has ignored something.
+    const next =
+      isAuthority && !dropped && link.next !== undefined ? link.next - before.first + outbox.first : undefined
+    setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
+    if (hello?.role === 'follower') post(context, name, { kind: 'resend', of, isSplit: true })
+  }
+}
+
+const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
+
+/**
+ * Removes an entry that the authority neither accepts nor voids. A store with a server of its own may have other permissions than its
+ * neighbors, so among them it believes only the author.
+ */
+export function dropEntry(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  { of, reason }: BodyOf<'drop'>,
+): void {
+  const { upstream, hasMetServer } = context.outbox
+  const [writer, first] = [reason.dots.ids[0], reason.dots.values[0]?.[0]]
+  if (writer === undefined || first === undefined) return
+  const isOnlyRoute = contactOf(context, from).hello?.role === 'authority' || !(settings.options.dials || hasMetServer)
+  if (!(from === upstream && isOnlyRoute) && replicaIdParts(writer).name !== from) return
+  const { outbox, doubtful, shown } = followerOf(context, of)
+  // The authority had accepted it, and has lost some of its fields since.
+  const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
+  // Its dots stay unused, so its writer ends here. The sender may write nothing, so the later entries are forbidden too.
+  const dots = commonDots(outbox.dots, isLost ? reason.dots : rangeContext(writer, first, counterMax))
+  setLink(context, from, of, { next: undefined })
+  if (!hasDots(dots)) return
+  const id = writer === shown.id ? writerIn(context, of, lifeIn(context.moment)) : shown.id
+  if (of === 'causal') context.past = emptyContext()
+  setFollower(context, of, { doubtful: joinContexts(doubtful, dots), shown: replicaOf(id, shown, shown.log) })
+  settleOutbox(context, settings, of, undefined, { ...reason, dots })
+  if (!isLost) return
+  const text = `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`
+  context.effects.push({ kind: 'warning', text })
+}
+
+/** A neighbor that is still connected reports its own changes. */
+function report(
+  context: StepContext,
+  type: AnyCrdt,
+  of: DataClass,
+  { delta }: Entry,
+  why: Reason,
+  before: Delta<AnyCrdt>,
+): void {
+  const { contacts, upstream } = context.outbox
+  const writer = dotsOf(delta).ids[0] as ReplicaId
+  if (contacts.has(replicaIdParts(writer).name)) return
+  const peer =
+    (upstream === undefined ? undefined : (contacts.get(upstream)?.hello?.path[0] ?? upstream)) ?? 'the server'
+  context.effects.push({
+    kind: 'rejected',
+    peer,
+    of,
+    data: why.data.length > 0 ? why.data : namesHeld(type, delta.state),
+    reason: why.reason,
+    change: { operation: operationId(writer, highestOf(delta.seen, writer)), before, delta },
+  })
+}

@@ -1,0 +1,22 @@
+/**
+ * The code that a follower needs after a rejection, or after its authority lost data. A store loads it on first use.
+ */
+
+import { compareTakenOver } from './compare-taken-over'
+import { receiveVoids } from './receive-voids'
+import { finishReset, repairOrReset } from './reset'
+import { restartSync } from './restart'
+import type { Settling } from './settings'
+import { dropEntry, settleOutbox } from './settle'
+import { settleAll } from './settle-step'
+
+export const settling: Settling = {
+  settleOutbox,
+  settleAll,
+  dropEntry,
+  repairOrReset,
+  finishReset,
+  compareTakenOver,
+  receiveVoids,
+  restartSync,
+}

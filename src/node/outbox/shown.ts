@@ -1,0 +1,107 @@
+/**
+ * Keeps what a follower's application sees equal to confirmed state joined with the outbox.
+ */
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { replicaId } from '../../core/clock/replica-id'
+import { ForkedReplicaError } from '../../replica/chain'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDelta, type Replica, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { StepContext } from '../part'
+import { keepOwn, tell } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import { confirmedOf, followerOf, markDirty, setClass, setFollower } from './context'
+import { dotsOf } from './entry'
+import { commonDots, hasDots } from './ledger'
+import { type Outbox, withoutFirst } from './pages'
+import { pendingDots, rebuildShown } from './pending'
+
+/** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
+export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
+  tell(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
+}
+
+/** Makes the replica confirmed state. The application's writer moves to the shown replica, so its changes may come back as news. */
+export function startFollower(
+  context: StepContext,
+  settings: ClassSettings,
+  outbox: Outbox,
+  unverified: CausalContext,
+  doubtful = emptyContext(),
+): void {
+  const { of } = settings
+  const shown = context[of].sync.replica
+  const durable = emptyContext()
+  const follower = { shown, outbox, hasPending: false, isExact: !hasDots(outbox.dots), durable, unverified, doubtful }
+  setClass(context, of, { follower: { ...follower, reset: undefined } })
+  setReplica(context, settings, replicaOf(replicaId(context.self, 1), shown, shown.log))
+  if (hasDots(outbox.dots)) rebuildShown(context, settings)
+}
+
+/**
+ * Applies what confirmed state has gained.
+ *
+ * @throws ForkedReplicaError if it has other changes under the dots of this store's writer.
+ */
+export function showConfirmed(context: StepContext, settings: ClassSettings, deltas: readonly Delta<AnyCrdt>[]): void {
+  const { of, type } = settings
+  const { shown, outbox, hasPending, isExact } = followerOf(context, of)
+  const confirmed = confirmedOf(context, of)
+  for (const delta of deltas) refuseFork(shown, delta)
+  if (!hasPending) {
+    setFollower(context, of, { shown: replicaOf(shown.id, confirmed, confirmed.log) })
+    return
+  }
+  const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
+  const next =
+    decides && !isExact ? undefined : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
+  const isDrained = decides && !hasDots(pendingDots(context, settings))
+  // Different stamps mean that the authority has lowered those of a change that another tab submitted.
+  if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)
+  else {
+    setFollower(context, of, { shown: next, hasPending: !isDrained })
+    // Both are equal now. Sharing one state halves the memory, and values keep their identity.
+    if (isDrained) setReplica(context, settings, replicaOf(confirmed.id, next, confirmed.log))
+  }
+  if (decides) dropSaved(context, settings)
+}
+
+/** Throws if a delta has or refers to changes that the writer of a replica never made. */
+export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>): void {
+  const named = Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id))
+  if (named > 0 && named > highestOf(seen, id)) throw new ForkedReplicaError(id, highestOf(seen, id) + 1)
+}
+
+/** Records what the authority has saved, and drops the entries that are decided and saved. */
+export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
+  const { of } = settings
+  const { outbox, reset, ...follower } = followerOf(context, of)
+  const durable = joinContexts(follower.durable, saved)
+  if (contextsDisjoint(durable, outbox.dots) && durable === follower.durable) return
+  const done = reset
+    ? emptyContext()
+    : subtractContexts(commonDots(outbox.dots, durable), pendingDots(context, settings))
+  const rest = hasDots(done) ? withoutFirst(outbox, done) : outbox
+  setFollower(context, of, { durable, outbox: rest })
+  if (rest !== outbox) markDirty(context, settings)
+}
+
+/** A store that has never had peers keeps this many pages. */
+const pagesWithoutPeers = 10
+
+/** Merges the oldest page of a store without peers into confirmed state. */
+export function trimOutbox(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { pages } = followerOf(context, of).outbox
+  const join = pages.length > pagesWithoutPeers ? pages[0]?.delta : undefined
+  if (join === undefined) return
+  keepOwn(context, settings, merge(type, confirmedOf(context, of), join), join)
+  setFollower(context, of, { outbox: withoutFirst(followerOf(context, of).outbox, dotsOf(join)) })
+}

@@ -1,0 +1,47 @@
+/**
+ * Watches the progress of a follower's sync. `restart.ts` acts when there is none.
+ */
+import { countDots, subtractContexts } from '../../core/clock/causal-context'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { followerOf, setOutbox, startTimer } from './context'
+import { hasDots } from './ledger'
+import type { OutboxSettings } from './settings'
+
+const stallMs = 10_000
+const stallDoublingsMax = 5
+
+/** Describes how far a follower has come. Returns an empty text if it waits for nothing. */
+function progressOf(context: StepContext): string {
+  const { contacts, upstream } = context.outbox
+  const isAsking = [...contacts.values()].some(({ source }) => source?.isOpen === false)
+  const isWaiting = upstream !== undefined && classes.some(of => hasDots(followerOf(context, of).outbox.dots))
+  if (!isAsking && !isWaiting) return ''
+  const { queue = [], isSlow = false } = (upstream !== undefined && contacts.get(upstream)) || {}
+  const decided = classes.map(of => {
+    const { outbox, reset } = followerOf(context, of)
+    return `${outbox.first} ${countDots(outbox.dots) - countDots(subtractContexts(outbox.dots, context[of].sync.replica.seen))} ${!reset}`
+  })
+  // A slow connection may still be delivering.
+  const isBusy = isSlow || decided.some(text => text.endsWith('false'))
+  return `${decided} ${queue.length} ${isBusy ? context.moment.monotonicMs : ''}`
+}
+
+/** Sets the timer if the follower waits for something. */
+export function watchStall(context: StepContext): void {
+  if (context.outbox.timers.stall) return
+  const mark = progressOf(context)
+  const { count } = context.outbox.stall
+  if (mark === '' && count === 0) return
+  setOutbox(context, { stall: { mark, count: mark === '' ? 0 : count } })
+  if (mark !== '') startTimer(context, 'stall', stallMs << Math.min(count, stallDoublingsMax))
+}
+
+/** Starts over if nothing has moved since the timer was set. */
+export function checkStall(context: StepContext, settings: OutboxSettings): void {
+  const { stall } = context.outbox
+  const mark = progressOf(context)
+  const isStalled = mark !== '' && mark === stall.mark
+  setOutbox(context, { stall: { mark, count: isStalled ? stall.count + 1 : 0 } })
+  if (isStalled) settings.settling().restartSync(context, settings)
+}

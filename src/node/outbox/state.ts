@@ -1,0 +1,217 @@
+/**
+ * The state of the outbox protocol: this store's role, its peers, and for each class the ledger and the pending changes.
+ *
+ * docs/internals/outbox.md explains the protocol.
+ */
+import { once } from '../../core/base/memo'
+import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
+import type { Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { FieldSet } from '../field-set'
+import type { DataClass } from '../node-message'
+import type { Connected } from '../peer-event'
+import type { Entry } from './entry'
+import { emptyLedger, type Ledger } from './ledger'
+import type { Body, Follow, Hello, Reason, Role } from './messages'
+import type { Outbox, Page } from './pages'
+
+/** What the options of a store say about its role. */
+export interface OutboxOptions {
+  /** True if it listens, or has `authorize` or `canApply`. */
+  readonly decides: boolean
+  /** True if a transport connects it to a server. */
+  readonly dials: boolean
+  /** True if it has a relay engine. */
+  readonly isRelayed: boolean
+  readonly hasPeers: boolean
+}
+
+/** The closest contact that a storage has had with a server, ascending. */
+export const contactLevels = ['no peers', 'none', 'through a neighbor', 'directly'] as const
+export type Contacted = (typeof contactLevels)[number]
+
+export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
+  readonly role: Role
+  /** True if other stores must accept this store's verdicts. */
+  readonly decides: boolean
+  /** True if this store or a neighbor dials a server, or has met one. */
+  readonly expectsServer: boolean
+  readonly contacted: Contacted
+  /** True once this node has synced with an authority directly. */
+  readonly hasMetServer: boolean
+  readonly contacts: OrderedMap<Contact>
+  /** True once a peer has connected with which some fields are not shared. */
+  readonly hidesFields: boolean
+  /** The peer from which a follower takes confirmed state: its authority, or a neighbor that reaches it. */
+  readonly upstream: string | undefined
+  /** Counts the `follow` messages of this node. */
+  readonly round: number
+  /** The last `hello` that was announced. */
+  readonly hello: Hello | undefined
+  /** The peers that wait to learn what the authority has saved. */
+  readonly awaiting: readonly string[]
+  /** The timers that are running. */
+  readonly timers: Readonly<Record<TimerName, boolean>>
+  /** What was pending when the `stall` timer was set, and how often that timer has found no progress. */
+  readonly stall: { readonly mark: string; readonly count: number }
+}
+
+export type TimerName = 'submit' | 'saved' | 'stall' | 'role'
+
+export interface ClassOutbox {
+  readonly ledger: Ledger
+  /** An authority's voids that are not saved yet. No peer may learn them. */
+  readonly holds: CausalContext
+  /** Why the latest changes were rejected. */
+  readonly reasons: readonly Reason[]
+  /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
+  readonly repaired: CausalContext
+  readonly follower: Follower | undefined
+  readonly disk: OutboxDisk
+}
+
+export interface Follower {
+  /** Confirmed state joined with the outbox. The application reads and changes this replica. */
+  readonly shown: Replica<AnyCrdt>
+  readonly outbox: Outbox
+  /** True if `shown` has changes that confirmed state lacks. */
+  readonly hasPending: boolean
+  /** False if the authority may accept a pending change in another form than `shown` has, after a rebase or with lower stamps. */
+  readonly isExact: boolean
+  /** The dots that the authority has reported as saved since the last `follow`. */
+  readonly durable: CausalContext
+  /** Confirmed dots that no authority has vouched for: imports, and the data of an earlier release. */
+  readonly unverified: CausalContext
+  /** Dots that an authority has neither taken nor voided. Their receipts are `unknown`, unless a reason says more. */
+  readonly doubtful: CausalContext
+  readonly reset: Reset | undefined
+}
+
+/** While a follower fetches confirmed state again, the old one stays in use. */
+export interface Reset {
+  readonly old: Replica<AnyCrdt>
+  /** The ledger and the hidden fields of the new state. */
+  readonly ledger: Ledger
+  readonly lacks: FieldSet
+  /** Why the authority refused fields of the old state. */
+  readonly refusals: readonly Reason[]
+  /** True if the upstream has no data of this class, so that it may send no handshake. */
+  readonly isEmpty: boolean
+}
+
+export interface OutboxDisk {
+  /** True if the outbox or the ledger record has changed since the last write. */
+  readonly isDirty: boolean
+  readonly isLedgerDirty: boolean
+  /** The write in progress, with the shown dots and the holds that it saves. */
+  readonly writing: { readonly token: number; readonly seen: CausalContext; readonly holds: CausalContext } | undefined
+  /** The shown dots that would survive a crash. Undefined without a disk, where nothing gets safer. */
+  readonly saved: CausalContext | undefined
+  /** The records of the outbox: a page, or recent entries up to a position. */
+  readonly records: readonly { readonly number: number; readonly content: Page | number }[]
+  readonly next: number
+}
+
+/** A connected peer. */
+export interface Contact extends Readonly<Record<DataClass, Link>> {
+  readonly event: Connected
+  /** Undefined until it has announced its role. */
+  readonly hello: Hello | undefined
+  /** True if it has asked for this store's role, and so does not assume one. */
+  readonly hasAsked: boolean
+  /** True if the two sync as they did before the outbox. */
+  readonly isDirect: boolean
+  /** Set while this node follows it. */
+  readonly source: Source | undefined
+  /** True while it follows this node. */
+  readonly isSink: boolean
+  /** Its `follow`, while this node cannot answer yet. */
+  readonly asked: Follow | undefined
+  /** Why its last repair was refused, by class. */
+  readonly refusals: Readonly<Partial<Record<DataClass, readonly Reason[]>>>
+  readonly isSlow: boolean
+  /** The chunks of long messages that wait to be sent, and those that have arrived. */
+  readonly queue: readonly Body[]
+  readonly chunks: readonly Uint8Array[]
+}
+
+export interface Source {
+  readonly round: number
+  readonly isOpen: boolean
+  /** True if the sync handshake was sent together with `follow`. */
+  readonly isGreeted: boolean
+}
+
+/** The entries of one class that travel between two stores. */
+export interface Link {
+  /** The position of the next entry to send. Undefined if the whole outbox is due, as a restart. */
+  readonly next: number | undefined
+  /** The number of submits since the restart. */
+  readonly count: number
+  /** True if entries are sent one by one, because their join was not accepted. */
+  readonly isSplit: boolean
+  /** The confirmed dots that a neighbor knows the entries to depend on. */
+  readonly version: CausalContext
+  /** The entries that a neighbor has sent or acknowledged. */
+  readonly received: CausalContext
+  /** True if submits are ignored until the next restart. */
+  readonly isBlocked: boolean
+  /** Whether a blocked peer must be asked for a restart, because a submit was ignored. */
+  readonly resend: 'no' | 'due' | 'asked'
+  /** The confirmed dots that a neighbor's blocked entries wait for. */
+  readonly needs: CausalContext | undefined
+  readonly parked: Parked | undefined
+  /** The confirmed dots of the last repair that this neighbor was sent. */
+  readonly offered?: CausalContext
+  /** The dots that the peer wants to hear about once they are saved. */
+  readonly awaits: CausalContext
+}
+
+/** Entries that wait until the authority has saved a hold. */
+interface Parked {
+  readonly entries: readonly Entry[]
+  /** If they are checked: the replica without and with them, and their changes in fewer deltas. */
+  readonly checked?: {
+    readonly before: Replica<AnyCrdt>
+    readonly after: Replica<AnyCrdt>
+    readonly runs: readonly Pick<Entry, 'delta'>[]
+  }
+}
+
+export const newLink: Link = {
+  next: undefined,
+  count: 0,
+  isSplit: false,
+  version: /* @__PURE__ */ emptyContext(),
+  received: /* @__PURE__ */ emptyContext(),
+  isBlocked: true,
+  resend: 'no',
+  needs: undefined,
+  parked: undefined,
+  awaits: /* @__PURE__ */ emptyContext(),
+}
+
+/** The state of a node without the protocol, and of any node before its start. */
+export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): OutboxState => {
+  const none = emptyContext()
+  const disk = { isDirty: false, isLedgerDirty: false, writing: undefined, saved: none, records: [], next: 1 }
+  const empty = { ledger: emptyLedger, holds: none, reasons: [], repaired: none, follower: undefined, disk }
+  return {
+    eventual: empty,
+    causal: empty,
+    role: 'direct',
+    decides: false,
+    expectsServer: false,
+    contacted: 'no peers',
+    hasMetServer: false,
+    contacts: orderedMap(),
+    hidesFields: false,
+    upstream: undefined,
+    round: 0,
+    hello: undefined,
+    awaiting: [],
+    timers: { submit: false, saved: false, stall: false, role: false },
+    stall: { mark: '', count: 0 },
+  }
+})

@@ -1,0 +1,219 @@
+/**
+ * Sends a follower's outbox, in order, to its authority and its neighbors.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { replicaIdParts } from '../../core/clock/replica-id'
+import { logItems } from '../../core/collections/log'
+import { encode, encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { send } from '../effects'
+import { covers, hasField } from '../field-set'
+import { classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { lacksOf } from '../replicated/partial-state'
+import { schemasOf } from '../schema/state'
+import { briefOf } from '../sync/brief'
+import { isLong } from '../sync/item-size'
+import { namesHeld } from '../sync/leaf-fields'
+import { withBlobs } from '../wire/blobs'
+import { confirmedOf, contactOf, followerOf, ownerOf, post, setContact, setLink, startTimer } from './context'
+import { dotsOf, type Entry, encodeEntries } from './entry'
+import { hasDots } from './ledger'
+import { writeBody } from './message-codec'
+import type { Body } from './messages'
+import { endOf, entriesOf, joinOf, type Page } from './pages'
+import { isDecided } from './pending'
+import type { OutboxSettings } from './settings'
+import type { Contact } from './state'
+
+/** Longer messages travel in chunks of this size, so that other messages can pass. */
+const chunkBytesMax = 64 * 1024
+/** The most that one step sends to a peer. The connection reports backpressure between steps. */
+const stepBytes = 512 * 1024
+/** The rejections in one submit cost one round trip, and its entries hold up the authority for one step. */
+const entriesMax = 16_000
+/** Connections send a longer brief change in its full form. */
+const briefBytesMax = 1000
+
+const chunkBytes = ({ messageBytes = Number.POSITIVE_INFINITY }: OutboxSettings): number =>
+  Math.min(chunkBytesMax, messageBytes >> 1 || chunkBytesMax)
+
+/** Sends a message behind the chunks that are waiting for a peer. A long one becomes chunks itself. */
+export function postInOrder(context: StepContext, settings: OutboxSettings, name: string, body: Body): void {
+  const { queue } = contactOf(context, name)
+  const size = chunkBytes(settings)
+  if ('bytes' in body && body.bytes.length > size) {
+    const all = withBlobs(to => writeBody(to, body))
+    const chunks = Array.from({ length: Math.ceil(all.length / size) }, (_, i): Body => {
+      const bytes = all.subarray(i * size, (i + 1) * size)
+      return { kind: 'chunk', isFirst: i === 0, isLast: (i + 1) * size >= all.length, bytes }
+    })
+    setContact(context, name, { queue: [...queue, ...chunks] })
+  } else if (queue.length > 0) setContact(context, name, { queue: [...queue, body] })
+  else post(context, name, body)
+}
+
+/** Returns true if a peer gets the entries of a class: the open authority, or a neighbor that may read all that this store may. */
+function getsEntries(context: StepContext, settings: ClassSettings, { hello, source }: Contact): boolean {
+  const { of } = settings
+  if (hello?.role === 'follower') return covers(lacksOf(context, settings), hello.lacks[of])
+  return hello?.role === 'authority' && source?.isOpen === true && followerOf(context, of).reset === undefined
+}
+
+function hasUnsent(context: StepContext, settings: ClassSettings, contact: Contact): boolean {
+  const { outbox } = followerOf(context, settings.of)
+  const next = Math.max(contact[settings.of].next ?? 0, outbox.first)
+  return next < endOf(outbox) && getsEntries(context, settings, contact)
+}
+
+/** Sends what is due. What exceeds the bytes of one step waits for the timer. */
+export function submitAll(context: StepContext, settings: OutboxSettings): void {
+  for (const [name, { isSlow }] of context.outbox.contacts) {
+    if (isSlow) continue
+    let sent = sendQueue(context, name, 0)
+    for (const of of classes)
+      while (sent < stepBytes && hasUnsent(context, settings[of], contactOf(context, name))) {
+        const bytes = submitNext(context, settings, name, of)
+        if (bytes === undefined) break
+        sent = sendQueue(context, name, sent + bytes)
+      }
+    if (sent >= stepBytes) startTimer(context, 'submit', settings.batchMs)
+  }
+}
+
+function sendQueue(context: StepContext, name: string, sentBefore: number): number {
+  const { queue } = contactOf(context, name)
+  let [sent, count] = [sentBefore, 0]
+  for (; count < queue.length && sent < stepBytes; count++) {
+    const body = queue[count] as Body
+    post(context, name, body)
+    sent += 'bytes' in body ? body.bytes.length : 0
+  }
+  if (count > 0) setContact(context, name, { queue: queue.slice(count) })
+  return sent
+}
+
+/** The next entries for a peer: whole pages, or some entries. `skipped` are those that it needs no more. */
+interface Batch {
+  readonly upTo: number
+  readonly pages: readonly Page[]
+  readonly entries: readonly Entry[]
+  readonly skipped: CausalContext
+}
+
+/** Sends one batch, and returns its size. Returns undefined if the next entry must wait. */
+function submitNext(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): number | undefined {
+  const { type } = settings[of]
+  const { hello, [of]: link } = contactOf(context, name)
+  const isAuthority = hello?.role === 'authority'
+  const from = Math.max(link.next ?? 0, followerOf(context, of).outbox.first)
+  const { upTo, pages, entries, skipped } = batchFrom(context, settings[of], name, from)
+  if (upTo === from) return undefined
+  const awaited = isAuthority ? skipped : entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), skipped)
+  if (name === context.outbox.upstream && hasDots(awaited)) post(context, name, { kind: 'await', of, dots: awaited })
+  const count = link.next === undefined ? 0 : link.count
+  if (pages.length + entries.length === 0) {
+    setLink(context, name, of, { next: upTo, count })
+    return 0
+  }
+  const { seen } = confirmedOf(context, of)
+  const isRestart = count === 0
+  const version = isAuthority ? emptyContext() : isRestart ? seen : subtractContexts(seen, link.version)
+  setLink(context, name, of, { next: upTo, count: count + 1, version: isAuthority ? version : seen })
+  const isJoined = isAuthority && !link.isSplit && !entries.some(({ isVoid }) => isVoid)
+  const bytes = isJoined
+    ? sendChanges(context, settings, name, of, joinOf(type, [...pages, ...entries]), count)
+    : withBlobs(to => to.head.list([...pages.map(page => page.bytes), encodeEntries(type, entries)], to.blob))
+  if (typeof bytes === 'number') return bytes
+  postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, bytes })
+  return bytes.length > chunkBytes(settings) ? 0 : bytes.length
+}
+
+/** Sends a short join as a `changes` message, and returns its size. Returns the bytes of a long one. */
+function sendChanges(
+  context: StepContext,
+  settings: OutboxSettings,
+  name: string,
+  of: DataClass,
+  delta: Delta<AnyCrdt>,
+  count: number,
+): number | Uint8Array {
+  const { type } = settings[of]
+  if (isLong(type, delta.state)) return encodeQuickly(type, delta)
+  const short = briefOf(type, delta)
+  const brief = short && short.bytes.length < briefBytesMax ? short : undefined
+  const bytes = brief ? nothing : encode(type, delta)
+  if (bytes.length > chunkBytes(settings)) return bytes
+  // The real sessions and running positions cost no bytes on a connection. Only `from` means something: 0 is a restart.
+  const { session, peers } = context[of].sync
+  const to = peers.get(name)?.out?.life ?? 1
+  const sync = { kind: 'changes', session, to, from: count, upTo: count + 1, bytes, brief, isPatient: true } as const
+  send(context, name, { to: of, sync })
+  return (brief ?? sync).bytes.length
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+function batchFrom(context: StepContext, settings: ClassSettings, name: string, from: number): Batch {
+  const { of, type } = settings
+  const { outbox } = followerOf(context, of)
+  const { seen } = confirmedOf(context, of)
+  const { hello, [of]: link } = contactOf(context, name)
+  const isAuthority = hello?.role === 'authority'
+  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen)
+  // The bytes of a page may be of an earlier schema version, which the authority would not know.
+  const takesPages =
+    isAuthority && !(link.isSplit && context.schema?.stored.some(text => text !== context.schema?.own.text))
+  const pages: Page[] = []
+  let source: Entry[] = []
+  let start = outbox.first
+  for (const page of outbox.pages) {
+    const skip = Math.max(0, from - start)
+    const isPlain = skip === 0 && !hasDots(page.voids) && contextsDisjoint(dotsOf(page.delta), seen)
+    if ((link.isSplit || source.length > 0) && start - from >= entriesMax) break
+    if (takesPages && isPlain && source.length === 0 && !mustWait(page.delta)) pages.push(page)
+    else if (pages.length > 0) break
+    else if (skip < page.count) source = source.concat(entriesOf(type, page, schemasOf(context)).slice(skip))
+    start += page.count
+  }
+  if (start === outbox.recentFirst && (link.isSplit || pages.length === 0))
+    source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
+  const { ledger } = context.outbox[of]
+  const isHidden = (field: string): boolean => hasField(lacksOf(context, settings), field)
+  const hasVoids = hasDots(ledger.voids) || hasDots(outbox.voids)
+  const entries: Entry[] = []
+  let [upTo, skipped] = [pages.length > 0 ? start : from, emptyContext()]
+  for (const entry of source) {
+    const dots = dotsOf(entry.delta)
+    // After a void, a restart must show the neighbor how each entry was settled.
+    const isReturned = ((link.count > 0 && link.next !== undefined) || !hasVoids) && contextLeq(dots, link.received)
+    // Only the authority knows whether it still has a change in a field that this store may no longer read.
+    const isKnown = isDecided(type, seen, ledger, entry.delta) && !namesHeld(type, entry.delta.state).some(isHidden)
+    if (isReturned || isKnown) skipped = joinContexts(skipped, dots)
+    else if (mustWait(entry.delta)) break
+    else entries.push(entry)
+    upTo++
+  }
+  return { upTo, pages, entries, skipped }
+}
+
+/**
+ * Returns true if some changes come from another user's store that can submit them itself. The authority judges by the sender's
+ * permissions, so it should hear from the author.
+ */
+function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext): boolean {
+  if (outbox.contacts.size === 1 || outbox.stall.count > 0) return false
+  return ids.some(id => {
+    return ownerOf(id) !== ownerOf(self) && outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
+  })
+}

@@ -1,0 +1,65 @@
+/**
+ * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed state and outbox.
+ */
+
+import { contextLeq, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { merge } from '../../replica/merge'
+import { deltaOf, replicaOf } from '../../replica/replica'
+import { sameFields } from '../field-set'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import { replaced, rewritten } from '../replicated/disk'
+import { editionOf } from '../replicated/edition'
+import { lacksOf } from '../replicated/partial-state'
+import { schemasOf } from '../schema/state'
+import type { OfNode } from './context'
+import { confirmedOf, followerOf, keepReasons, markDirty, setFollower } from './context'
+import { dotsOf } from './entry'
+import { hasDots, missingAnywhere } from './ledger'
+import { allEntries, withEntry } from './pages'
+import { rebuildShown } from './pending'
+import type { OutboxSettings } from './settings'
+import { setReplica } from './shown'
+
+const isBlank = ({ outbox }: OfNode, of: DataClass): boolean =>
+  !hasDots(outbox[of].ledger.voids) && !hasDots(missingAnywhere(outbox[of].ledger))
+
+/** Needs lazy code only if a change was ever rejected or lost, or if the two have different fields. */
+export function takeOverFrom(context: StepContext, settings: OutboxSettings, of: DataClass, previous: NodeState): void {
+  const { type } = settings[of]
+  const [stored, memory] = [confirmedOf(context, of), confirmedOf(previous, of)]
+  const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
+  keepReasons(context, of, previous.outbox[of].reasons)
+  const isPlain =
+    isBlank(context, of) &&
+    isBlank(previous, of) &&
+    sameFields(lacksOf(context, settings[of]), lacksOf(previous, settings[of])) &&
+    editionOf(stored.seen) === editionOf(memory.seen)
+  const [first, second, winner] = isPlain
+    ? [ours.outbox, theirs.outbox]
+    : settings.settling().compareTakenOver(context, settings, of, previous)
+  const outbox = allEntries(type, second, schemasOf(context)).reduce(
+    (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
+    first,
+  )
+  const replica = winner ? replicaOf(stored.id, winner, winner.log) : merge(type, stored, deltaOf(memory))
+  if (replica.state !== stored.state || replica.seen !== stored.seen) {
+    setReplica(context, settings[of], replica)
+    context[of] = { ...context[of], disk: (winner ? replaced : rewritten)(context[of].disk, replica) }
+  }
+  // What the other one has verified needs no more proof.
+  const verified = joinContexts(
+    subtractContexts(stored.seen, ours.unverified),
+    subtractContexts(memory.seen, theirs.unverified),
+  )
+  const unverified = subtractContexts(replica.seen, verified)
+  setFollower(context, of, {
+    outbox,
+    unverified,
+    doubtful: joinContexts(ours.doubtful, theirs.doubtful),
+    isExact: false,
+  })
+  rebuildShown(context, settings[of])
+  markDirty(context, settings[of], true)
+}

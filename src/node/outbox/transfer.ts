@@ -1,0 +1,90 @@
+/**
+ * The voids and pending changes in an export. An import keeps pending changes separate, so each still gets its own verdict.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { merge } from '../../replica/merge'
+import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import type { StepContext } from '../part'
+import { keepOwn } from '../replicated/class-data'
+import { schemasOf } from '../schema/state'
+import { confirmedOf, markDirty, setClass, setFollower, shownOf } from './context'
+import type { Exported } from './entry'
+import { dotsOf, type Entry } from './entry'
+import { hasDots } from './ledger'
+import { allEntries, withEntry } from './pages'
+import { awaitsServer } from './queries'
+import type { OutboxSettings } from './settings'
+
+/** Without a server, or with `isMerged`, pending changes are part of the version. Stores with equal content then export equal bytes. */
+export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMerged: boolean): Exported {
+  const { ledger, follower } = state.outbox[of]
+  const isApart = !isMerged && follower?.hasPending === true && awaitsServer(state)
+  const version = isApart ? confirmedOf(state, of) : shownOf(state, of)
+  const entries = isApart ? allEntries(type, follower.outbox, schemasOf(state)) : []
+  return {
+    version,
+    voids: isMerged ? emptyContext() : subtractContexts(ledger.voids, subtractContexts(ledger.voids, version.seen)),
+    entries: entries.filter(({ delta }) => !contextLeq(dotsOf(delta), version.seen)),
+  }
+}
+
+/** Returns the entries of an export, settled against the voids that are known here. */
+export function settledHere(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  { version, entries }: Exported,
+): readonly Entry[] {
+  const { voids } = context.outbox[of].ledger
+  const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
+  return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
+}
+
+/** Adds the voids of an import to the ledger. It must precede their blanks. */
+export function importVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): void {
+  const { ledger } = context.outbox[of]
+  const news = subtractContexts(subtractContexts(voids, ledger.voids), shownOf(context, of).seen)
+  if (!hasDots(news)) return
+  setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
+  markDirty(context, settings[of], true)
+  if ([...context.outbox.contacts.values()].some(({ isSink }) => isSink))
+    settings.serving().publishVoids(context, of, news)
+}
+
+/** Appends imported entries to the outbox. A store without one merges them. */
+export function importEntries(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  entries: readonly Entry[],
+): void {
+  const { type } = settings[of]
+  for (const entry of entries) {
+    const before = shownOf(context, of)
+    const shown = merge(type, before, entry.delta)
+    const { follower } = context.outbox[of]
+    if (shown === before) continue
+    if (follower === undefined) {
+      if (entry.isVoid) importVoids(context, settings, of, dotsOf(entry.delta))
+      keepOwn(context, settings[of], shown, entry.delta)
+    } else {
+      setFollower(context, of, {
+        shown,
+        outbox: withEntry(type, follower.outbox, entry),
+        hasPending: true,
+        isExact: false,
+      })
+      markDirty(context, settings[of])
+    }
+  }
+}

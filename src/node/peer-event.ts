@@ -1,0 +1,29 @@
+/**
+ * The events of connections.
+ */
+import type { PeerRole } from './sync/sync'
+
+/** A connection that opened or closed, without the moment. */
+export type PeerEvent =
+  | {
+      readonly kind: 'connected'
+      readonly peer: string
+      /** What the peer is to this node; undefined between equals, such as tabs. */
+      readonly role?: PeerRole | undefined
+      /** The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if left out. */
+      readonly hidden?: readonly string[]
+      /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
+      readonly denied?: readonly string[]
+      /** True if the peer's release has the outbox protocol. */
+      readonly hasOutbox?: boolean | undefined
+    }
+  | {
+      readonly kind: 'disconnected'
+      readonly peer: string
+      /** True if the connection stays, and `connected` follows with other permissions. */
+      readonly isRenewed?: boolean
+    }
+  /** The connection to a peer takes less than it is sent, or has caught up. */
+  | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
+
+export type Connected = Extract<PeerEvent, { kind: 'connected' }>

@@ -1,0 +1,38 @@
+/**
+ * Applies a store's change filter to a peer's eventual or causal changes.
+ */
+import { once } from '../../core/base/memo'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
+import type { DataClass } from '../node-message'
+import type { Rejection } from '../sync/rejection'
+import type { Versions } from '../sync/sync'
+
+/** Returns the reason and the fields at fault, or undefined if the change is allowed. */
+export function judge(
+  filter: ChangeFilter,
+  of: DataClass,
+  type: AnyCrdt,
+  from: string,
+  { before, after }: Versions<AnyCrdt>,
+  delta?: Delta<AnyCrdt>,
+): Rejection | undefined {
+  const change = incomingOf(of, from, type, before, after, delta)
+  const reason = filter(change)
+  if (reason === undefined) return undefined
+  // Most callers only search for the first rejected change, and need no fields.
+  const data = once(() => {
+    // Changes of several writers that the sender could have made itself: no field is at fault.
+    if (change.writers.length > 1 && filter({ ...change, writers: [from] }) === undefined) return []
+    // Usually one of several fields is the reason.
+    const rejected = change.data.filter(name => change.data.length > 1 && filter(onlyOf(change, name)) !== undefined)
+    return rejected.length === 0 ? change.data : rejected
+  })
+  return {
+    reason,
+    get data() {
+      return data()
+    },
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Lowers the stamps inside a state of any type, by replaying its `write` into its `read`.
+ */
+
+import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
+import { isPlainObject } from '../core/codec/value'
+import { type CarriedField, carriedField, isCarriedField, withCarried } from '../types/carried'
+import type { AnyCrdt } from '../types/contract'
+import { origin, rebuiltState } from './copies'
+import type { Delta } from './replica'
+
+/** No counter or length is this large, so an equal number is the stamp itself. It is a time in January 1970. */
+const unmistakable = 0x10000000000
+
+/** Returns the state of a change with `stamp` in place of every stamp above `limit`. */
+export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: number, stamp: number): unknown {
+  const lower = (old: number): number => (old > limit ? stamp : old)
+  // A custom type may write the stamp of its change as a plain number.
+  const inValue = <Value>(value: Value): Value => {
+    if (value === change.stamp && change.stamp > unmistakable) return lower(change.stamp) as Value
+    if (Array.isArray(value)) return value.map(inValue) as Value
+    if (!isPlainObject(value)) return value
+    return Object.fromEntries(Object.entries(value as object).map(([key, part]) => [key, inValue(part)])) as Value
+  }
+  // The deletion of a row has its stamp in `time`.
+  const inEntry = <Entry extends DotWithStamp & { readonly time?: number }>(entry: Entry): Entry => {
+    const { time = 0 } = entry
+    if (entry.stamp > limit) return { ...entry, stamp }
+    return time > limit ? { ...entry, time: stamp } : entry
+  }
+  /** The fields of all records, in the order of writing. Records are written by name, so that carried fields return. */
+  const fields: CarriedField[] = []
+  let at = 0
+
+  const write = (tape: Writer, state: unknown): void => {
+    const writer: Writer = {
+      ...tape,
+      fieldIndex: new Map(),
+      stamp: old => tape.stamp(lower(old)),
+      uint: n => tape.uint(inValue(n)),
+      after: (last, n) => tape.after(last, inValue(n)),
+      value: value => tape.value(inValue(value)),
+      optional: value => tape.optional(inValue(value)),
+      dots: (entries, stamped, each) => tape.dots(entries.map(inEntry), stamped, entry => each(entry, writer)),
+      list: (items, each) =>
+        tape.list(items, (item, i) => {
+          if (isField(item)) fields.push(item)
+          each(item, i)
+        }),
+    }
+    type.write(writer, state)
+  }
+  const read = (reader: Reader): unknown => {
+    reader.readRecord = (record: AnyCrdt) => {
+      const state = [...(record.bottom as readonly unknown[])]
+      const carried: CarriedField[] = []
+      reader.list(() => {
+        const field = fields[at++] as CarriedField
+        // The first use of a field has its name and outline.
+        if (reader.uint() < 2) for (let i = 0; i < 2; i++) reader.value()
+        const part: unknown = field.type.read(reader)
+        if (isCarriedField(field)) carried.push(carriedField(field, part))
+        else state[record.children.findIndex(([name]) => name === (field as CarriedField).name)] = part
+      })
+      return withCarried(record, state, carried)
+    }
+    return type.read(reader)
+  }
+  return rebuiltState({ ...type, write, read }, change.state, { origin })
+}
+
+function isField(item: unknown): item is CarriedField {
+  return typeof (item as Partial<CarriedField> | null | undefined)?.type?.read === 'function'
+}

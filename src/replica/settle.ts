@@ -1,0 +1,125 @@
+/**
+ * Rewrites pending changes after a rejection. They keep their dots and chain hashes. See docs/internals/crdt.md.
+ *
+ * Load this file lazily: it imports the code of all types.
+ */
+
+import { memoByIdentity } from '../core/base/memo'
+import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
+import { authoredDots, initialPrefix, isInitialWriter } from '../core/clock/initial-writer'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
+import { hashWriter } from '../core/codec/hash-writer'
+import type { AnyCrdt, State } from '../types/contract'
+import { blankOf } from '../types/settle/blank'
+import { rebasing } from '../types/settle/rebase'
+import { cellOf, mapParts, partsOf } from '../types/settle/structure'
+import { usable } from './copies'
+import { merge } from './merge'
+import { type Delta, makeDelta } from './replica'
+import { restampedState } from './restamp'
+import { type Seed, seedingOf } from './seeding'
+
+/**
+ * Returns what stays of a rejected change: its dots, and the sequence elements that it inserted, as tombstones.
+ *
+ * It keeps the seeds that `type` declares. It drops other seeds, and holds nothing in their top-level fields.
+ */
+export function blankDelta<T extends AnyCrdt>(type: T, change: Delta<T>): Delta<T> {
+  const delta = usable(type, change)
+  const seeds = seedsOf(type).filter(seed => getOf(delta.seen, writerOf(seed)))
+  const unknown = delta.seen.ids.filter(id => isInitialWriter(id) && !seeds.some(seed => writerOf(seed) === id))
+  const blank = blankOf(type, delta.state)
+  const state = unknown.length === 0 ? blank : withoutFieldsOf(type, blank, unknown)
+  return seeds.reduce(
+    (all, seed) => merge(type, all, seed.delta as Delta<T>),
+    withState(type, emptyChange(type, delta), state),
+  )
+}
+
+/** Returns true if a type or one of its parts makes its own blanks. */
+export const hasCustomBlank: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): boolean => {
+  // The parts of a product need not be whole types.
+  const { blank, children = [] } = type as Partial<AnyCrdt>
+  const inner = [...children.map(([, child]) => child), ...(partsOf(type) ?? []), cellOf(type)]
+  return blank !== undefined || inner.some(each => each !== undefined && hasCustomBlank(each))
+})
+
+/** Returns a change with its authored dots and their marks, and nothing else. */
+export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
+  const seen = authoredDots(delta.seen)
+  const chains = mapReplicas(delta.chains, (marks, id) => getOf(seen, id) && marks)
+  return makeDelta<T>(true, seen, emptyContext(), chains, delta.stamp, type.bottom as State<T>)
+}
+
+/**
+ * Returns a change as if it had been made on `now` instead of `was`; `change` itself if that makes no difference.
+ *
+ * Returns undefined if it depends on a rejected change, or on a dropped seed that `type` does not declare.
+ *
+ * @param was A version without this change, with the earlier pending changes as they were made.
+ * @param now The same version with their blanks and rebased forms.
+ */
+export function rebaseDelta<T extends AnyCrdt>(
+  type: T,
+  change: Delta<T>,
+  was: Delta<T>,
+  now: Delta<T>,
+): Delta<T> | undefined {
+  if (was.state === now.state) return change
+  const delta = usable(type, change)
+  const isDropped = (id: ReplicaId): boolean => !!getOf(was.seen, id) && !getOf(now.seen, id) && !getOf(delta.seen, id)
+  const seeds = seedsOf(type).filter(seed => isDropped(writerOf(seed)) && !seed.isUntouched(delta.state))
+  const unknown = seedWriters(was.seen).filter(id => isDropped(id) && !seedsOf(type).some(s => writerOf(s) === id))
+  if (unknown.length > 0 && withoutFieldsOf(type, delta.state, unknown) !== delta.state) return undefined
+  const withSeeds = (version: Delta<T>): Delta<T> =>
+    seeds.reduce((all, seed) => merge(type, all, seed.delta as Delta<T>), version)
+  const id = authorOf(delta)
+  const rebase = rebasing(delta.seen, { id, counter: highestOf(delta.seen, id) })
+  const state = rebase(type, delta.state, usable(type, was).state, withSeeds(usable(type, now)).state)
+  if (state === undefined) return undefined
+  return withSeeds(state === delta.state ? change : withState(type, delta, state))
+}
+
+/** Lowers the stamp of a change to `stamp`, and so every stamp in its state that exceeds `limit`. */
+export function restampDelta<T extends AnyCrdt>(type: T, change: Delta<T>, limit: number, stamp: number): Delta<T> {
+  const delta = usable(type, change)
+  const chains = mapReplicas(delta.chains, (marks, id) =>
+    id === authorOf(delta) ? marks.map((mark, i) => (i === marks.length - 1 ? { ...mark, stamp } : mark)) : marks,
+  )
+  const state = restampedState(type, delta, limit, stamp) as State<T>
+  return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, stamp, state)
+}
+
+function withState<T extends AnyCrdt>(type: T, { seen, chains, stamp }: Delta<T>, state: unknown): Delta<T> {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return makeDelta<T>(true, seen, subtractContexts(writer.ahead(), seen), chains, stamp, state as State<T>)
+}
+
+function authorOf({ seen }: Delta<AnyCrdt>): ReplicaId {
+  return authoredDots(seen).ids[0] as ReplicaId
+}
+
+function seedsOf(type: AnyCrdt): readonly Seed[] {
+  return seedingOf(type)?.seeds(type) ?? []
+}
+
+function writerOf({ delta }: Seed): ReplicaId {
+  return delta.seen.ids[0] as ReplicaId
+}
+
+/** Returns the writers of initial content in a context. O(log w) each. */
+function seedWriters(seen: CausalContext): readonly ReplicaId[] {
+  const ids: ReplicaId[] = []
+  let id = firstReplica(seen, initialPrefix as ReplicaId)
+  for (; id !== undefined && isInitialWriter(id); id = firstReplica(seen, `${id}\0` as ReplicaId)) ids.push(id)
+  return ids
+}
+
+/** Empties the top-level fields that some writers of initial content belong to. */
+function withoutFieldsOf(type: AnyCrdt, state: unknown, writers: readonly ReplicaId[]): unknown {
+  const isSeeded = (field: string): boolean => writers.some(id => isInitialWriter(id, field))
+  if (isSeeded('')) return type.bottom
+  return mapParts(type, state, [], (child, part, _, name) => (isSeeded(String(name)) ? child.bottom : part))
+}

@@ -1,0 +1,41 @@
+/**
+ * The code that a store loads after a rejection: it settles the outbox, and describes the change for `onRejected`.
+ */
+
+import { once } from '../core/base/memo'
+import type { NodeEffect } from '../node/node-event'
+import type { DataClass } from '../node/node-message'
+import { settling } from '../node/outbox/settling'
+import { merge } from '../replica/merge'
+import type { Delta } from '../replica/replica'
+import { type AnyCrdt, fieldView } from '../types/contract'
+import type { StructState } from '../types/struct'
+import { type Plan, shownFields } from './plan'
+import type { RejectedChange, Rejection } from './rule-check'
+
+type Change = NonNullable<Extract<NodeEffect, { kind: 'rejected' }>['change']>
+
+/** Adds the change to a rejection. */
+function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Change): Rejection {
+  const { operation, before, delta } = change
+  const type = plan[of]
+  const fields = shownFields(plan.local).filter(
+    field => field.of === of && delta.state[field.at] !== type.bottom[field.at],
+  )
+  const valuesIn = (version: () => Delta<AnyCrdt>): RejectedChange['before'] => {
+    const getters = fields.map(({ label, at }) => {
+      return [label, { enumerable: true, get: () => fieldView(type, version().state as StructState, at) }] as const
+    })
+    return Object.defineProperties({}, Object.fromEntries(getters))
+  }
+  const value: RejectedChange = {
+    operation,
+    timeMs: Math.floor(delta.stamp / 1024),
+    before: valuesIn(() => before),
+    after: valuesIn(once(() => merge(type, before, delta))),
+  }
+  // It is not enumerable, so that logging a rejection does not print whole fields.
+  return Object.defineProperty(rejection, 'change', { value })
+}
+
+export const rejected = { settling, withChange } as const

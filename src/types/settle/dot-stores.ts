@@ -1,0 +1,75 @@
+/**
+ * Rebases dot stores. A write that replaces a value also replaces the values that rejected changes had removed.
+ */
+
+import { emptyContext } from '../../core/clock/causal-context'
+import { compareDots, type Dot } from '../../core/clock/dot'
+import type { AnyCrdt } from '../contract'
+import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
+import { looksSame } from '../looks-same'
+import { slots } from '../presence'
+import { joinDeltas } from './structure'
+
+type Store = DotFun<unknown>
+
+/** Rebases the delta of a register, a flag, or one key of a set or map. `own` is a dot of its author. */
+export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Store, own: Dot): Store {
+  const returned = without(onlyIn(now, was), delta)
+  if (returned.length === 0) return delta
+  // In `presence`, each writer's slot is a register of its own.
+  if (type.view === slots)
+    return joinDeltas(type, delta, removeLive(returned.filter(({ id }) => delta.some(entry => entry.id === id))))
+  if (!replacesAll(delta, was, now)) return delta
+  const replacing = joinDeltas(type, delta, removeLive(returned))
+  return type.isRegister || !accumulates(type, delta, replacing, was, now, own) ? replacing : delta
+}
+
+/**
+ * Returns true if a store seems to collect its entries, like a log. Its delta then only looks like an overwrite because
+ * a rejected change had emptied the store. In doubt the entries stay, as if they were concurrent.
+ */
+function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, now: Store, own: Dot): boolean {
+  const live = liveEntries(now)
+  const returned = onlyIn(now, was)
+  // A register has one entry of each writer, and an earlier write of the author would have replaced the others.
+  if (live.some((entry, i) => entry.id === live[i - 1]?.id)) return true
+  if (without(live, returned).some(({ id }) => id === own.id)) return true
+  if (!delta.every(isLive)) return false
+  const after = (change: Store): unknown => type.view(type.join(now, change, emptyContext(), emptyContext(), null))
+  return !looksSame(after(delta), after(replacing)) && !looksSame(after(delta), type.view(now))
+}
+
+/**
+ * Leaves out the removals of rejected entries. A blank does not name its entries, so a replica that receives such a
+ * removal first would keep it forever.
+ */
+export function withoutVoid(delta: Store, was: Store, now: Store): Store {
+  const kept = delta.some(entry => !isLive(entry)) ? without(delta, onlyIn(was, now)) : delta
+  return kept.length === delta.length ? delta : kept.length === 0 ? emptyDotFun() : kept
+}
+
+/**
+ * Returns true if a delta removes every entry that its author could see.
+ *
+ * An entry that it leaves may be concurrent. Then the entries of rejected changes tell, since the author saw those.
+ */
+function replacesAll(delta: Store, was: Store, now: Store): boolean {
+  const removed = delta.filter(entry => !isLive(entry))
+  if (without(liveEntries(was), removed).length === 0) return true
+  const rejected = onlyIn(was, now)
+  return rejected.length > 0 && without(rejected, removed).length === 0
+}
+
+/** Returns the entries that are live in `store` and not in `other`. */
+export function onlyIn<Entry extends Store[number]>(store: readonly Entry[], other: Store): readonly Entry[] {
+  return without(store.filter(isLive), liveEntries(other))
+}
+
+/** Returns the entries whose dots are not in `other`. Both ascend. */
+export function without<Entry extends Dot>(entries: readonly Entry[], other: readonly Dot[]): readonly Entry[] {
+  let at = 0
+  return entries.filter(entry => {
+    while (at < other.length && compareDots(other[at] as Dot, entry) < 0) at++
+    return at === other.length || compareDots(other[at] as Dot, entry) > 0
+  })
+}

@@ -1,0 +1,48 @@
+/**
+ * Corrects the delta of a change that was made after a rejected one. This file picks the rule for each building block.
+ *
+ * `was` has the rejected changes and `now` has their blanks. Both may also have changes of other replicas that the
+ * delta's author had not seen. Those stay concurrent to it.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import { isOdd, lengths } from '../causal-length-set'
+import type { AnyCrdt, State } from '../contract'
+import type { RebaseOf } from '../rejectable'
+import { isBounded, rebaseBounded, rebaseCounter } from './counters'
+import { rebaseDotStore, withoutVoid } from './dot-stores'
+import { isMovableList, isRow, rebaseMovableList, rebaseRow } from './rows'
+import { rebaseSequence } from './sequences'
+import { isCounter, isDotStore, isSequence, mapParts, type Rebasing } from './structure'
+import { isTree, rebaseTree } from './trees'
+
+/** Returns the function that rebases the parts of one change. `last` is the last dot of its author. */
+export function rebasing(seen: CausalContext, last: Dot): Rebasing['rebase'] {
+  const change: Rebasing = { seen, last, rebase }
+  const own: Rebasing['rebase'] = (type, delta, was, now) => type.rebase?.(delta, was, now, rebase as RebaseOf)
+
+  function rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
+    if (was === now || delta === type.bottom) return delta
+    if (isDotStore(type)) {
+      const rebased = type.rebase ? own(type, delta, was, now) : rebaseDotStore(type, delta, was, now, last)
+      return rebased && withoutVoid(rebased, was, now)
+    }
+    if (type.rebase) return own(type, delta, was, now)
+    if (isCounter(type, delta)) return rebaseCounter(delta, was, now, change)
+    if (isSequence(type)) return rebaseSequence(type, delta, was, now, change)
+    if (isRow(type)) return rebaseRow(type, delta, was, now, change)
+    if (isMovableList(type)) return rebaseMovableList(type, delta, was, now, change)
+    if (isTree(type)) return rebaseTree(type, delta, was, now, change)
+    if (isBounded(type, delta)) return rebaseBounded(delta, was, now, change)
+    if (type === lengths) return rebaseLength(delta, was, now)
+    return mapParts(type, delta, [was, now], (child, part, [old, next]) => rebase(child, part, old, next))
+  }
+  return rebase
+}
+
+/** Returns the next causal length that adds or deletes as `length` does, or 0 if that changes nothing. */
+function rebaseLength(length: number, was: number, now: number): number {
+  if (length <= was) return length
+  return isOdd(length) === isOdd(now) ? 0 : now + 1
+}

@@ -1,0 +1,91 @@
+/**
+ * Widens and narrows the deltas that clear a whole row.
+ */
+
+import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../core/clock/causal-context'
+import { countReplicas, emptyReplicaMap, mapReplicas } from '../../core/clock/replica-map'
+import type { AnyCrdt } from '../contract'
+import { type CounterState, makeRow } from '../counter-rows'
+import { type DotFun, isLive, removeLive } from '../dot-fun'
+import { emptyTree, isEmptyTree } from '../sequences/span-tree'
+import { emptyState, makePending, makeState, noPending, type SequenceState, settledState } from '../sequences/state'
+import { returnedRows } from './counters'
+import { onlyIn } from './dot-stores'
+import { hasParts, isCounter, isDotStore, isSequence, joinDeltas, mapParts } from './structure'
+
+/** Returns true if a delta removes all content of a state. */
+export function clearsAll(type: AnyCrdt, delta: unknown, state: unknown): boolean {
+  return joinDeltas(type, delta, type.clear(state)) === delta
+}
+
+/** Returns true if a delta does more than remove. `own` has the dots of its change. */
+export function hasWrites(type: AnyCrdt, delta: unknown, own: CausalContext): boolean {
+  // A stamp without a value is the deletion of a key in an `lwwMap`.
+  const isWrite = ({ id, counter, stamp, value }: DotFun<unknown>[number]): boolean =>
+    hasSeen(own, id, counter) && (stamp <= 0 || value !== undefined)
+  if (isDotStore(type)) return (delta as DotFun<unknown>).some(isWrite)
+  if (isCounter(type, delta)) return (delta as CounterState).values.some(row => row.at > 0)
+  if (isSequence(type)) {
+    const { root, pending } = delta as SequenceState
+    return !isEmptyTree(root) || pending.pieces.length > 0
+  }
+  if (!hasParts(type)) return type.alive(delta)
+  return mapParts(type, delta, [], (child, part) => (hasWrites(child, part, own) ? undefined : part)) === undefined
+}
+
+/** Returns the delta that removes what is live in `now` and not in `was`: what rejected changes had removed. */
+export function clearReturned(type: AnyCrdt, was: unknown, now: unknown): unknown {
+  if (was === now) return type.bottom
+  if (isDotStore(type)) return removeLive(onlyIn(now as DotFun<unknown>, was as DotFun<unknown>))
+  if (isCounter(type, now)) return returnedRows(was as CounterState, now as CounterState)
+  if (isSequence(type)) {
+    const shown = (state: unknown): CausalContext => (type.clear(state) as SequenceState).pending.lost
+    return deltaOfLost(subtractContexts(shown(now), shown(was)))
+  }
+  if (hasParts(type)) return mapParts(type, now, [was], (child, part, [old]) => clearReturned(child, old, part))
+  return type.clear(was) === type.bottom ? type.clear(now) : type.bottom
+}
+
+/** Returns the delta that deletes sequence elements without a dot. */
+export function deltaOfLost(lost: CausalContext): SequenceState {
+  if (countReplicas(lost) === 0) return emptyState()
+  const none = emptyReplicaMap<never>()
+  return makeState(emptyTree(), none, makePending(null, [], null, lost, none, []), none)
+}
+
+/**
+ * Returns what a change wrote into a row after it had cleared it. `own` has the dots of the change.
+ *
+ * Returns undefined if the writes of a custom type cannot be told from its removals.
+ */
+export function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: CausalContext): unknown {
+  if (type.clear(was) === type.bottom) return delta
+  if (isDotStore(type)) {
+    const kept = (delta as DotFun<unknown>).filter(entry => isLive(entry) || hasSeen(own, entry.id, entry.counter))
+    return kept.length === 0 ? type.bottom : kept
+  }
+  if (isCounter(type, delta))
+    return mapReplicas(delta as CounterState, (row, id) => {
+      if (hasSeen(own, id, row.baseAt)) return row
+      return row.at === 0 ? undefined : makeRow(row.at, row.sum, 0, 0)
+    })
+  if (isSequence(type)) return withoutLost(delta as SequenceState, own)
+  if (hasParts(type))
+    return mapParts(type, delta, [was], (child, part, [old]) => withoutClearing(child, part, old, own))
+  return isOnlyClearing(type, delta, was) ? type.bottom : undefined
+}
+
+function isOnlyClearing(type: AnyCrdt, delta: unknown, was: unknown): boolean {
+  const clearing: unknown = type.clear(was)
+  return joinDeltas(type, clearing, delta) === clearing
+}
+
+function withoutLost({ root, writerLogs, pending, floor }: SequenceState, own: CausalContext): SequenceState {
+  const foreign = subtractContexts(pending.lost, own)
+  const lost = subtractContexts(pending.lost, foreign)
+  const gone = pending.gone && subtractContexts(pending.gone, foreign)
+  const patches = pending.patches.filter(({ id, counter }) => hasSeen(own, id, counter))
+  const isEmpty = isEmptyTree(root) && pending.pieces.length + patches.length + countReplicas(lost) === 0
+  const rest = isEmpty ? noPending<never>() : makePending(null, pending.pieces, gone, lost, emptyContext(), patches)
+  return settledState(root, writerLogs, rest, floor, [])
+}

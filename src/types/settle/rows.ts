@@ -1,0 +1,122 @@
+/**
+ * Rebases the rows of maps and movable lists. `row-marks.ts` describes their marks.
+ */
+
+import { type CollectedDots, collectDot, contextOfDots, emptyContext } from '../../core/clock/causal-context'
+import { compareDots } from '../../core/clock/dot'
+import { champEach, champGet } from '../../core/collections/champ'
+import type { AnyCrdt } from '../contract'
+import { dotEntry, emptyDotFun, isLive } from '../dot-fun'
+import type { ProductState } from '../product'
+import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
+import { elementsOf, positionOf } from '../sequences/list/movable-state'
+import { onlyIn, without, withoutVoid } from './dot-stores'
+import { clearReturned, clearsAll, deltaOfLost, hasWrites, withoutClearing } from './removals'
+import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structure'
+
+/** Returns true for the type under a key of an `orMap`, or of an element of a movable list. */
+export function isRow(type: AnyCrdt): boolean {
+  return partsOf(type)?.[0]?.bottom === emptyDotFun() && (isElement(type) || ('rule' in type && type.tag === undefined))
+}
+
+function isElement({ alive }: AnyCrdt): boolean {
+  return alive === isPresent
+}
+
+/** Rebases the delta of one row. Returns undefined if it edits a whole row that only a rejected change created. */
+export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebasing): Row | undefined {
+  if (!isClearing(type, delta, was)) return rebaseEdit(type, delta, was, now, change)
+  if (isMarked(was) && !isPresent(was) && isPresent(now) && isCreated(delta)) {
+    // The change replaced a row that a rejected deletion had hidden. It now edits that row.
+    const writes = withoutClearing(type, delta, was, change.seen) as Row | undefined
+    const blank = type.join(was, type.clear(was), emptyContext(), emptyContext(), null) as Row
+    const edit = writes && rebaseContent(type, writes, blank, now, change)
+    return edit && withReturnedCovered(edit, blank, now)
+  }
+  const rebased = rebaseContent(type, delta, was, now, change)
+  return rebased && withReturnedCleared(type, rebased, delta, was, now)
+}
+
+/** Adds to the rebased form of a delta that clears `was` the removal of what has returned in `now`. */
+export function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
+  return joinDeltas(type, rebased, clearsAll(type, delta, was) ? type.clear(now) : clearReturned(type, was, now))
+}
+
+function marksIn(row: Row): readonly Mark[] {
+  return row[0] as readonly Mark[]
+}
+
+/** Returns true if a delta clears a row, and perhaps creates it again. */
+function isClearing(type: AnyCrdt, delta: Row, was: Row): boolean {
+  const removed = marksIn(delta).filter(mark => !isLive(mark))
+  const removesCreation = without(marksOf(was), removed).length < marksOf(was).length
+  if (isMarked(was) && !isPresent(was)) return removesCreation || (isCreated(delta) && removed.length > 0)
+  const clearsContent = (): boolean => hasContent(type, was) && clearsAll(type, delta, was)
+  // `create` replaces the creations too, and leaves the content.
+  if (isCreated(delta)) return removesCreation && clearsContent()
+  // A row that was edited during its deletion has no creation.
+  return isCreated(was) ? removesCreation : clearsContent()
+}
+
+function hasContent(type: AnyCrdt, row: Row): boolean {
+  return partsOf(type)?.at(-1)?.alive(row.at(-1)) === true
+}
+
+function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebasing): Row | undefined {
+  const rebased = rebaseContent(type, delta, was, now, change)
+  if (rebased === undefined) return undefined
+  if (marksOf(delta, 'deleted').length > 0) return withReturnedCovered(rebased, was, now)
+  if (isCreated(delta) || !isPresent(was) || isPresent(now)) return rebased
+  if (isElement(type) || isMarked(delta) || isMarked(now)) {
+    const after = type.join(now, rebased, emptyContext(), emptyContext(), null) as Row
+    const isSameRow = onlyIn(marksOf(was), marksIn(now)).length < marksOf(was).length
+    return isSameRow && isPresent(after) ? rebased : undefined
+  }
+  if (!hasWrites(type, rebased, change.seen)) return rebased
+  // In a plain map, the first edit creates the key.
+  const { id, counter } = change.last
+  return joinDeltas(type, rebased, type.bottom.with(0, [dotEntry(id, counter, 0, undefined)]))
+}
+
+/** Rebases each part. The marks inherit no removals, because no write replaces them all. */
+function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
+  return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
+    step === 0 ? withoutVoid(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
+  ) as Row | undefined
+}
+
+/** Makes deletions also cover the marks that rejected changes had removed. */
+function withReturnedCovered(delta: Row, was: Row, now: Row): Row {
+  const returned = onlyIn(marksIn(now), marksIn(was)).filter(({ value }) => value === undefined || value === 'kept')
+  const marks = marksIn(delta).map(mark => {
+    const more = mark.covers ? without(returned, mark.covers).map(({ id, counter }) => ({ id, counter })) : []
+    return more.length === 0 ? mark : { ...mark, covers: [...(mark.covers ?? []), ...more].sort(compareDots) }
+  })
+  return marks.every((mark, i) => mark === marksIn(delta)[i]) ? delta : delta.with(0, marks)
+}
+
+/** Returns true for the product of slots and elements. */
+export function isMovableList(type: AnyCrdt): boolean {
+  const [, elements, more] = partsOf(type) ?? []
+  const element = elements && more === undefined ? cellOf(elements) : undefined
+  return element !== undefined && isElement(element)
+}
+
+/** Rebases the elements, and deletes the slot of each position that this removes. */
+export function rebaseMovableList(
+  type: AnyCrdt,
+  delta: ProductState,
+  was: ProductState,
+  now: ProductState,
+  { rebase }: Rebasing,
+): ProductState | undefined {
+  const rebased = mapParts(type, delta, [was, now], (child, part, [old, next]) => rebase(child, part, old, next))
+  if (rebased === undefined || rebased === delta) return rebased as ProductState | undefined
+  let slots: CollectedDots
+  champEach(elementsOf(rebased as ProductState), (element, key) => {
+    const before = positionOf(champGet(elementsOf(delta), key) as Row)
+    for (const { id, counter } of without(positionOf(element), before)) slots = collectDot(slots, id, counter)
+  })
+  if (slots === undefined) return rebased as ProductState
+  return joinDeltas(type, rebased, type.bottom.with(0, deltaOfLost(contextOfDots(slots))))
+}

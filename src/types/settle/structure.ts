@@ -1,0 +1,148 @@
+/**
+ * Finds the building blocks that a type is made of, and walks through products and dot maps.
+ *
+ * It looks at the members that the blocks bring, which survive spreading. So a custom type is treated like a built-in
+ * one, whatever its tag.
+ */
+
+import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { emptyReplicaMap, firstReplica, getOf, type ReplicaMap } from '../../core/clock/replica-map'
+import { type AnyChamp, champEntries, champGet, champOf, emptyChamp } from '../../core/collections/champ'
+import type { Scalar } from '../../core/collections/key'
+import { type CarriedField, carriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'
+import type { AnyCrdt, State } from '../contract'
+import { noRow } from '../counter-rows'
+import { emptyDotFun, joinDotFuns } from '../dot-fun'
+import type { ProductState } from '../product'
+import { emptyState } from '../sequences/state'
+
+/** The change that is being rebased. */
+export interface Rebasing {
+  /** The dots of its delta. */
+  readonly seen: CausalContext
+  /** The last dot of its author. */
+  readonly last: Dot
+  /** Rebases one part of its delta. */
+  rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined
+}
+
+/** Returns the types of a product's parts; undefined for other types. */
+export function partsOf({ parts, bottom }: AnyCrdt): readonly AnyCrdt[] | undefined {
+  const isProduct = Array.isArray(parts) && Array.isArray(bottom) && parts.length === bottom.length
+  return isProduct && parts.every((part, i) => part?.bottom === bottom[i]) ? parts : undefined
+}
+
+/** Returns the type under each key of a dot map; undefined for other types. */
+export function cellOf(type: AnyCrdt & { readonly cell?: AnyCrdt }): AnyCrdt | undefined {
+  return type.bottom === emptyChamp() ? type.cell : undefined
+}
+
+/** Returns true for a text, a list, and the slots of a movable list. */
+export function isSequence({ bottom }: AnyCrdt): boolean {
+  return bottom === emptyState()
+}
+
+/** Returns the type of a sequence's elements; undefined for text and plain values. */
+export function itemTypeOf({ children }: Partial<AnyCrdt>): AnyCrdt | undefined {
+  return children?.[0]?.[1]
+}
+
+/** Returns true if the state is one dot store whose entries can be removed. */
+export function isDotStore({ bottom, kind, join }: AnyCrdt): boolean {
+  return bottom === emptyDotFun() && (kind === 'causal' || join === joinDotFuns)
+}
+
+/** Returns true if a state that is not empty consists of counter rows. */
+export function isCounter(type: AnyCrdt, state: unknown): boolean {
+  return hasRowsLike(noRow, type, state)
+}
+
+/** Returns true if a state has one row for each writer, with exactly the members of `sample`. */
+export function hasRowsLike(sample: object, { bottom }: AnyCrdt, state: unknown): boolean {
+  if (bottom !== emptyReplicaMap()) return false
+  const rows = state as ReplicaMap<unknown>
+  const first = firstReplica(rows, '' as ReplicaId)
+  const row: object = Object(first && getOf(rows, first))
+  return Object.keys(row).length === Object.keys(sample).length && Object.keys(sample).every(key => key in row)
+}
+
+/** Joins two deltas of one change. */
+export function joinDeltas<S>(type: AnyCrdt, a: S, b: S): S {
+  return b === type.bottom ? a : (type.join(a, b, emptyContext(), emptyContext(), null) as S)
+}
+
+/** Returns the new state of a part, given the same part of other states. Undefined aborts the walk. */
+type ChangePart = (type: AnyCrdt, part: unknown, others: readonly unknown[], step: Scalar) => unknown
+
+/**
+ * Changes each non-empty part of a product or dot map, including carried fields.
+ *
+ * Returns `state` itself if nothing changes or the type has no parts, and undefined if `change` does.
+ */
+export function mapParts(type: AnyCrdt, state: unknown, others: readonly unknown[], change: ChangePart): unknown {
+  const parts = partsOf(type)
+  if (parts) return mapProduct(type, parts, state as ProductState, others as readonly ProductState[], change)
+  const cell = cellOf(type)
+  return cell ? mapCells(cell, state as AnyChamp, others as readonly AnyChamp[], change) : state
+}
+
+/** Returns true if `mapParts` can walk through a type. */
+export function hasParts(type: AnyCrdt): boolean {
+  return partsOf(type) !== undefined || cellOf(type) !== undefined
+}
+
+function mapProduct(
+  type: AnyCrdt,
+  parts: readonly AnyCrdt[],
+  state: ProductState,
+  others: readonly ProductState[],
+  change: ChangePart,
+): ProductState | undefined {
+  let isAborted = false
+  let isSame = true
+  const changed: ChangePart = (child, part, rest, step) => {
+    const next = change(child, part, rest, step)
+    isAborted ||= next === undefined
+    isSame &&= next === part
+    return next
+  }
+  const declared = parts.map((child, i) => {
+    if (state[i] === child.bottom) return state[i]
+    const rest = others.map(other => other[i])
+    return changed(child, state[i], rest, type.children?.[i]?.[0] ?? i)
+  })
+  const fields = carriedIn(type, state)
+  const columns = fields.length === 0 ? [] : others.map(other => statesOf(fields, carriedIn(type, other)))
+  const carried = fields.map(field => {
+    const rest = columns.map(column => column.get(field))
+    return carriedField(field, changed(field.type, field.state, rest, field.name))
+  })
+  if (isAborted) return undefined
+  const held = carried.filter(field => field.state !== field.type.bottom)
+  return isSame ? state : withCarried(type, declared, held)
+}
+
+/** Returns the state that another record holds for each of some carried fields. */
+function statesOf(fields: readonly CarriedField[], other: readonly CarriedField[]): ReadonlyMap<FieldKey, unknown> {
+  const states = new Map<FieldKey, unknown>()
+  combineCarried(fields, other, (field, _, state) => {
+    states.set(field, state)
+    return field.type.bottom
+  })
+  return states
+}
+
+function mapCells(cell: AnyCrdt, state: AnyChamp, others: readonly AnyChamp[], change: ChangePart): unknown {
+  const entries: (readonly [Scalar, unknown])[] = []
+  let isSame = true
+  for (const [key, part] of champEntries(state)) {
+    const rest = others.map(other => champGet(other, key) ?? cell.bottom)
+    const next = change(cell, part, rest, key)
+    if (next === undefined) return undefined
+    isSame &&= next === part
+    if (next !== cell.bottom) entries.push([key, next])
+  }
+  return isSame ? state : champOf(entries)
+}

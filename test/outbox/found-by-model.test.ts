@@ -1,0 +1,112 @@
+// Faults that the model found, as short stories that do not depend on its seeds.
+
+import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
+import { expect, test } from 'vitest'
+import { story, variants } from './stories'
+
+const [, of, schema] = variants[0]!
+
+test(
+  'a tab without a server connection follows a new read list after it has taken over the storage',
+  story(true, async w => {
+    let permissions: object = { read: ['tags', 'total'], write: ['tags'] }
+    const server = await w.serve(schema, { authorize: () => permissions })
+    const [disk, tabs] = [w.disk(), w.channel()]
+    const start = () => w.open(schema, { disk, peers: [tabs, w.at.line()] })
+    const first = await start()
+    await w.reached(first.tags.change(tags => tags.add('first')))
+    await w.pass(1000)
+    const inner = await w.open(schema, { disk, peers: [tabs] })
+    w.crash(first)
+    await w.pass(1000)
+    permissions = { read: ['tags'], write: ['tags'] }
+    await start()
+    await w.pass(1000)
+    server.tags.change(tags => tags.add('server'))
+    expect(await w.reached(inner.tags.change(tags => tags.add('inner')))).toBe('ok')
+    await w.pass(1000)
+    expect([...inner.tags.value].sort()).toEqual(['first', 'inner', 'server'])
+  }),
+)
+
+test(
+  'a forbidden change of a tab with an unrelated name fails, and the tabs come to rest',
+  story(true, async w => {
+    await w.serve(schema, { authorize: () => ({ write: [] }) })
+    const tabs = w.channel()
+    const inner = await w.open(schema, { peers: [tabs] })
+    const receipt = inner.total.change(total => total.increment())
+    const outer = await w.open(schema, { peers: [tabs, w.at.line()] })
+    expect(await w.reached(receipt)).toBe('failed')
+    await w.pass(1000)
+    const events = w.events()
+    await w.pass(1000)
+    expect(w.events() - events).toBeLessThan(100)
+    expect([inner.total.value, outer.total.value]).toEqual([0, 0])
+  }),
+)
+
+test(
+  'a pending change to a hidden field of a newer schema version fails, and later changes count',
+  story(true, async w => {
+    const likes = eventual(pnCounter())
+    const v1 = { likes, rows: eventual(orMap(struct({ title: lwwRegister('') }))) }
+    const v2 = { likes, rows: eventual(orMap(struct({ title: lwwRegister(''), due: lwwRegister(0) }))) }
+    await w.serve(v1, { authorize: () => ({ read: ['likes'], write: ['likes'] }) })
+    const eve = await w.open(v2, { peers: [w.at.line()] })
+    const hidden = eve.rows.change(rows => rows.at('a').title.set('Plan'))
+    expect(await w.reached(eve.likes.change(likes => likes.increment()))).toBe('ok')
+    expect(await w.reached(hidden)).toBe('failed')
+  }),
+)
+
+test(
+  'the receipt of a transaction is not ok if a field of it stays missing, which its author may no longer read',
+  story(true, async w => {
+    let permissions: object = { write: true }
+    const disk = w.disk()
+    const serve = () => w.serve(schema, { disk, authorize: () => permissions })
+    const killed = await serve()
+    const bob = await w.open(schema, { disk: w.disk(), peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    const receipt = bob.transaction(of, ({ total, score }) => {
+      total.increment()
+      score.increment()
+    })
+    expect(await w.reached(receipt)).toBe('ok')
+    w.crash(killed)
+    disk.delayMs = 2
+    permissions = { read: ['total'], write: ['total'] }
+    const server = await serve()
+    await w.pass(5000)
+    expect(server.score.value).toBe(0)
+    expect(await w.reached(bob.receipt(receipt.operation!))).not.toBe('ok')
+  }),
+)
+
+test(
+  'onRejected does not name a lost change that another client restores',
+  story(true, async w => {
+    let isReader = false
+    const [disk, line] = [w.disk(), w.at.line()]
+    const serve = () =>
+      w.serve(schema, { disk, authorize: (_, { name }) => ({ write: name === 'bob' && isReader ? ['tags'] : true }) })
+    const killed = await serve()
+    const ann = await w.open(schema, { peers: [line] })
+    const bob = await w.open(schema, { replica: 'bob', peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    bob.total.change(total => total.increment())
+    expect(await w.until(() => ann.total.value === 1 && bob.status().server.pending === 0)).toBe(true)
+    line.cut()
+    w.crash(killed)
+    disk.delayMs = 2
+    isReader = true
+    const server = await serve()
+    await w.pass(5000)
+    line.heal()
+    await w.pass(5000)
+    expect([server.total.value, bob.total.value, w.rejections]).toEqual([1, 1, []])
+  }),
+)

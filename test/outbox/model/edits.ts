@@ -1,0 +1,184 @@
+// Makes the changes of a schedule. The effect of a change is the difference in its author's tokens, so no type is
+// implemented twice.
+
+import type { Receipt } from 'meldkit/store'
+import { randomBits } from '../../../src/lab/simulate/keyed-random'
+import { type Cluster, handleOf, type Running } from './cluster'
+import { type Change, changeText, type Effect, type History, keyOf } from './history'
+import { kinds } from './kinds'
+import type { DataClass, Field, FieldEdit } from './schedule'
+import { type Counts, countsOf, digitsOf, type Pen, tokenOf, weightOf } from './tokens'
+
+/** What a pen recorded for one field. */
+interface Notes {
+  readonly created: string[]
+  readonly again: string[]
+  readonly touches: string[]
+  slot: string
+}
+
+const noNotes = (): Notes => ({ created: [], again: [], touches: [], slot: '' })
+
+/** Ends a recipe if its counter has no digit left. */
+const exhausted = new Error('The counter has no unused digit.')
+
+export const countsIn = ({ store }: Running, { name, kind }: Field): Counts =>
+  countsOf(kinds[kind]!.tokens(handleOf(store, name).value))
+
+const gained = (before: Counts, after: Counts): string[] =>
+  [...new Set([...before.keys(), ...after.keys()])].filter(token => (after.get(token) ?? 0) > (before.get(token) ?? 0))
+
+export class Editor {
+  private tokens = 0
+  private readonly usedDigits = new Set<string>()
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly history: History,
+    private readonly now: () => number,
+  ) {}
+
+  change(running: Running, given: readonly FieldEdit[], pick: number): Change | undefined {
+    const { store } = running
+    const edits = given.flatMap(edit => {
+      const field = running.fields.find(({ name }) => name === edit.field)
+      return field ? [{ ...edit, field, value: handleOf(store, field.name).value, notes: noNotes() }] : []
+    })
+    const [first] = edits
+    if (first === undefined) return undefined
+    const apply = (edit: never, { field, value, notes, isBad, edit: name }: typeof first): void =>
+      void kinds[field.kind]!.edits[name]!(edit, value, this.pen(field, notes, pick, isBad === true))
+    const before = edits.map(({ field }) => countsIn(running, field))
+    const receipt = this.unlessRefused(() =>
+      edits.length === 1
+        ? handleOf(store, first.field.name).change(edit => apply(edit, first))
+        : store.transaction(first.field.of, all => {
+            for (const each of edits) apply(all[each.field.name]!, each)
+          }),
+    )
+    if (receipt?.operation === undefined) return undefined
+    const effects = edits.map(({ field, notes }, at) => effectOf(field, before[at]!, countsIn(running, field), notes))
+    const isUsed = ({ adds, removes, touches }: Effect) => adds.length + removes.length + touches.length > 0
+    const change = this.record(running, receipt, first.field.of, effects.filter(isUsed), undefined)
+    edits.forEach(({ field, edit, notes }, at) => {
+      if (isUsed(effects[at]!)) this.history.count(`${field.kind} ${edit}`)
+      for (const token of notes.created) this.history.creators.set(keyOf(field.name, token), change)
+    })
+    if (change.effects.length > 1) this.history.count('transaction')
+    return change
+  }
+
+  cross(running: Running, direction: 'undo' | 'redo', of: DataClass): void {
+    const { store, life } = running
+    const fields = running.fields.filter(field => field.of === of)
+    const before = fields.map(field => [handleOf(store, field.name).value, countsIn(running, field)] as const)
+    const receipt = this.unlessRefused(() => running.undo[of]?.[direction]().receipts[0])
+    if (receipt?.operation === undefined) return
+    const effects = fields.flatMap((field, at) => {
+      const [value, counts] = before[at]!
+      return value === handleOf(store, field.name).value
+        ? []
+        : [effectOf(field, counts, countsIn(running, field), noNotes())]
+    })
+    // The history does not say which step it reverts. A step of one change shares a field with its undo.
+    const isGrouped = this.cluster.devices.get(life.user)!.undoGroupMs > 0
+    const sharesField = (change: Change) => change.effects.some(({ field }) => effects.some(own => own.field === field))
+    const reverts = this.history.changes.filter(
+      change => change.life.user === life.user && change.of === of && (isGrouped || !effects[0] || sharesField(change)),
+    )
+    this.record(running, receipt, of, effects, reverts)
+    this.history.count(direction)
+  }
+
+  private unlessRefused(make: () => Receipt | undefined): Receipt | undefined {
+    try {
+      return make()
+    } catch (error) {
+      if (Object(error).code === 'permission' || /cannot read it/.test(String(error)))
+        this.history.count('change refused locally')
+      else if (error !== exhausted) throw error
+      return undefined
+    }
+  }
+
+  private record(
+    running: Running,
+    receipt: Receipt,
+    of: DataClass,
+    effects: Effect[],
+    reverts: Change['reverts'],
+  ): Change {
+    const { history, cluster } = this
+    const { life, store } = running
+    const change: Change = {
+      ...{ number: history.changes.length + 1, life, atMs: this.now(), of, operation: receipt.operation! },
+      ...{ reverts, effects, answers: [], isSaved: false, shownBy: new Map() },
+    }
+    history.changes.push(change)
+    history.log(changeText(change))
+    history.count(`change in ${life.by.replace(/^\w+ /, 'tab ')}`)
+    if (cluster.devices.get(life.user)?.aheadMs) history.count('change with a fast clock')
+    cluster.watch(change, receipt, life)
+    // A tab that waits for the disk counts its memory as saved.
+    const hasDisk = store.status().storage.kind === 'open'
+    void receipt.reached('saved').then(({ kind }) => {
+      change.isSaved = hasDisk && kind === 'ok'
+    })
+    return change
+  }
+
+  private pen({ name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Pen {
+    let drawn = 0
+    let parent: string | undefined
+    const below = (count: number): number => randomBits(pick, field.length, drawn++) % count
+    const place = (token: string, parent: string): void => {
+      const key = keyOf(field, token)
+      this.history.parents.set(key, (this.history.parents.get(key) ?? new Set<string>()).add(parent))
+    }
+    const create = (token: string): string => {
+      notes.created.push(token)
+      if (parent !== undefined) place(token, parent)
+      return token
+    }
+    return {
+      below,
+      place,
+      some(items, use) {
+        const at = items.length === 0 ? undefined : below(items.length)
+        if (at !== undefined) use(items[at]!, at)
+      },
+      token: () => create(tokenOf(++this.tokens, isBad)),
+      weight: digits => {
+        const digit = digitsOf[digits].find(digit => !this.usedDigits.has(keyOf(field, `digit ${digit}`)))
+        if (digit === undefined) throw exhausted
+        this.usedDigits.add(keyOf(field, create(`digit ${digit}`)))
+        return weightOf(digit, kinds[kind]!.isBounded === true)
+      },
+      again(token) {
+        notes.again.push(token)
+        return token
+      },
+      touch: token => void notes.touches.push(token),
+      inside(token) {
+        parent = token
+        notes.touches.push(token)
+      },
+      slot(key) {
+        notes.slot = key
+        return key
+      },
+    }
+  }
+}
+
+function effectOf({ name }: Field, before: Counts, after: Counts, { again, touches, slot }: Notes): Effect {
+  const adds = [...new Set([...gained(before, after), ...again])]
+  return {
+    field: name,
+    adds,
+    removes: gained(after, before),
+    touches: [...new Set(touches)],
+    order: [...after.keys()],
+    slot,
+  }
+}

@@ -1,0 +1,113 @@
+// What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
+// it.
+
+import { type Change, type History, keyOf, type Loss, mayWrite, rolesOf } from './history'
+import { kinds, type Traits } from './kinds'
+import type { Role, Schedule } from './schedule'
+import { isBad } from './tokens'
+
+export class Facts {
+  constructor(
+    private readonly schedule: Schedule,
+    private readonly history: History,
+  ) {}
+
+  traitsOf(field: string): Traits {
+    return kinds[this.schedule.fields.find(({ name }) => name === field)!.kind]!
+  }
+
+  /** Returns the changes that add, remove or touch a token. */
+  changesThat(verb: 'adds' | 'removes' | 'touches', field: string, token: string): Change[] {
+    return this.history.changes.filter(({ effects }) =>
+      effects.some(effect => effect.field === field && effect[verb].includes(token)),
+    )
+  }
+
+  /** Returns the elements that a token has ever been inside, at any depth. */
+  ancestorsOf(field: string, token: string): string[] {
+    const found = new Set([token])
+    for (const each of found) for (const parent of this.history.parents.get(keyOf(field, each)) ?? []) found.add(parent)
+    return [...found].slice(1)
+  }
+
+  /** Returns the times at which the server may have lost the change or its verdict. */
+  lossesOf({ atMs, answers }: Change): Loss[] {
+    const savedMs = answers.find(({ level, kind }) => level === 'all' || kind === 'failed')?.atMs
+    return this.history.losses.filter(loss => loss.atMs >= atMs && !(savedMs !== undefined && savedMs < loss.keptMs))
+  }
+
+  /** An undo may also write to fields where it changes no value. */
+  private fieldsOf({ effects, reverts = [] }: Change): string[] {
+    return [...effects, ...reverts.flatMap(change => change.effects)].map(({ field }) => field)
+  }
+
+  /** A list does not cover a field that the server may lack. */
+  private covers(role: Role, field: string): boolean {
+    return mayWrite(role, field) && (field !== 'later' || role.write === undefined)
+  }
+
+  /** Returns true if the user could write all fields of the change, from then until `toMs`. */
+  isAlwaysPermitted(change: Change, user = change.life.user, toMs?: number): boolean {
+    const fields = this.fieldsOf(change)
+    return rolesOf(this.history, user, change.atMs, toMs).every(role => fields.every(field => this.covers(role, field)))
+  }
+
+  /** Returns true if no role since the change has let its author write the field. */
+  isNeverPermitted({ life, atMs }: Change, field: string): boolean {
+    return !rolesOf(this.history, life.user, atMs).some(role => mayWrite(role, field))
+  }
+
+  writesBadToken({ effects }: Change): boolean {
+    return effects.some(({ adds }) => adds.some(isBad))
+  }
+
+  /**
+   * Returns the changes without which this one may be void: "edits whose creation is void", and what an undo reverts.
+   */
+  causesOf(change: Change): Change[] {
+    const { creators, changes } = this.history
+    const needed = change.effects.flatMap(({ field, touches, adds, removes }) => {
+      const { hasWholeRows, isBounded } = this.traitsOf(field)
+      const writes = (other: Change) => other.effects.some(effect => effect.field === field)
+      if (isBounded)
+        return changes.filter(
+          other => other.number < change.number && other.life.user === change.life.user && writes(other),
+        )
+      if (!hasWholeRows) return []
+      const tokens = [...touches, ...(change.reverts ? [...adds, ...removes] : [])]
+      return tokens
+        .flatMap(token => [token, ...this.ancestorsOf(field, token)])
+        .flatMap(token => creators.get(keyOf(field, token)) ?? [])
+    })
+    return [...needed, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
+  }
+
+  /** Returns the users whose devices kept the change to the end. */
+  holdersOf(change: Change): string[] {
+    const { life, isSaved, shownBy } = change
+    // After a loss, a store may have received only a part of the change.
+    const lostMs = this.lossesOf(change)[0]?.atMs ?? Number.POSITIVE_INFINITY
+    const holders = [...shownBy].filter(([{ survives }, atMs]) => survives && atMs <= lostMs).map(([{ user }]) => user)
+    return [...holders, ...(isSaved || life.survives ? [life.user] : [])].filter(user => user !== 'server')
+  }
+
+  /** Returns true if the server must have the change in the end, unless it rejects it. */
+  isDurable(change: Change): boolean {
+    const holders = this.holdersOf(change)
+    if (this.lossesOf(change).length > 0) return holders.some(user => this.isAlwaysPermitted(change, user))
+    return holders.length > 0 || change.life.user === 'server' || change.answers.length > 0
+  }
+
+  /** The limit "A field that nobody may restore stays missing, which can split a transaction". */
+  mayBeMissing(change: Change): boolean {
+    if (this.lossesOf(change).length === 0 || this.isDurable(change)) return false
+    return this.schedule.users.some(({ name }) => !this.isAlwaysPermitted(change, name))
+  }
+
+  /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". */
+  mayForgetVoid(change: Change): boolean {
+    const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.life.user && tabs > 1)
+    const isForgotten = this.lossesOf(change).some(({ isCrash }) => !isCrash)
+    return isForgotten && (hasTabs || change.answers.some(({ kind, to }) => kind === 'failed' && !to.survives))
+  }
+}

@@ -1,0 +1,146 @@
+// What a run records for the oracle: the changes, what their authors were told, and the faults that may excuse a loss.
+
+import type { DataClass, Role } from './schedule'
+
+/** One opening of a store in a tab or on the server. */
+export interface Life {
+  readonly by: string
+  /** The user, or `server`. */
+  readonly user: string
+  /** True while it runs, and after it has closed with its disk. */
+  survives: boolean
+  /** True for the last opening, when all faults are long over. */
+  readonly isLast: boolean
+  /** The operation of each call of `onRejected`, if it names one. */
+  readonly rejections: (string | undefined)[]
+}
+
+/** What a change did to one field, as its author saw it. */
+export interface Effect {
+  readonly field: string
+  readonly adds: readonly string[]
+  readonly removes: readonly string[]
+  /** The existing elements that it edits, moves or deletes. */
+  readonly touches: readonly string[]
+  /** The tokens that its author saw afterwards, in their order. */
+  readonly order: readonly string[]
+  /** The key that it overwrites, in a map. */
+  readonly slot: string
+}
+
+export interface Answer {
+  readonly level: 'accepted' | 'all'
+  readonly kind: 'ok' | 'failed'
+  readonly atMs: number
+  readonly to: Life
+}
+
+export interface Change {
+  readonly number: number
+  readonly life: Life
+  readonly atMs: number
+  readonly of: DataClass
+  readonly operation: string
+  /** For an undo or redo: the changes that it may revert. */
+  readonly reverts: readonly Change[] | undefined
+  readonly effects: readonly Effect[]
+  readonly answers: Answer[]
+  /** True once the disk of its author has it. */
+  isSaved: boolean
+  /** The stores that have shown one of its tokens, each with the first time. */
+  readonly shownBy: Map<Life, number>
+}
+
+/** The server lost what it had not saved by `keptMs`. */
+export interface Loss {
+  readonly atMs: number
+  readonly keptMs: number
+  readonly isCrash: boolean
+}
+
+export interface Grant {
+  readonly user: string
+  readonly role: Role
+  readonly fromMs: number
+}
+
+export const findingKinds = [
+  'lost',
+  'doubled',
+  'revived',
+  'ghost',
+  'forbidden',
+  'collateral',
+  'torn',
+  'misplaced',
+  'false receipt',
+  'untold',
+  'diverged',
+  'leak',
+  'stalled',
+  'error',
+] as const
+
+export interface Finding {
+  readonly kind: (typeof findingKinds)[number]
+  readonly text: string
+}
+
+export interface History {
+  readonly changes: Change[]
+  readonly losses: Loss[]
+  readonly grants: Grant[]
+  /** The elements that a token has been inside, by `keyOf`. */
+  readonly parents: Map<string, Set<string>>
+  /** The change that first wrote a token, by `keyOf`. */
+  readonly creators: Map<string, Change>
+  readonly findings: Finding[]
+  /** How often each feature, fault and limit occurred. */
+  readonly statistics: Map<string, number>
+  readonly trace: string[]
+  readonly log: (text: string) => void
+  readonly count: (what: string) => void
+  readonly find: (kind: Finding['kind'], text: string) => void
+}
+
+export const keyOf = (field: string, token: string): string => `${field} ${token}`
+
+export function newHistory(now: () => number): History {
+  const history: History = {
+    ...{ changes: [], losses: [], grants: [], findings: [], trace: [] },
+    ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
+    log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
+    count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
+    find(kind, text) {
+      if (history.findings.some(finding => finding.text === text)) return
+      history.findings.push({ kind, text })
+      history.log(`WRONG ${kind}: ${text}`)
+    },
+  }
+  return history
+}
+
+export const mayRead = ({ read }: Role, field: string): boolean => read?.includes(field) ?? true
+export const mayWrite = (role: Role, field: string): boolean =>
+  mayRead(role, field) && (role.write?.includes(field) ?? true)
+
+/** Returns the roles that a user had between two times. The server may do everything. */
+export function rolesOf({ grants }: History, user: string, fromMs: number, toMs = Number.POSITIVE_INFINITY): Role[] {
+  const own = grants.filter(grant => grant.user === user)
+  if (own.length === 0) return [{}]
+  return own
+    .filter((grant, at) => grant.fromMs <= toMs && (own[at + 1]?.fromMs ?? fromMs) >= fromMs)
+    .map(({ role }) => role)
+}
+
+export function changeText({ number, life, effects, reverts, operation }: Change): string {
+  const parts = effects.map(({ field, adds, removes, touches }) =>
+    [
+      field,
+      ...adds.map(token => `+${token}`),
+      ...removes.map(token => `-${token}`),
+      ...touches.map(token => `~${token}`),
+    ].join(' '),
+  )
+  return `#${number} (${life.by}, ${operation}${reverts ? ', undo or redo' : ''}: ${parts.join(', ')})`
+}

@@ -1,0 +1,324 @@
+// The types of the model. Each edit writes a unique token, and each value can be read as the tokens that it shows.
+
+import {
+  type AnyCrdt,
+  addWinsSet,
+  boundedCounter,
+  type Edit,
+  enableWinsFlag,
+  list,
+  lwwMap,
+  lwwRegister,
+  movableList,
+  mvRegister,
+  orMap,
+  pnCounter,
+  register,
+  removeWinsSet,
+  resettableCounter,
+  richText,
+  struct,
+  text,
+  tree,
+  type Value,
+  withInitial,
+} from 'meldkit'
+import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
+import { digitsIn, initialToken, type Pen, tokenLength, tokensIn } from './tokens'
+
+/** The merge rules that the oracle must know. */
+export interface Traits {
+  /** A write replaces others, also concurrent ones that its author has not seen. */
+  readonly isLww?: boolean
+  /** A write replaces everything that its author has seen. */
+  readonly overwrites?: boolean
+  /** An edit of an element needs the creation of that element. */
+  readonly hasWholeRows?: boolean
+  /** A concurrent edit or move can keep a deleted element. */
+  readonly keeps?: boolean
+  /** The edit `add` always shows its token, so a rule can forbid it. */
+  readonly isRuled?: boolean
+  /** Its elements never move, so they keep the order in which their authors saw them. */
+  readonly isOrdered?: boolean
+  /** An undo is partial, so the field has no undo history. */
+  readonly isBounded?: boolean
+}
+
+export interface Kind extends Traits {
+  readonly type: (version: number) => AnyCrdt
+  /** A token with a leading minus is a negative digit of a counter. */
+  readonly tokens: (value: never) => readonly string[]
+  readonly edits: Readonly<Record<string, (edit: never, value: never, pen: Pen) => unknown>>
+}
+
+const kind = <Type extends AnyCrdt>(
+  type: (version: number) => Type,
+  traits: Traits,
+  tokens: (value: Value<Type>) => readonly string[],
+  edits: Record<string, (edit: Edit<Type>, value: Value<Type>, pen: Pen) => unknown>,
+): Kind => ({ ...traits, type, tokens, edits })
+
+const rowV1 = { title: lwwRegister(''), votes: pnCounter(), note: text() }
+const rowV2 = struct({ ...rowV1, labels: addWinsSet<string>() })
+type Row = Value<typeof rowV2>
+type RowEdit = Edit<typeof rowV2>
+/** Version 2 adds a field to each row. */
+const row = (version: number) => (version > 1 ? rowV2 : (struct(rowV1) as unknown as typeof rowV2))
+const rowTokens = ({ title, votes, note, labels }: Row) => [
+  ...tokensIn(title + note),
+  ...digitsIn(votes),
+  ...(labels ?? []),
+]
+const titled = <Item>(items: Iterable<Item>, rowOf: (item: Item) => Row) => [...items].filter(item => rowOf(item).title)
+
+function editRow(edit: RowEdit, { title, labels }: Row, pen: Pen): void {
+  pen.inside(title)
+  const choice = pen.below(3)
+  if (choice === 0) edit.votes.increment(pen.weight('even'))
+  else if (choice === 1 && labels !== undefined) edit.labels.add(pen.token())
+  else edit.note.insert(0, pen.token())
+}
+
+const count = (edit: Edit<ReturnType<typeof pnCounter>>, _: number, pen: Pen): void => {
+  const weight = pen.weight('any')
+  if (weight > 0) edit.increment(weight)
+  else edit.decrement(-weight)
+}
+
+const set = (type: () => ReturnType<typeof addWinsSet<string>>, traits: Traits) =>
+  kind(type, traits, value => [...value], {
+    add: (edit, _, pen) => edit.add(pen.token()),
+    remove: (edit, value, pen) => pen.some([...value], token => edit.delete(token)),
+    again: (edit, value, pen) => pen.some([...value], token => edit.add(pen.again(token))),
+  })
+
+const lww = (type: () => ReturnType<typeof lwwRegister<string>>) =>
+  kind(type, { isLww: true }, tokensIn, {
+    add: (edit, _, pen) => edit.set(pen.token()),
+    again: (edit, value, pen) => pen.some(tokensIn(value), token => edit.set(pen.again(token))),
+  })
+
+const characters = (type: () => ReturnType<typeof text>) =>
+  kind(type, { isRuled: true, isOrdered: true }, tokensIn, {
+    add: (edit, value, pen) => edit.insert(pen.below(value.length / tokenLength + 1) * tokenLength, pen.token()),
+    remove: (edit, value, pen) => pen.some(tokensIn(value), (_, at) => edit.delete(at * tokenLength, tokenLength)),
+  })
+
+const rows = (onConflict: 'keep' | 'delete' | undefined, isSeeded = false) =>
+  kind(
+    version => {
+      const type = orMap(row(version), onConflict && { onConflict })
+      return isSeeded ? (withInitial(type, { [initialToken]: { title: initialToken } }) as typeof type) : type
+    },
+    { isRuled: true, hasWholeRows: onConflict !== undefined, keeps: onConflict === 'keep' },
+    value => [...value.values()].flatMap(rowTokens),
+    {
+      add(edit, _, pen) {
+        const token = pen.token()
+        edit.at(token).title.set(token)
+      },
+      edit: (edit, value, pen) =>
+        pen.some(
+          titled(value, ([, row]) => row),
+          ([key, row]) => editRow(edit.at(key), row, pen),
+        ),
+      remove: (edit, value, pen) =>
+        pen.some(
+          titled(value, ([, row]) => row),
+          ([key, row]) => {
+            pen.touch(row.title)
+            edit.delete(key)
+          },
+        ),
+    },
+  )
+
+/** Calls `use` with one row of a list that has a title. */
+const someItem = (value: readonly Row[], pen: Pen, use: (row: Row, at: number) => void): void =>
+  pen.some(
+    titled(value.entries(), ([, row]) => row),
+    ([at, row]) => {
+      pen.touch(row.title)
+      use(row, at)
+    },
+  )
+
+const itemEdits = {
+  add: (edit: { insert(at: number): RowEdit }, value: readonly Row[], pen: Pen) =>
+    edit.insert(pen.below(value.length + 1)).title.set(pen.token()),
+  edit: (edit: { at(at: number): RowEdit }, value: readonly Row[], pen: Pen) =>
+    someItem(value, pen, (row, at) => editRow(edit.at(at), row, pen)),
+  remove: (edit: { delete(at: number): void }, value: readonly Row[], pen: Pen) =>
+    someItem(value, pen, (_, at) => edit.delete(at)),
+}
+
+const cards = (onConflict: 'keep' | undefined) =>
+  kind(
+    version => movableList(row(version), onConflict && { onConflict }),
+    { isRuled: true, hasWholeRows: true, keeps: onConflict === 'keep' },
+    value => value.flatMap(rowTokens),
+    {
+      ...itemEdits,
+      move: (edit, value, pen) => someItem(value, pen, (_, at) => edit.move(at, pen.below(value.length))),
+    },
+  )
+
+type Node = Value<ReturnType<typeof outline>>['roots'][number]
+const outline = (version: number, onConflict?: 'keep') => tree(row(version), onConflict && { onConflict })
+const nodesIn = (nodes: readonly Node[]): Node[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
+const someNode = (nodes: readonly Node[], pen: Pen, use: (node: Node) => void): void =>
+  pen.some(
+    titled(nodes, node => node.value),
+    node => {
+      pen.touch(node.value.title)
+      use(node)
+    },
+  )
+
+const nodes = (onConflict: 'keep' | undefined) =>
+  kind(
+    version => outline(version, onConflict),
+    { isRuled: true, hasWholeRows: true, keeps: true },
+    value => nodesIn(value.roots).flatMap(node => rowTokens(node.value)),
+    {
+      add: (edit, _, pen) => edit.at(edit.create(null)).title.set(pen.token()),
+      child: (edit, value, pen) =>
+        someNode(nodesIn(value.roots), pen, parent => {
+          pen.inside(parent.value.title)
+          edit.at(edit.create(parent.id)).title.set(pen.token())
+        }),
+      edit: (edit, value, pen) =>
+        someNode(nodesIn(value.roots), pen, node => editRow(edit.at(node.id), node.value, pen)),
+      remove: (edit, value, pen) => someNode(nodesIn(value.roots), pen, node => edit.delete(node.id)),
+      move: (edit, value, pen) =>
+        someNode(nodesIn(value.roots), pen, node => {
+          const parents = nodesIn(value.roots).filter(other => !nodesIn([node]).includes(other))
+          if (pen.below(4) === 0) edit.move(node.id, null, 0)
+          else
+            someNode(parents, pen, parent => {
+              pen.place(node.value.title, parent.value.title)
+              edit.move(node.id, parent.id)
+            })
+        }),
+    },
+  )
+
+/** A type that the library does not know by name. */
+function opinions() {
+  const type = dotFunType<string, readonly string[], { say(opinion: string): void }>({
+    tag: 'model.opinions',
+    view: state => liveEntries(state).map(({ value }) => String(value)),
+    edit: scope => ({ say: opinion => overwrite(scope, opinion, 0) }),
+    stamped: false,
+    writeValue: (writer, opinion) => writer.value(opinion),
+    readValue(reader) {
+      const opinion = reader.value()
+      return typeof opinion === 'string' ? opinion : reader.refuse('a string', opinion)
+    },
+  })
+  return { ...type, facets: dotFunFacets(type, { assign: (edit, next) => edit.say(String(next)) }) }
+}
+
+export const kinds: Readonly<Record<string, Kind>> = {
+  pnCounter: kind(pnCounter, {}, digitsIn, { add: count }),
+  resettableCounter: kind(resettableCounter, {}, digitsIn, { add: count, remove: edit => edit.reset() }),
+  boundedCounter: kind(
+    () => boundedCounter(),
+    { isBounded: true },
+    ({ value }) => digitsIn(value, 'bounded'),
+    {
+      add: (edit, _, pen) => edit.increment(pen.weight('high')),
+      spend: (edit, _, pen) => edit.decrement(-pen.weight('low')),
+    },
+  ),
+  lwwRegister: lww(() => lwwRegister('')),
+  register: lww(() => register('') as never),
+  mvRegister: kind(
+    () => mvRegister<string>(),
+    { overwrites: true },
+    value => value,
+    { add: (edit, _, pen) => edit.set(pen.token()) },
+  ),
+  custom: kind(opinions, { overwrites: true }, value => value, { add: (edit, _, pen) => edit.say(pen.token()) }),
+  flags: kind(
+    () => orMap(enableWinsFlag()),
+    {},
+    value => [...value].flatMap(([key, isOn]) => (isOn ? [key] : [])),
+    {
+      add: (edit, _, pen) => edit.at(pen.token()).enable(),
+      remove: (edit, value, pen) => pen.some([...value], ([key, isOn]) => isOn && edit.at(key).disable()),
+      again: (edit, value, pen) => pen.some([...value.keys()], key => edit.at(pen.again(key)).enable()),
+    },
+  ),
+  addWinsSet: set(() => addWinsSet<string>(), { isRuled: true }),
+  removeWinsSet: set(() => removeWinsSet<string>() as never, { isRuled: true }),
+  lwwMap: kind(
+    () => lwwMap<string>(),
+    { isLww: true },
+    value => [...value.values()],
+    {
+      add: (edit, _, pen) => edit.set(pen.slot(`key ${pen.below(3)}`), pen.token()),
+      remove: (edit, value, pen) => pen.some([...value.keys()], key => edit.delete(pen.slot(key))),
+    },
+  ),
+  orMap: rows(undefined),
+  keptRows: rows('keep'),
+  deletedRows: rows('delete'),
+  initialRows: rows('keep', true),
+  text: characters(text),
+  initialText: characters(() => withInitial(text(), initialToken) as never),
+  list: kind(
+    () => list<string>(),
+    { isRuled: true, isOrdered: true },
+    value => [...value],
+    {
+      add: (edit, value, pen) => edit.insert(pen.below(value.length + 1), pen.token()),
+      remove: (edit, value, pen) => pen.some([...value], (_, at) => edit.delete(at)),
+    },
+  ),
+  listOfRows: kind(
+    version => list(row(version)),
+    { isRuled: true, hasWholeRows: true },
+    value => [...value].flatMap(rowTokens),
+    itemEdits,
+  ),
+  movableList: kind(
+    () => movableList<string>(),
+    { isRuled: true, hasWholeRows: true },
+    value => value,
+    {
+      add: (edit, value, pen) => edit.insert(pen.below(value.length + 1), pen.token()),
+      remove: (edit, value, pen) =>
+        pen.some(value, (token, at) => {
+          pen.touch(token)
+          edit.delete(at)
+        }),
+      move: (edit, value, pen) =>
+        pen.some(value, (token, at) => {
+          pen.touch(token)
+          edit.move(at, pen.below(value.length))
+        }),
+    },
+  ),
+  movableRows: cards(undefined),
+  keptMovableRows: cards('keep'),
+  richText: kind(
+    () => richText({ comment: { overlaps: true } }),
+    { isRuled: true, isOrdered: true },
+    ({ text, spans }) => [
+      ...tokensIn(text),
+      ...new Set(spans.flatMap(({ marks }) => Object.values((marks.comment ?? {}) as Record<string, string>))),
+    ],
+    {
+      add: (edit, { text }, pen) => edit.insert(pen.below(text.length / tokenLength + 1) * tokenLength, pen.token()),
+      remove: (edit, { text }, pen) => pen.some(tokensIn(text), (_, at) => edit.delete(at * tokenLength, tokenLength)),
+      mark: (edit, { text }, pen) =>
+        pen.some(tokensIn(text), (token, at) => {
+          pen.inside(token)
+          edit.mark(at * tokenLength, (at + 1) * tokenLength, 'comment', pen.token())
+        }),
+    },
+  ),
+  tree: nodes(undefined),
+  keptTree: nodes('keep'),
+}

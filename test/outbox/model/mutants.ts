@@ -1,0 +1,92 @@
+// Plausible mistakes in the outbox. Each replaces one function of src/ with a wrapper while the model runs.
+
+import { emptyContext } from 'meldkit'
+import * as checks from '../../../src/node/outbox/checks'
+import { post } from '../../../src/node/outbox/context'
+import { deciding } from '../../../src/node/outbox/deciding'
+import * as ledger from '../../../src/node/outbox/ledger'
+import * as settleStep from '../../../src/node/outbox/settle-step'
+import * as source from '../../../src/node/outbox/source'
+import * as settle from '../../../src/replica/settle'
+
+export interface Mutant {
+  readonly name: string
+  /** A seed that shows the mistake. */
+  readonly seed: number
+  /** Makes the mistake, and returns a function that removes it. */
+  readonly apply: () => () => void
+}
+
+/** Vitest reads an import from its module on each call, so other modules call the replacement too. */
+const replacing =
+  <Module extends object, Name extends keyof Module>(
+    module: Module,
+    name: Name,
+    wrap: (real: Module[Name]) => Module[Name],
+  ) =>
+  (): (() => void) => {
+    const real = module[name]
+    Object.defineProperty(module, name, { value: wrap(real) })
+    return () => void Object.defineProperty(module, name, { value: real })
+  }
+
+export const mutants: readonly Mutant[] = [
+  {
+    name: 'later entries are not rebased',
+    seed: 2,
+    apply: replacing(settle, 'rebaseDelta', () => (_, change) => change),
+  },
+  {
+    // Without blanks on both sides nothing goes wrong, because the rebase then gives insertions new neighbors.
+    name: 'the server publishes a void without its blank',
+    seed: 22,
+    apply: replacing(
+      checks,
+      'safeBlank',
+      () =>
+        ({ settings, of }, _, change) =>
+          settle.emptyChange(settings[of].type, change),
+    ),
+  },
+  {
+    name: 'a blank keeps the content of its change',
+    seed: 1,
+    apply: replacing(checks, 'safeBlank', () => (_, __, change) => change),
+  },
+  {
+    name: 'the undo of a void change is kept',
+    seed: 81,
+    apply: replacing(
+      settleStep,
+      'rebased',
+      real => (type, pass, entry) => real(type, pass, { ...entry, undoes: undefined }),
+    ),
+  },
+  {
+    name: 'a void is published before it is saved',
+    seed: 1,
+    apply: replacing(deciding, 'receiveSubmit', real => (judging, submit) => {
+      const { settings, of } = judging
+      real({ ...judging, settings: { ...settings, [of]: { ...settings[of], isVolatile: true } } }, submit)
+    }),
+  },
+  {
+    name: 'an entry is dropped before the server has saved it',
+    seed: 25,
+    apply: replacing(
+      source,
+      'addAwaited',
+      () => (context, _, name, of, dots) => post(context, name, { kind: 'saved', of, dots }),
+    ),
+  },
+  {
+    name: 'the server ignores repairs',
+    seed: 3,
+    apply: replacing(deciding, 'receiveRepair', () => () => {}),
+  },
+  {
+    name: 'missing dots are not recorded',
+    seed: 2,
+    apply: replacing(ledger, 'ledgerOf', real => (voids, fields) => real(voids, fields, () => emptyContext())),
+  },
+]

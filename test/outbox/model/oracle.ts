@@ -1,0 +1,263 @@
+// Judges a history by the tokens that the server shows in the end.
+//
+// First it decides whether each change took effect: `yes`, `no`, or `open` where nothing proves either. Then each
+// token must agree with the changes that added and removed it.
+
+import { Facts } from './facts'
+import { type Change, changeText, type History, keyOf } from './history'
+import type { Schedule } from './schedule'
+import { type Counts, initialToken, isBad, isDigit } from './tokens'
+
+type Fate = 'yes' | 'no' | 'open'
+
+class Oracle {
+  private readonly facts: Facts
+  private readonly fates = new Map<Change, Fate>()
+
+  constructor(
+    schedule: Schedule,
+    private readonly history: History,
+    private readonly end: ReadonlyMap<string, Counts>,
+  ) {
+    this.facts = new Facts(schedule, history)
+  }
+
+  judge(): void {
+    const { changes } = this.history
+    for (const change of changes) this.fates.set(change, this.fateOf(change))
+    for (const change of changes) this.checkRejection(change)
+    for (const [field, counts] of this.end) {
+      const written = changes.flatMap(({ effects }) => effects.flatMap(each => (each.field === field ? each.adds : [])))
+      for (const token of new Set([...counts.keys(), ...written])) this.checkToken(field, token, counts.get(token) ?? 0)
+      if (this.facts.traitsOf(field).isOrdered) this.checkOrder(field, [...counts.keys()])
+    }
+  }
+
+  /**
+   * An insertion stays between its neighbors, also if the nearest one is rejected. Marks and restored elements are
+   * left out.
+   */
+  private checkOrder(field: string, shown: readonly string[]): void {
+    const { facts, history } = this
+    const plain = shown.filter(
+      token =>
+        facts.changesThat('adds', field, token).length <= Number(token !== initialToken) &&
+        !history.parents.has(keyOf(field, token)),
+    )
+    for (const change of history.changes) {
+      const seen =
+        change.effects.find(effect => effect.field === field)?.order.filter(token => plain.includes(token)) ?? []
+      const now = plain.filter(token => seen.includes(token))
+      if (now.join() === seen.join()) continue
+      history.find('misplaced', `${field} has ${now.join('')}, but ${changeText(change)} had ${seen.join('')}`)
+      return
+    }
+  }
+
+  private readonly isSure = (change: Change): boolean => this.fates.get(change) === 'yes'
+  private readonly isPossible = (change: Change): boolean => this.fates.get(change) !== 'no'
+
+  /** Returns true if the server shows a token that only this change has written. */
+  private isVisible({ effects }: Change): boolean {
+    return effects.some(({ field, adds }) =>
+      adds.some(token => {
+        const isShown = token !== initialToken && (this.end.get(field)?.get(token) ?? 0) > 0
+        return isShown && this.facts.changesThat('adds', field, token).length === 1
+      }),
+    )
+  }
+
+  private fateOf(change: Change): Fate {
+    const { facts, history } = this
+    const { answers } = change
+    const text = changeText(change)
+    const isVisible = this.isVisible(change)
+    const failure = answers.find(({ kind }) => kind === 'failed')
+    const losses = facts.lossesOf(change)
+    // An answer of a server that then lost the change was true at its time.
+    const success = answers.findLast(({ kind }) => kind === 'ok')
+    const isConfirmed = success !== undefined && (losses.length === 0 || success.to.isLast)
+
+    // Once the server had saved it, its author keeps only the dots, and cannot tell which fields it had.
+    const wasSaved = answers.some(({ level, kind, to }) => level === 'all' && kind === 'ok' && !to.isLast)
+    if (facts.mayBeMissing(change) && (!isConfirmed || wasSaved) && !(failure && !success)) {
+      history.count('limit: a lost change that nobody may restore')
+      return 'open'
+    }
+    if (failure) {
+      const isShownToOthers =
+        losses.length === 0 && [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
+      if (!isVisible && !isConfirmed && !isShownToOthers) return 'no'
+      if (facts.mayForgetVoid(change)) history.count('limit: a backup forgot a void')
+      else if (isConfirmed) history.find('false receipt', `${text} both failed and was accepted`)
+      else history.find('ghost', `${text} failed, but ${isVisible ? 'is visible' : 'another user saw it'}`)
+      return 'open'
+    }
+    const isDurable = facts.isDurable(change)
+    if (isDurable && answers.length === 0 && change.life.user !== 'server')
+      history.find('stalled', `the receipt of ${text} never resolves`)
+    if (isVisible || isConfirmed || (isDurable && (success || change.life.user === 'server'))) return 'yes'
+    if (!isDurable) history.count('a change that no surviving disk holds')
+    return 'open'
+  }
+
+  /** A rejection needs a reason, and its running author must be told. */
+  private checkRejection(change: Change): void {
+    const { facts, history } = this
+    const { life, answers, operation } = change
+    const failure = answers.find(({ kind }) => kind === 'failed')
+    if (failure === undefined) {
+      if (this.isSure(change) && life.rejections.includes(operation) && !facts.mayForgetVoid(change))
+        history.find('false receipt', `onRejected named ${changeText(change)}, which took effect`)
+      return
+    }
+    const calls = life.rejections.filter(named => named === operation).length
+    const isTold = calls > 0 || life.rejections.includes(undefined)
+    if (failure.to === life && !isTold) history.find('untold', `onRejected was not called for ${changeText(change)}`)
+    if (calls > 1 && facts.lossesOf(change).length === 0)
+      history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
+
+    if (facts.writesBadToken(change)) history.count('rejected by a rule')
+    else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
+    else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
+      history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
+    else history.find('collateral', `${changeText(change)} is allowed, but failed`)
+  }
+
+  private checkToken(field: string, token: string, count: number): void {
+    const { facts, history } = this
+    const name = `${token} in ${field}`
+    const creator = history.creators.get(keyOf(field, token))
+    if (creator === undefined && token !== initialToken) history.find('ghost', `nobody wrote ${name}`)
+    else if (count > 0 && isBad(token)) history.find('forbidden', `the server has ${name}`)
+    else if (count > 0 && creator && this.addersOf(field, token).every(adder => facts.isNeverPermitted(adder, field)))
+      history.find('forbidden', `the server has ${name}, which no author was permitted to write`)
+    else if (count === 0) {
+      const writer = this.sureWriterOf(field, token)
+      if (writer === undefined || this.mayBeRemoved(field, token)) return
+      if (this.isVisible(writer)) history.find('torn', `${name} is missing from ${changeText(writer)}`)
+      else history.find('lost', `${name} is missing, although ${changeText(writer)} took effect`)
+    } else if (count !== 1) {
+      if (this.mayCount(field, token, count)) history.count('concurrent undo of a counter or copy')
+      else history.find('doubled', `${name} counts ${count} times`)
+    } else if (creator && !this.addersOf(field, token).some(this.isPossible))
+      history.find('ghost', `${name} is visible, although ${changeText(creator)} had no effect`)
+    else {
+      const remover = facts.changesThat('removes', field, token).find(change => this.isFinal(field, token, change))
+      const overwriter = remover ?? this.overwriterOf(field, token)
+      if (overwriter) history.find('revived', `${name} is visible, although ${changeText(overwriter)} removed it`)
+    }
+  }
+
+  /** An undo can restore what its author does not see: the fields of another schema version, or a write that lost. */
+  private addersOf(field: string, token: string): Change[] {
+    const { facts } = this
+    const restorers = facts.traitsOf(field).isLww
+      ? this.history.changes.filter(({ effects }) => effects.some(effect => effect.field === field))
+      : facts.ancestorsOf(field, token).flatMap(parent => facts.changesThat('adds', field, parent))
+    return [...facts.changesThat('adds', field, token), ...restorers.filter(({ reverts }) => reverts)]
+  }
+
+  /** Returns the last change that surely wrote the token. An undo counts only if the first write took effect too. */
+  private sureWriterOf(field: string, token: string): Change | undefined {
+    const creator = this.history.creators.get(keyOf(field, token))
+    const isCreated = creator === undefined || this.isSure(creator)
+    return this.facts
+      .changesThat('adds', field, token)
+      .findLast(each => this.isSure(each) && (isCreated || !each.reverts))
+  }
+
+  private mayBeRemoved(field: string, token: string): boolean {
+    const { facts, history } = this
+    const isRemoved = (token: string): boolean => {
+      const creator = history.creators.get(keyOf(field, token))
+      const adders = facts.changesThat('adds', field, token).filter(this.isSure)
+      const isRestored = (remover: Change): boolean =>
+        adders.some(adder => adder.life === remover.life && adder.number > remover.number) &&
+        (!creator || this.isSure(creator))
+      // The server may accept forbidden changes that cancel each other, since it checks them as one.
+      const isPermitted = (remover: Change): boolean =>
+        !facts.isNeverPermitted(remover, field) || adders.every(adder => adder.life.user === remover.life.user)
+      return facts
+        .changesThat('removes', field, token)
+        .some(change => this.isPossible(change) && isPermitted(change) && !isRestored(change))
+    }
+    const mayLack = (parent: string): boolean => {
+      const creator = history.creators.get(keyOf(field, parent))
+      return (creator && !this.isSure(creator)) || facts.changesThat('removes', field, parent).some(this.isPossible)
+    }
+    return isRemoved(token) || facts.ancestorsOf(field, token).some(mayLack) || this.mayBeOverwritten(field, token)
+  }
+
+  /**
+   * A write also removes what its author would have seen without a void change, and in a last-writer-wins type what it
+   * beats.
+   */
+  private mayBeOverwritten(field: string, token: string): boolean {
+    const { isLww, overwrites } = this.facts.traitsOf(field)
+    const writer = this.sureWriterOf(field, token)!
+    const slot = writer.effects.find(effect => effect.field === field)!.slot
+    const isHiddenFrom = (change: Change): boolean =>
+      this.facts
+        .changesThat('removes', field, token)
+        .some(other => !this.isSure(other) && other.number < change.number && other.life.user === change.life.user)
+    return this.history.changes.some(change => {
+      const effect = change.effects.find(effect => effect.field === field)
+      if (change === writer || effect === undefined || !this.isPossible(change)) return false
+      if (!isLww) return isHiddenFrom(change) && (overwrites || effect.removes.length > 0)
+      const isEarlier = change.life === writer.life && change.number < writer.number
+      return !isEarlier && (effect.slot === slot || change.reverts !== undefined || writer.reverts !== undefined)
+    })
+  }
+
+  /** Returns true if a removal took effect, and nothing can have restored or kept the token. */
+  private isFinal(field: string, token: string, remover: Change): boolean {
+    const { facts, history } = this
+    const creator = history.creators.get(keyOf(field, token))
+    const isSeen = (other: Change): boolean =>
+      other === creator || other === remover || (other.life === remover.life && other.number < remover.number)
+    const mayOutlast = (other: Change): boolean => this.isPossible(other) && !isSeen(other)
+    if (!this.isSure(remover) || this.addersOf(field, token).some(mayOutlast)) return false
+    const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
+    if (!facts.traitsOf(field).keeps) return true
+    const family = [token, ...facts.ancestorsOf(field, token)]
+    const isRelated = (touched: string): boolean =>
+      [touched, ...facts.ancestorsOf(field, touched)].some(each => family.includes(each))
+    const touches = (other: Change): boolean =>
+      other.effects.some(each => each.field === field && each.touches.some(isRelated))
+    return !history.changes.some(
+      other =>
+        (isUndoHere(other) || touches(other)) && (mayOutlast(other) || (other !== remover && !this.isSure(other))),
+    )
+  }
+
+  /** Returns a write that replaced the void write which had replaced the token. It must remove the token too. */
+  private overwriterOf(field: string, token: string): Change | undefined {
+    const { facts } = this
+    if (!facts.traitsOf(field).overwrites) return undefined
+    return facts
+      .changesThat('removes', field, token)
+      .filter(change => !this.isPossible(change) && !change.reverts)
+      .flatMap(({ effects }) => effects.flatMap(effect => (effect.field === field ? effect.adds : [])))
+      .flatMap(replacement => facts.changesThat('removes', field, replacement))
+      .find(change => !change.reverts && this.isFinal(field, token, change))
+  }
+
+  /**
+   * The limits of docs/undo.md: concurrent restores double, and an undo beside a removal can leave a negative count.
+   */
+  private mayCount(field: string, token: string, count: number): boolean {
+    const { facts } = this
+    const undos = (changes: Change[]): Change[] => changes.filter(change => change.reverts && this.isPossible(change))
+    const removers = [token, ...facts.ancestorsOf(field, token)]
+      .flatMap(each => facts.changesThat('removes', field, each))
+      .filter(this.isPossible)
+    if (count < 0) return isDigit(token) && new Set(removers).size > 1 && undos(removers).length > 0
+    const restorers = new Set(undos(this.addersOf(field, token)))
+    return restorers.size > 1 && new Set(removers.map(({ life }) => life)).size > 1
+  }
+}
+
+export function judge(schedule: Schedule, history: History, end: ReadonlyMap<string, Counts>): void {
+  new Oracle(schedule, history, end).judge()
+}

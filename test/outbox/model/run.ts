@@ -1,0 +1,249 @@
+// Runs a schedule with real stores, ends all faults, and checks that the stores recover. Then the oracle judges the
+// history.
+
+import type { OperationId } from 'meldkit'
+import type { Disk } from '../world/disk'
+import { inWorld, type World } from '../world/world'
+import { Cluster, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
+import { countsIn, Editor } from './edits'
+import { changeText, type Finding, type History, keyOf, mayRead, mayWrite, newHistory, rolesOf } from './history'
+import { judge } from './oracle'
+import type { Field, Schedule, Step } from './schedule'
+import { type Counts, initialToken, isBad, tokenPattern } from './tokens'
+
+/** The time that stores get to recover. It covers the 30 s that a failed repair may wait. */
+const patienceMs = 45_000
+/** Several times what a schedule needs. */
+const eventsMax = 7000
+/** A frame that was sent under an earlier role arrives within this time. */
+const inFlightMs = 1000
+
+/** A value as text. The rights of a bounded counter and the ids of a tree are part of it. */
+const valueText = (value: unknown): string =>
+  JSON.stringify(value, (_, part) => (part instanceof Map || part instanceof Set ? [...part].sort() : part))
+
+class Run {
+  private readonly cluster: Cluster
+  private readonly editor: Editor
+  private backup: { readonly disk: Disk; readonly atMs: number } | undefined
+  /** The value of each field when its tokens were last recorded. */
+  private readonly observed = new WeakMap<object, unknown>()
+
+  constructor(
+    private readonly world: World,
+    private readonly schedule: Schedule,
+    private readonly history: History,
+  ) {
+    this.cluster = new Cluster(world, schedule, history)
+    this.editor = new Editor(this.cluster, history, world.now)
+    for (const { name, line } of this.cluster.devices.values()) line.onFrame = frame => this.checkFrame(name, frame)
+  }
+
+  /** @param until ends the run at the first finding of this kind. */
+  async run(until: Finding['kind'] | undefined): Promise<void> {
+    const { cluster, history, schedule } = this
+    history.count(schedule.topology)
+    history.count(schedule.hasRoles ? 'transports with roles' : 'transports without roles')
+    const isOver = (): boolean => history.findings.some(({ kind }) => kind === until)
+    await cluster.start('server')
+    for (const step of schedule.steps) {
+      if (isOver()) return
+      await this.take(step)
+      for (const running of cluster.tabs.values()) this.observe(running)
+    }
+    history.log('all faults end')
+    await this.heal()
+    await this.checkRecovery()
+    if (isOver()) return
+    history.log('all stores upgrade and reload')
+    await this.reloadAll()
+    await this.checkRecovery()
+    const end = await cluster.with('server', server => {
+      this.observe(server)
+      for (const { name } of server.fields) history.log(`${name} = ${valueText(handleOf(server.store, name).value)}`)
+      return new Map<string, Counts>(server.fields.map(field => [field.name, countsIn(server, field)]))
+    })
+    judge(schedule, history, end)
+  }
+
+  private async take(step: Step): Promise<void> {
+    const { world, cluster, history, editor } = this
+    const device = cluster.devices.get('user' in step ? step.user : 'by' in step ? userOf(step.by) : '')
+    switch (step.do) {
+      case 'change':
+        // An edit does not end an outage.
+        if (step.by === 'server' && !cluster.isRunning('server')) return
+        return cluster.with(step.by, running => void editor.change(running, step.edits, step.pick))
+      case 'undo':
+      case 'redo':
+        return cluster.with(step.by, running => editor.cross(running, step.do, step.of))
+      case 'start':
+        return cluster.start(step.by)
+      case 'close':
+      case 'leave':
+      case 'crash':
+        return cluster.end(step.by, step.do)
+      case 'wait':
+        return world.pass(step.ms)
+    }
+    history.log(
+      Object.values(step)
+        .map(part => (typeof part === 'string' ? part : JSON.stringify(part)))
+        .join(' '),
+    )
+    history.count(step.do)
+    switch (step.do) {
+      case 'cut':
+      case 'heal':
+        return device!.line[step.do]()
+      case 'separate':
+      case 'rejoin':
+        return device!.channel[step.do === 'separate' ? 'cut' : 'heal'](step.by)
+      case 'latency':
+        device!.line.latencyMs = step.ms
+        return
+      case 'disk delay':
+        ;(device ?? cluster).disk.delayMs = step.ms
+        return
+      case 'permit':
+        if (step.role.read) history.count('read list')
+        return cluster.permit(step.user, step.role)
+      case 'upgrade':
+        await cluster.end(step.by, 'close')
+        if (device) device.version = 2
+        else cluster.serverVersion = 2
+        return cluster.start(step.by)
+      case 'back up':
+        this.backup = { disk: cluster.disk.copy(), atMs: world.now() }
+        return
+      case 'restore':
+        return this.backup && this.replaceDisk(this.backup.disk.copy(), this.backup.atMs, 'restored backup')
+      case 'lose disk':
+        return this.replaceDisk(world.disk(), -1, 'lost disk')
+    }
+  }
+
+  private async replaceDisk(disk: Disk, keptMs: number, what: string): Promise<void> {
+    await this.cluster.end('server', 'crash')
+    this.cluster.disk = disk
+    this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false })
+    this.history.count(what)
+  }
+
+  /** Records which changes a store shows. */
+  private observe(running: Running): void {
+    const { history } = this
+    for (const field of running.fields) {
+      const handle = handleOf(running.store, field.name)
+      if (this.observed.get(handle) === handle.value) continue
+      this.observed.set(handle, handle.value)
+      for (const [token, count] of countsIn(running, field)) {
+        const creator = history.creators.get(keyOf(field.name, token))
+        const isAdder = (change: typeof creator) =>
+          change!.effects.some(effect => effect.field === field.name && effect.adds.includes(token))
+        if (count > 0 && creator && !creator.shownBy.has(running.life) && history.changes.filter(isAdder).length === 1)
+          creator.shownBy.set(running.life, this.world.now())
+        if (isBad(token) && creator?.life.user !== running.life.user)
+          history.find('forbidden', `${running.life.by} shows ${token} in ${field.name}`)
+      }
+    }
+  }
+
+  private checkFrame(user: string, frame: Uint8Array): void {
+    const { history, schedule, world } = this
+    const arrivedMs = world.now()
+    for (const [token] of Buffer.from(frame).toString('latin1').matchAll(tokenPattern)) {
+      const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
+      if (token === initialToken || field === undefined) continue
+      if (history.creators.get(keyOf(field, token))!.life.user === user) continue
+      const roles = rolesOf(history, user, arrivedMs - inFlightMs)
+      if (roles.every(({ read }) => read)) history.count('token in a frame under a read list')
+      if (!roles.some(role => mayRead(role, field))) history.find('leak', `${user} received ${token} of ${field}`)
+    }
+  }
+
+  private async heal(): Promise<void> {
+    const { cluster } = this
+    cluster.disk.delayMs = 2
+    await cluster.start('server')
+    for (const { name, line, channel, disk, tabs } of cluster.devices.values()) {
+      line.heal()
+      line.latencyMs = 5
+      disk.delayMs = 2
+      for (let tab = 1; tab <= tabs; tab++) channel.heal(`${name} ${tab}`)
+      await cluster.start(`${name} 1`)
+    }
+  }
+
+  /** Leaves one tab per user, which is asked again about all changes of that user. */
+  private async reloadAll(): Promise<void> {
+    const { cluster, history } = this
+    for (const by of [...cluster.tabs.keys(), 'server']) await cluster.end(by, 'close')
+    cluster.serverVersion = 2
+    cluster.isEnding = true
+    await cluster.start('server')
+    for (const device of cluster.devices.values()) {
+      device.version = 2
+      await cluster.with(`${device.name} 1`, ({ store, life }) => {
+        for (const change of history.changes)
+          if (change.life.user === life.user && change.life.by !== life.by)
+            cluster.watch(change, store.receipt(change.operation as OperationId), life)
+      })
+    }
+  }
+
+  /** Each store makes one more change of each class. All must arrive, and all stores must agree. */
+  private async checkRecovery(): Promise<void> {
+    const { world, cluster, history, editor } = this
+    await world.pass(3000)
+    await cluster.with('server', async server => {
+      const tabs = [...cluster.tabs.values()]
+      const probes = [server, ...tabs].flatMap(running =>
+        (['eventual', 'causal'] as const).flatMap(of => {
+          const role = cluster.roleOf(running.life.user)
+          const isFit = (field: Field) => field.of === of && field.since === 1 && mayWrite(role, field.name)
+          // The last field is a set, where a probe overwrites nothing.
+          const field = running.fields.findLast(field => isFit(field) && !/egister|custom|lww/.test(field.kind))
+          return (field && editor.change(running, [{ field: field.name, edit: 'add' }], 0)) ?? []
+        }),
+      )
+      const unanswered = () =>
+        probes.filter(({ life, answers }) => life !== server.life && !answers.some(({ level }) => level === 'accepted'))
+      const differences = () => tabs.flatMap(tab => this.differences(server, tab))
+      for (let ms = 0; ms < patienceMs; ms += 3000) {
+        await world.pass(3000)
+        if (unanswered().length === 0 && differences().length === 0) break
+      }
+      for (const probe of unanswered()) history.find('stalled', `${changeText(probe)} gets no answer`)
+      for (const text of differences()) history.find('diverged', text)
+      for (const tab of tabs) {
+        this.observe(tab)
+        if (!hasServerConnection(tab.life.by)) continue
+        const outcome = await world.wait(tab.store.synced({ deadline: 10_000 }))
+        if (outcome.kind !== 'ok') history.find('stalled', `synced() of ${tab.life.by} is ${JSON.stringify(outcome)}`)
+      }
+    })
+  }
+
+  private differences(server: Running, tab: Running): string[] {
+    const role = this.cluster.roleOf(tab.life.user)
+    const isSameVersion = tab.fields.length === server.fields.length
+    const shown = ({ store }: Running, field: string): string => {
+      const text = valueText(handleOf(store, field).value)
+      return isSameVersion ? text : text.replace(/"labels":\[[^\]]*\],?/g, '').replaceAll(',}', '}')
+    }
+    return tab.fields
+      .filter(({ name }) => mayRead(role, name) && server.fields.some(field => field.name === name))
+      .filter(({ name }) => shown(tab, name) !== shown(server, name))
+      .map(({ name }) => `${name} is ${shown(tab, name)} in ${tab.life.by}, and ${shown(server, name)} on the server`)
+  }
+}
+
+export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
+  return inWorld({ ...schedule, eventsMax }, async world => {
+    const history = newHistory(world.now)
+    await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
+    history.log(`${world.events()} events`)
+    return history
+  })
+}

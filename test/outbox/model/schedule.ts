@@ -1,0 +1,212 @@
+// A schedule is plain data that follows from a seed. Its steps stay valid when others are removed, so it can be shrunk.
+
+import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
+import { kinds } from './kinds'
+
+export const topologies = ['server', 'rooms', 'rooms with save'] as const
+
+export const allFeatures = [
+  'transactions',
+  'removals',
+  'undo',
+  'rules',
+  'permissions',
+  'read lists',
+  'tabs',
+  'reloads',
+  'client crashes',
+  'server crashes',
+  'cuts',
+  'backups',
+  'lost disks',
+  'upgrades',
+  'fast clocks',
+] as const
+export type Feature = (typeof allFeatures)[number]
+
+export type DataClass = 'eventual' | 'causal'
+
+export interface Field {
+  readonly name: string
+  readonly kind: string
+  readonly of: DataClass
+  /** The first version of the schema that has it. */
+  readonly since: number
+}
+
+/** A missing list means all fields. */
+export interface Role {
+  readonly read?: readonly string[]
+  readonly write?: readonly string[]
+}
+
+export interface User {
+  readonly name: string
+  /** True if the user passes `replica`. */
+  readonly isNamed: boolean
+  readonly role: Role
+  readonly aheadMs: number
+  readonly undoGroupMs: number
+  /** The first tab connects to the server. So does the second, but not the third. */
+  readonly tabs: number
+}
+
+export interface FieldEdit {
+  readonly field: string
+  readonly edit: string
+  readonly isBad?: true
+}
+
+/** `by` names a tab, such as `ann 1`, or is `server`. */
+export type Step =
+  | { readonly do: 'change'; readonly by: string; readonly edits: readonly FieldEdit[]; readonly pick: number }
+  | { readonly do: 'undo' | 'redo'; readonly by: string; readonly of: DataClass }
+  /** Each of these ends a running store, which the next `start` or edit opens again. */
+  | { readonly do: 'close' | 'leave' | 'crash'; readonly by: string }
+  | { readonly do: 'start' | 'upgrade' | 'separate' | 'rejoin'; readonly by: string }
+  | { readonly do: 'cut' | 'heal'; readonly user: string }
+  | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
+  | { readonly do: 'permit'; readonly user: string; readonly role: Role }
+  | { readonly do: 'back up' | 'restore' | 'lose disk' }
+  | { readonly do: 'wait'; readonly ms: number }
+
+export interface Schedule {
+  readonly seed: number
+  readonly topology: (typeof topologies)[number]
+  readonly hasRoles: boolean
+  readonly fields: readonly Field[]
+  readonly users: readonly User[]
+  readonly steps: readonly Step[]
+}
+
+interface Dice {
+  readonly below: (count: number) => number
+  readonly pick: <Item>(items: readonly Item[]) => Item
+  readonly has: (feature: Feature) => boolean
+}
+
+const classes = ['eventual', 'causal'] as const
+const kindNames = Object.keys(kinds)
+
+/** Four types per schedule make edits collide. The first follows the seed, so that few seeds cover all. */
+function drawFields(seed: number, { pick, below }: Dice): Field[] {
+  const main = pick(classes)
+  const some = (): DataClass => (below(4) === 0 ? pick(classes) : main)
+  const names = new Set([kindNames[seed % kindNames.length]!, pick(['pnCounter', 'text', 'resettableCounter'])])
+  while (names.size < 4) names.add(pick(kindNames))
+  return [
+    ...[...names].map(kind => ({ name: kind, kind, of: some(), since: 1 })),
+    { name: 'tags', kind: 'addWinsSet', of: main, since: 1 },
+    // A custom type must be declared one release before it is written (docs/schema-evolution.md).
+    { name: 'later', kind: pick(kindNames.filter(kind => kind !== 'custom')), of: some(), since: 2 },
+  ]
+}
+
+function drawRole(fields: readonly Field[], { below, has }: Dice): Role {
+  const some = (names: readonly string[]) => names.filter(() => below(3) > 0)
+  const names = some(fields.map(({ name }) => name))
+  const choice = below(8)
+  if (choice < 3 && has('read lists')) return { read: names, write: choice === 0 ? some(names) : names }
+  if (choice < 5 && has('permissions')) return { write: choice === 3 ? [] : names }
+  return {}
+}
+
+function drawChange(by: string, fields: readonly Field[], dice: Dice, isBad: boolean): Step {
+  const { pick, below, has } = dice
+  const first = pick(isBad ? fields.filter(({ kind, since }) => kinds[kind]!.isRuled && since === 1) : fields)
+  const others = fields.filter(field => field !== first && field.of === first.of && below(2) === 0)
+  const editOf = ({ name, kind }: Field): FieldEdit => {
+    const edits = Object.keys(kinds[kind]!.edits).filter(edit => edit !== 'remove' || has('removals'))
+    return { field: name, edit: below(4) === 0 ? 'add' : pick(edits) }
+  }
+  const edits = [
+    isBad ? ({ field: first.name, edit: 'add', isBad } as const) : editOf(first),
+    ...(has('transactions') && below(3) < (isBad ? 2 : 1) ? others.map(editOf) : []),
+  ]
+  return { do: 'change', by, edits, pick: below(1e6) }
+}
+
+/** Returns a few steps. Single faults rarely matter, so some come with the steps that make them dangerous. */
+function drawSteps(fields: readonly Field[], users: readonly User[], dice: Dice): Step[] {
+  const { pick, below, has } = dice
+  const { name: user, tabs } = pick(users)
+  const tab = (): string => `${user} ${below(tabs) + 1}`
+  const by = tab()
+  const wait = (...times: number[]): Step => ({ do: 'wait', ms: pick(times) })
+  const when = (feature: Feature, ...steps: Step[]): Step[] => (has(feature) ? steps : [])
+  const undo = (by: string): Step[] => when('undo', { do: pick(['undo', 'undo', 'redo']), by, of: pick(fields).of })
+  const edit = (by: string): Step[] =>
+    below(6) === 0 ? undo(by) : [drawChange(by, fields, dice, has('rules') && below(6) === 0)]
+  const burst = (): Step[] =>
+    Array.from({ length: 2 + below(5) }, () => (below(4) === 0 ? [wait(1, 30), ...edit(tab())] : edit(by))).flat()
+  const reload = (): Step[] => when('reloads', { do: pick(['close', 'leave']), by }, { do: 'start', by })
+  const crash = (): Step[] => when('client crashes', { do: 'crash', by })
+  const permit = (): Step[] => when('permissions', { do: 'permit', user, role: drawRole(fields, dice) })
+  const restart = (): Step[] => [wait(1, 300, 3000), { do: 'start', by: 'server' }]
+  const serverCrash = (): Step[] => when('server crashes', { do: 'crash', by: 'server' }, ...restart())
+  const maybe = (steps: Step[]): Step[] => (below(2) === 0 ? steps : [])
+  const choices: readonly (readonly [weight: number, draw: () => Step[]])[] = [
+    [8, () => edit(by)],
+    [3, burst],
+    [1, () => [drawChange('server', fields, dice, false)]],
+    [5, () => [wait(1, 5, 20, 100, 500, 2500)]],
+    [2, reload],
+    [1, crash],
+    [1, () => when('reloads', { do: 'close', by })],
+    [2, () => [{ do: 'start', by }]],
+    [2, permit],
+    [1, () => when('cuts', { do: 'cut', user })],
+    [2, () => when('cuts', { do: 'heal', user })],
+    [1, () => when('tabs', { do: pick(['separate', 'rejoin', 'rejoin']), by })],
+    [1, () => [{ do: 'latency', user, ms: pick([1, 40, 400]) }]],
+    [1, () => [{ do: 'disk delay', user: pick([user, 'server']), ms: pick([1, 30, 600]) }]],
+    [1, () => when('upgrades', { do: 'upgrade', by: pick([by, by, 'server']) })],
+    [1, () => when('reloads', { do: 'close', by: 'server' }, ...restart())],
+    [1, () => when('backups', { do: 'back up' })],
+    [1, () => maybe(when('backups', { do: 'restore' }, ...restart()))],
+    [1, () => maybe(maybe(when('lost disks', { do: 'lose disk' }, ...restart())))],
+    // Work offline.
+    [
+      3,
+      () => [
+        ...when('cuts', { do: 'cut', user }),
+        ...burst(),
+        ...maybe([wait(1, 50), ...pick([reload, crash, permit])(), ...maybe(burst())]),
+        { do: 'heal', user },
+      ],
+    ],
+    // Crash the server before it has saved its verdicts.
+    [2, () => [...burst(), wait(8, 15, 100), ...maybe(crash()), ...maybe(permit()), ...serverCrash()]],
+  ]
+  let rest = below(choices.reduce((sum, [weight]) => sum + weight, 0))
+  for (const [weight, draw] of choices) {
+    rest -= weight
+    if (rest < 0) return draw()
+  }
+  return []
+}
+
+export function scheduleOf(seed: number, features: readonly Feature[] = allFeatures): Schedule {
+  const salt = saltOf(seed)
+  let drawn = 0
+  const below = (count: number): number => randomBits(salt, 0, drawn++) % count
+  const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
+  const fields = drawFields(seed, dice)
+  const users = ['ann', 'bob', 'eve'].map((name, at) => ({
+    name,
+    isNamed: below(2) === 0,
+    role: at === 0 ? {} : drawRole(fields, dice),
+    aheadMs: dice.has('fast clocks') && below(6) === 0 ? 3_600_000 : 0,
+    undoGroupMs: dice.pick([0, 0, 500]),
+    tabs: dice.has('tabs') ? dice.pick([1, 2, 3]) : 1,
+  }))
+  const steps: Step[] = [
+    ...users.flatMap(({ name }): Step[] => (below(4) > 0 ? [{ do: 'start', by: `${name} 1` }] : [])),
+    { do: 'disk delay', user: 'server', ms: dice.pick([1, 30, 600]) },
+    { do: 'wait', ms: dice.pick([1, 200, 200]) },
+  ]
+  while (steps.length < 25) steps.push(...drawSteps(fields, users, dice))
+  if (dice.has('backups')) steps.push({ do: 'back up' })
+  while (steps.length < 91) steps.push(...drawSteps(fields, users, dice))
+  return { seed, topology: topologies[seed % topologies.length]!, hasRoles: below(4) > 0, fields, users, steps }
+}

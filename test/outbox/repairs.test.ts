@@ -1,0 +1,159 @@
+// A server that lost data gets it back from its clients, exactly once.
+
+import { undoOf } from 'meldkit/edit'
+import { describe, expect, test } from 'vitest'
+import { type Story, story, variants } from './stories'
+
+/** Earlier releases retired writers once there were more than 200, and minutes had passed. */
+const visitors = 210
+
+async function visit(w: Story, schema: (typeof variants)[number][2]): Promise<void> {
+  for (let i = 0; i < visitors; i++) {
+    const visitor = await w.open(schema, { peers: [w.at.line()] })
+    await w.reached(visitor.total.change(total => total.increment()))
+    await w.close(visitor)
+  }
+  await w.pass(200_000)
+}
+
+describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+  test.each(['save', 'storage'])(
+    'a client with a read list keeps syncing after a room with %s lost a change of another user (case 05)',
+    story(hasRoles, async (w, keeping: string) => {
+      const kept = w.disk()
+      const serve = () =>
+        w.rooms(schema, {
+          ...{ at: w.at, [keeping === 'save' ? 'bucket' : 'disk']: kept },
+          authorize: ({ credentials }) => (credentials ? { read: ['note'], write: ['note'] } : { write: true }),
+        })
+      const killed = await serve()
+      const disk = w.disk()
+      const start = () => w.open(schema, { disk, credentials: 'guest', peers: [w.at.line()] })
+      let guest = await start()
+      const ann = await w.open(schema, { peers: [w.at.line()] })
+      await w.pass(3000)
+      kept.delayMs = 5000
+      ann.note.change(note => note.insert(0, 'a'))
+      expect(await w.until(() => guest.note.value === 'a')).toBe(true)
+      w.crash(ann)
+      w.crash(killed)
+      kept.delayMs = 2
+      const server = await serve()
+      expect(await w.reached(guest.note.change(note => note.insert(0, 'b')))).toBe('ok')
+      await w.close(guest)
+      guest = await start()
+      expect(await w.reached(guest.note.change(note => note.insert(0, 'c')))).toBe('ok')
+      expect([(await w.wait(server.open('doc'))).note.value, guest.note.value]).toEqual(['cba', 'cba'])
+    }),
+  )
+
+  test.each([false, true])(
+    'edits that a room lost count once, with writes of the server in between: %s (case 18)',
+    story(hasRoles, async (w, isStamped: boolean) => {
+      const bucket = w.disk()
+      const serve = () =>
+        w.rooms(schema, {
+          ...{ at: w.at, bucket, saveAfter: '20ms', authorize: () => ({ write: ['note', 'total'] }) },
+          onChange({ store, fields }) {
+            const isEdited = fields.includes('note') || fields.includes('total')
+            if (isStamped && isEdited) store.title.change(title => title.set(`edited at ${w.now()}`))
+          },
+        })
+      const disks = { one: w.disk(), two: w.disk() }
+      const start = (replica: 'one' | 'two') => w.open(schema, { replica, disk: disks[replica], peers: [w.at.line()] })
+      const killed = await serve()
+      const clients = [await start('one'), await start('two')]
+      await w.pass(500)
+      bucket.delayMs = 60_000
+      for (const [at, client] of clients.entries()) {
+        client.note.change(note => note.insert(at, 'AB'[at]!))
+        client.total.change(total => total.increment())
+        await w.pass(500)
+      }
+      for (const client of clients) await w.close(client)
+      w.crash(killed)
+      bucket.delayMs = 2
+      const server = await serve()
+      const two = await start('two')
+      await w.pass(1000)
+      const one = await start('one')
+      await w.pass(5000)
+      const room = await w.wait(server.open('doc'))
+      for (const { note, total, title } of [room, one, two])
+        expect([note.value, total.value, title.value]).toEqual(['AB', 2, room.title.value])
+    }),
+  )
+})
+
+// Each of these opens hundreds of stores, so they take turns with the variants.
+describe('after many visitors', () => {
+  test(
+    'a restored backup gets all counts back from a client (case 07)',
+    story(true, async w => {
+      const [, , schema] = variants[0]!
+      const disk = w.disk()
+      const first = await w.serve(schema, { disk })
+      first.title.change(title => title.set('Shop'))
+      await w.close(first)
+      const backup = disk.copy()
+      const second = await w.serve(schema, { disk })
+      const ann = await w.open(schema, { disk: w.disk(), peers: [w.at.line()] })
+      await visit(w, schema)
+      expect(ann.total.value).toBe(visitors)
+      await w.close(second)
+      const restored = await w.serve(schema, { disk: backup })
+      await w.pass(5000)
+      expect([restored.total.value, ann.total.value]).toEqual([visitors, visitors])
+    }),
+  )
+
+  test(
+    'a restored backup gets an undo back, also with a client that was offline (case 08)',
+    story(false, async w => {
+      const [, , schema] = variants[0]!
+      const [disk, line] = [w.disk(), w.at.line()]
+      const first = await w.serve(schema, { disk })
+      const ann = await w.open(schema, { disk: w.disk(), peers: [w.at.line()] })
+      const bob = await w.open(schema, { disk: w.disk(), peers: [line] })
+      const history = undoOf(ann, ['score'])
+      const liked = ann.score.change(score => score.increment())
+      await w.reached(liked, 'all')
+      const backup = disk.copy()
+      await w.reached(history.undo().receipts[0]!, 'all')
+      await w.pass(1000)
+      line.cut()
+      await visit(w, schema)
+      await w.close(first)
+      const restored = await w.serve(schema, { disk: backup })
+      await w.pass(2500)
+      line.heal()
+      const receipt = bob.total.change(total => total.increment())
+      expect(await w.reached(receipt, 'all')).toBe('ok')
+      await w.pass(200_000)
+      for (const { score, total } of [restored, ann, bob]) expect([score.value, total.value]).toEqual([0, visitors + 1])
+    }),
+  )
+
+  test.each([0, 1])(
+    'a client that was offline syncs with a server that lost its disk, in variant %i (case 17)',
+    story(true, async (w, variant: number) => {
+      const [, , schema] = variants[variant]!
+      const first = await w.serve(schema)
+      const line = w.at.line()
+      await w.open(schema, { replica: 'ann', disk: w.disk(), peers: [w.at.line()] })
+      const bob = await w.open(schema, { disk: w.disk(), peers: [line] })
+      await w.wait(bob.synced())
+      line.cut()
+      const receipt = bob.tags.change(tags => tags.add('report'))
+      await visit(w, schema)
+      await w.close(first)
+      const server = await w.serve(schema)
+      expect(await w.until(() => server.total.value === visitors)).toBe(true)
+      line.heal()
+      expect(await w.reached(receipt)).toBe('ok')
+      await w.pass(2000)
+      for (const { tags, total } of [server, bob])
+        expect([[...tags.value], total.value]).toEqual([['report'], visitors])
+    }),
+  )
+})

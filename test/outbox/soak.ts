@@ -1,0 +1,45 @@
+// `npm run soak:outbox`: schedules of the model until the time is up. Fails if one goes wrong.
+
+import { parseArgs } from 'node:util'
+import { allFeatures } from './model/schedule'
+import { replay, search, seedsFrom, summaryOf } from './model/search'
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '10' },
+    from: { type: 'string', default: '1' },
+    count: { type: 'string', default: 'Infinity' },
+    without: { type: 'string', default: '' },
+    seed: { type: 'string' },
+    kind: { type: 'string' },
+  },
+})
+const [minutes, first, count] = [Number(values.minutes), Number(values.from), Number(values.count)]
+const without = values.without.split(',').filter(Boolean)
+const features = allFeatures.filter(feature => !without.includes(feature))
+if (
+  !(minutes >= 0 && count >= 0 && Number.isSafeInteger(first)) ||
+  features.length + without.length > allFeatures.length
+) {
+  console.error(`--minutes, --from and --count take numbers, and --without some of: ${allFeatures.join(',')}`)
+  process.exit(2)
+}
+
+function* seedsInTime(): Iterable<number> {
+  const untilMs = Date.now() + minutes * 60_000
+  for (const seed of seedsFrom(first, count)) {
+    if (Date.now() >= untilMs) return
+    yield seed
+  }
+}
+
+if (values.seed !== undefined)
+  for (const seed of values.seed.split(','))
+    console.log(await replay(Number(seed), minutes * 60_000, features, values.kind))
+else {
+  const result = await search(seedsInTime(), features)
+  for (const [what, times] of [...result.statistics].sort()) console.log(`${String(times).padStart(9)} ${what}`)
+  for (const [seed, [finding]] of result.wrong) console.log(`Seed ${seed}, ${finding?.kind}: ${finding?.text}`)
+  console.log([...summaryOf(result), `${result.wrong.size} of ${result.schedules} schedules wrong`].join('\n'))
+  process.exitCode = result.wrong.size > 0 ? 1 : 0
+}

@@ -1,0 +1,106 @@
+// Tabs pass pending changes to each other, and each change still counts once.
+
+import { causal, eventual, pnCounter } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { story, variants } from './stories'
+
+describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+  const rules = rulesOf(schema, {
+    tags: ({ after }) => !after.has('bad') || 'No bad tags',
+    note: ({ after }) => !after.includes('#') || 'No hashes',
+    steps: ({ after }) => !after.includes('#') || 'No hashes',
+  })
+
+  test.each(['second', 'first'])(
+    'a user with a read list keeps syncing after the %s tab closed offline (case 06)',
+    story(hasRoles, async (w, closed: string) => {
+      const server = await w.serve(schema, { authorize: () => ({ read: ['tags'], write: ['tags'] }) })
+      const [line, tabs, disk] = [w.at.line(), w.channel(), w.disk()]
+      const tab = () => w.open(schema, { disk, peers: [tabs, line] })
+      const one = await tab()
+      await w.wait(one.synced())
+      line.cut()
+      const two = await tab()
+      two.tags.change(tags => tags.add('from two'))
+      expect(await w.until(() => one.tags.value.size === 1)).toBe(true)
+      const [gone, left] = closed === 'second' ? [two, one] : [one, two]
+      await w.close(gone)
+      // The closed tab may report that it could not save.
+      w.errors.length = 0
+      line.heal()
+      expect(await w.reached(left.tags.change(tags => tags.add('later')))).toBe('ok')
+      await w.close(left)
+      const again = await tab()
+      expect(await w.reached(again.tags.change(tags => tags.add('reloaded')))).toBe('ok')
+      expect([...server.tags.value].sort()).toEqual(['from two', 'later', 'reloaded'])
+      expect(w.rejections).toEqual([])
+    }),
+  )
+
+  test.each(['note', 'steps'] as const)(
+    'deleted elements of %s next to a rejected change stay deleted (case 10)',
+    story(hasRoles, async (w, field: 'note' | 'steps') => {
+      const server = await w.serve(schema, { rules })
+      const [lines, tabs] = [[w.at.line(), w.at.line(), w.at.line()] as const, w.channel()]
+      const tab = (at: 0 | 1 | 2) => w.open(schema, { name: `tab ${at}`, peers: [tabs, lines[at]] })
+      const [one, two, three] = [await tab(0), await tab(1), await tab(2)]
+      const shown = (store: typeof one) => [...store[field].value].join('')
+      await w.pass(500)
+      for (const line of lines) line.cut()
+      one[field].change(edit => void edit.insert(0, '#'))
+      expect(await w.until(() => shown(two) === '#')).toBe(true)
+      two[field].change(edit => void edit.insert(1, 'x'))
+      expect(await w.until(() => shown(three) === '#x')).toBe(true)
+      tabs.cut('tab 2')
+      three[field].change(edit => void edit.delete(1, 1))
+      lines[0].heal()
+      lines[1].heal()
+      expect(await w.until(() => shown(server) === 'x')).toBe(true)
+      lines[2].heal()
+      await w.pass(5000)
+      expect([server, one, two, three].map(shown)).toEqual(['', '', '', ''])
+    }),
+  )
+
+  test.each([2000, 0])(
+    'a change that a reloaded tab and another tab both send counts once, %i ms apart (case 12)',
+    story(hasRoles, async (w, ms: number) => {
+      const server = await w.serve(schema, { rules })
+      const [line, tabs, disk] = [w.at.line(), w.channel(), w.disk()]
+      line.cut()
+      const one = await w.open(schema, { disk, peers: [tabs] })
+      const two = await w.open(schema, { peers: [tabs, line] })
+      await w.pass(500)
+      one.total.change(total => total.increment(100))
+      one.note.change(note => note.insert(0, 'once'))
+      await w.pass(500)
+      one.tags.change(tags => tags.add('bad'))
+      expect(await w.until(() => two.tags.value.has('bad'))).toBe(true)
+      await w.close(one)
+      const again = await w.open(schema, { disk, peers: [w.at.line()] })
+      await w.pass(ms)
+      line.heal()
+      await w.pass(5000)
+      for (const { total, note, tags } of [server, two, again])
+        expect([total.value, note.value, tags.value.size]).toEqual([100, 'once', 0])
+    }),
+  )
+})
+
+test(
+  'a page that is left during a write saves its last changes of both guarantees',
+  story(true, async w => {
+    const [schema, disk] = [{ likes: eventual(pnCounter()), votes: causal(pnCounter()) }, w.disk(600)]
+    const start = () => w.open(schema, { disk, peers: [w.at.line()] })
+    const page = await start()
+    await w.pass(5000)
+    for (const field of ['likes', 'votes', 'votes', 'likes'] as const) {
+      page[field].change(counter => counter.increment())
+      await w.pass(20)
+    }
+    w.leave(page)
+    await w.pass(10)
+    expect((await start()).value).toEqual({ likes: 2, votes: 2 })
+  }),
+)

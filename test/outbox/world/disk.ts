@@ -1,0 +1,91 @@
+// A disk in virtual time: it has a lock, its writes take time, and a crash loses the writes under way.
+
+import { type RecordChange, type Storage, StorageError, type StorageSession } from 'meldkit/store'
+import type { Process, Time } from './time'
+
+export interface Disk {
+  /** The time that a write takes. */
+  delayMs: number
+  /**
+   * The disk as a storage of one process. With `uncopiedId`, a reloaded store may keep its writer, as in a browser tab.
+   */
+  readonly storage: (process: Process, uncopiedId?: string) => Storage
+  /** The disk as the `load` and `save` options of a room server, with one record per room. */
+  readonly bucket: (process: Process) => {
+    readonly load: (room: string) => Uint8Array | undefined
+    readonly save: (room: string, bytes: Uint8Array) => Promise<void>
+  }
+  /** Returns a backup of what is durable now. */
+  readonly copy: () => Disk
+}
+
+export function disk(time: Time, delayMs = 2, records = new Map<string, Uint8Array>()): Disk {
+  let isLocked = false
+  let waiters: (() => void)[] = []
+
+  function apply(changes: readonly RecordChange[]): void {
+    for (const { key, value } of changes)
+      if (value === undefined) records.delete(key)
+      else records.set(key, value.slice())
+  }
+
+  function session(process: Process, uncopiedId: string | undefined): StorageSession {
+    let isOpen = true
+    let last: Promise<void> = Promise.resolve()
+    function release(): void {
+      if (!isOpen) return
+      isOpen = false
+      isLocked = false
+      // The next holder gets the lock a moment later.
+      time.after(1, () => isLocked || waiters.shift()?.())
+    }
+    isLocked = true
+    process.onCrash(release)
+    return {
+      records: new Map(records),
+      damaged: [],
+      ...(uncopiedId !== undefined && { uncopiedId }),
+      write(changes) {
+        if (!isOpen && process.isAlive()) return Promise.reject(new StorageError('closed', 'The disk is closed.'))
+        last = last.then(async () => {
+          await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
+          if (isOpen) apply(changes)
+        })
+        return last
+      },
+      close: () => last.then(release),
+      closeNow(changes) {
+        if (isOpen) apply(changes)
+        release()
+      },
+    }
+  }
+
+  const self: Disk = {
+    delayMs,
+    storage: (process, uncopiedId) => ({
+      label: 'disk',
+      async open(whenFree) {
+        if (!process.isAlive()) return new Promise<never>(() => {})
+        if (!isLocked) return session(process, uncopiedId)
+        if (whenFree === undefined) throw new StorageError('locked', 'Another store holds the disk.')
+        const take = (): void => whenFree(session(process, uncopiedId))
+        const cancel = (): void => {
+          waiters = waiters.filter(waiter => waiter !== take)
+        }
+        waiters.push(take)
+        process.onCrash(cancel)
+        return { kind: 'waiting', cancel }
+      },
+    }),
+    bucket: process => ({
+      load: room => records.get(room),
+      async save(room, bytes) {
+        await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
+        apply([{ key: room, value: bytes }])
+      },
+    }),
+    copy: () => disk(time, self.delayMs, new Map(records)),
+  }
+  return self
+}

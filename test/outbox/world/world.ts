@@ -1,0 +1,155 @@
+// Real stores and room servers on virtual time, disks and networks. The same seed repeats a run exactly.
+
+import { EventEmitter } from 'node:events'
+import { type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
+import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
+import { runtimes } from '../../../src/guarantees/runtimes'
+import { features } from '../../../src/store/features'
+import { type Disk, disk } from './disk'
+import { type Address, address, type Channel, channel, type Peer } from './network'
+import { type Process, type Time, virtualTime } from './time'
+import { upgrade } from './upgrade'
+
+export interface WorldOptions {
+  readonly seed?: number
+  readonly eventsMax?: number
+  /** False for transports that do not declare `role`. */
+  readonly hasRoles?: boolean
+}
+
+export interface OpenOptions extends Omit<StoreOptions, 'peers' | 'storage'> {
+  /** The name of the process. Default: `replica`, or `client`. */
+  readonly name?: string
+  readonly peers?: readonly Peer[]
+  readonly disk?: Disk
+  /** The id of a browser tab, with which a reloaded store may keep its writer. */
+  readonly tab?: string
+  /** The time by which the wall clock is ahead. */
+  readonly aheadMs?: number
+}
+
+export interface ServeOptions<S> extends RoomsOptions<S> {
+  readonly at: Address
+  /** Keeps the room `doc` with the option `storage`. */
+  readonly disk?: Disk
+  /** Keeps the rooms with the options `load` and `save`. */
+  readonly bucket?: Disk
+}
+
+export interface World extends Time {
+  readonly disk: (delayMs?: number) => Disk
+  readonly address: () => Address
+  readonly channel: () => Channel
+  readonly open: <const S>(schema: S, options?: OpenOptions) => Promise<Store<S>>
+  readonly rooms: <const S>(schema: S, options: ServeOptions<S>) => Promise<RoomServer<S>>
+  /** Closes a store or room server, and ends its process. */
+  readonly close: (running: { readonly close: () => Promise<void> }) => Promise<void>
+  /** Kills the process of a store or room server. */
+  readonly crash: (running: object) => void
+  /** Leaves the page of a store as a browser does: only synchronous work completes. */
+  readonly leave: (store: object) => void
+  /** What the default `onError` received. A test removes the errors that it expects. */
+  readonly errors: unknown[]
+  /** What the default `onRejected` received. */
+  readonly rejections: Rejection[]
+  /** What stores logged with `console.warn`. */
+  readonly warnings: string[]
+}
+
+/** An import takes real time, during which virtual time would run ahead. */
+const loadAllCode = (): Promise<unknown> =>
+  Promise.all([
+    ...Object.values(features).map(({ load }) => load()),
+    ...Object.values(runtimes).map(({ code }) => code.load()),
+    import('../../../src/types/facets'),
+    import('../../../src/edit/undo-storage'),
+  ])
+
+function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>): Omit<World, 'warnings'> {
+  const pages = new Map<object, Set<(event: PageEvent) => void>>()
+  const errors: unknown[] = []
+  const rejections: Rejection[] = []
+  /** A dead process reports nothing. */
+  const whileAlive =
+    <Args extends unknown[]>(process: Process, listener: (...args: Args) => unknown) =>
+    (...args: Args): void =>
+      void (process.isAlive() && listener(...args))
+  const common = (process: Process, { onError = error => errors.push(error) }: Pick<StoreOptions, 'onError'>) => ({
+    clock: process.clock,
+    random: process.random,
+    onError: whileAlive(process, onError),
+  })
+  const crash = (running: object): void => processes.get(running)?.crash()
+
+  return {
+    ...time,
+    errors,
+    rejections,
+    crash,
+    disk: delayMs => disk(time, delayMs),
+    address: () => address(time, hasRoles),
+    channel: () => channel(time),
+    async open<S>(schema: S, { name, peers, disk, tab, aheadMs, ...options }: OpenOptions = {}) {
+      const process = time.process(name ?? options.replica ?? 'client', aheadMs)
+      const listeners = new Set<(event: PageEvent) => void>()
+      const opening = open(schema as never, {
+        onRefused() {},
+        ...options,
+        ...common(process, options),
+        ...(peers && { peers: peers.map(peer => peer.transport(process)) }),
+        ...(disk && { storage: disk.storage(process, tab) }),
+        onRejected: whileAlive(process, options.onRejected ?? (rejection => rejections.push(rejection))),
+        page: {
+          subscribe(listener) {
+            listeners.add(listener)
+            return () => void listeners.delete(listener)
+          },
+        },
+      })
+      const store = (await time.wait(opening)) as Store<S>
+      processes.set(store, process)
+      pages.set(store, listeners)
+      return store
+    },
+    async rooms<S>(schema: S, { at, disk, bucket, ...options }: ServeOptions<S>) {
+      const process = time.process('rooms')
+      const http = new EventEmitter()
+      const opening = rooms<unknown>(schema as never, {
+        server: http,
+        ...(options as RoomsOptions),
+        ...common(process, options),
+        ...(disk && { storage: () => disk.storage(process) }),
+        ...bucket?.bucket(process),
+      })
+      const server = (await time.wait(opening)) as RoomServer<S>
+      at.listen(process, (end, room) => upgrade(http, end, room))
+      processes.set(server, process)
+      return server
+    },
+    async close(running) {
+      await time.wait(running.close())
+      crash(running)
+    },
+    leave(store) {
+      for (const listener of [...pages.get(store)!]) listener('hide')
+      crash(store)
+    },
+  }
+}
+
+/** Runs `body` in a new world, and ends all its processes afterwards. */
+export async function inWorld<T>(options: WorldOptions, body: (world: World) => Promise<T>): Promise<T> {
+  await loadAllCode()
+  const time = virtualTime(options.seed ?? 1, options.eventsMax ?? 1_000_000)
+  const processes = new Map<object, Process>()
+  const { warn } = console
+  const warnings: string[] = []
+  console.warn = text => void warnings.push(text)
+  try {
+    return await body({ ...worldIn(time, options.hasRoles ?? true, processes), warnings })
+  } finally {
+    for (const process of processes.values()) process.crash()
+    console.warn = warn
+    time.stop()
+  }
+}
