@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { checkServers, serverEntries } from './released-servers.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
+import { checkUpdates } from './released-updates.mjs'
 
 const commonEntries = [
   'meldkit',
@@ -57,7 +58,7 @@ export async function checkMix(folder, paths) {
   await run(catchingUp, released)
   // Only the first release cannot read records with new fields, and has no rooms and no rules.
   if (isFirst) await run(streamWithNewRecords, old)
-  else await checkServers(released, current)
+  else for (const check of [checkServers, checkUpdates]) await check(released, current)
   clearInterval(alive)
 }
 
