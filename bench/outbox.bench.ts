@@ -1,0 +1,81 @@
+/**
+ * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among 10,000 changes.
+ * Client and server share one process and run once, cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
+ */
+import { addWinsSet, eventual, pnCounter, text } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, rulesOf } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
+import { random } from './random'
+
+const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
+const schema = { note: eventual(text()), tags: eventual(addWinsSet<string>()), count: eventual(pnCounter()) }
+const rules = rulesOf(schema, { tags: ({ after }) => !after.has('forbidden') || 'This tag is forbidden.' })
+const turn = (): Promise<void> => new Promise(resolve => setTimeout(resolve, 1))
+
+async function timed<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
+  const start = performance.now()
+  const result = await work()
+  console.log(`  ${(performance.now() - start).toFixed(0).padStart(7)} ms: ${name}`)
+  return result
+}
+
+/** A client that has synced once, and whose server is gone. `serve` starts that again. */
+async function offlineClient() {
+  const [hub, storage, serverStorage] = [inProcessHub({ reconnectMs: 1 }), memoryStorage(), memoryStorage()]
+  const seen = { rejections: 0 }
+  const serve = () =>
+    open(schema, {
+      replica: 'server',
+      storage: serverStorage,
+      peers: [hub.transport('server')],
+      authorize: () => ({ write: true }),
+      rules,
+    })
+  const start = () =>
+    open(schema, { replica: 'client', storage, peers: [hub.transport('client')], onRejected: () => seen.rejections++ })
+  const [server, client] = [await serve(), await start()]
+  await client.synced()
+  await server.close()
+  return { client, start, serve, seen }
+}
+
+async function keystrokes(count: number): Promise<void> {
+  const { client, start, serve } = await offlineClient()
+  const next = random(1)
+  await timed(`type ${count} characters offline`, async () => {
+    for (let i = 0, at = 0; i < count; i++, at++) {
+      if (i % 20 === 0) at = Math.floor(next() * i)
+      client.note.change(note => note.insert(at, 'abcdefgh '[i % 9] as string))
+      if (i % 100 === 0) await turn()
+    }
+  })
+  const typed = client.note.value
+  await client.close()
+  const reopened = await timed('reopen them', start)
+  const server = await serve()
+  await timed('upload them', () => reopened.synced({ deadline: '5m' }))
+  if (server.note.value !== typed) throw new Error('The server has another text.')
+  await Promise.all([reopened.close(), server.close()])
+}
+
+async function rejections(count: number): Promise<void> {
+  const { client, serve, seen } = await offlineClient()
+  for (let i = 0; i < count; i++)
+    client.transaction('eventual', ({ note, tags, count }) => {
+      note.insert(i, i % 10 === 5 ? '!' : 'a')
+      count.increment()
+      if (i % 10 === 5) tags.add('forbidden')
+    })
+  const server = await serve()
+  await timed(`settle ${count / 10} rejections among ${count} transactions`, () => client.synced({ deadline: '5m' }))
+  const allowed = 0.9 * count
+  const isRight = [server, client].every(
+    store => store.count.value === allowed && store.note.value === 'a'.repeat(allowed),
+  )
+  if (!isRight || seen.rejections !== count / 10) throw new Error('The allowed changes did not count exactly once.')
+  await Promise.all([client.close(), server.close()])
+}
+
+await keystrokes(100_000 * scale)
+await rejections(10_000 * scale)
