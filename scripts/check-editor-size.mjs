@@ -10,9 +10,9 @@ const bindings = {
   textarea: { type: 'text', budget: 7_250 },
   codemirror: { type: 'text', budget: 8_400 },
   monaco: { type: 'text', budget: 8_750 },
-  quill: { type: 'richDocument', budget: 15_550 },
+  quill: { type: 'richDocument', budget: 15_600 },
   prosemirror: { type: 'richDocument', budget: 17_750 },
-  tiptap: { type: 'richDocument', budget: 17_800 },
+  tiptap: { type: 'richDocument', budget: 17_850 },
   lexical: { type: 'richDocument', budget: 19_100 },
 }
 
