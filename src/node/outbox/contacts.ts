@@ -5,7 +5,7 @@ import { post, setOutbox } from './context'
 import { cancelResets, endLink, endLinks } from './follow'
 import { arrange, assumedHello, greet } from './roles'
 import type { OutboxSettings } from './settings'
-import { type Contact, newLink } from './state'
+import { type Contact, newContact } from './state'
 
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
   const { peer, role, hasOutbox, denied } = event
@@ -18,18 +18,8 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
     : role === 'server'
       ? assumedHello('authority', true)
       : undefined
-  const contact = {
-    event,
-    hello,
-    hasAsked: false,
-    isDirect: false,
-    source: undefined,
-    isSink: false,
-    asked: undefined,
-    refusals: {},
-  }
-  const links = { isSlow: false, queue: [], chunks: [], eventual: newLink, causal: newLink }
-  setOutbox(context, { contacts: context.outbox.contacts.with(peer, { ...contact, ...links }) })
+  const contact = Object.assign({ event, hello, hasAsked: false, isSlow: false }, newContact)
+  setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
   if (event.hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
   // The role comes first on a connection, unless this peer changes it.

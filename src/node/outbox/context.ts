@@ -99,12 +99,15 @@ export function setFollower(context: StepContext, of: DataClass, parts: Partial<
   })
 }
 
+/** A server has thousands of contacts. Spreading would give each a hidden class of its own. */
 export function setContact(context: StepContext, name: string, parts: Partial<Contact>): void {
-  setOutbox(context, { contacts: context.outbox.contacts.with(name, { ...contactOf(context, name), ...parts }) })
+  setOutbox(context, {
+    contacts: context.outbox.contacts.with(name, Object.assign({}, contactOf(context, name), parts)),
+  })
 }
 
 export function setLink(context: StepContext, name: string, of: DataClass, parts: Partial<Link>): void {
-  const link = { ...contactOf(context, name)[of], ...parts }
+  const link = Object.assign({}, contactOf(context, name)[of], parts)
   setContact(context, name, of === 'causal' ? { causal: link } : { eventual: link })
 }
 

@@ -2,6 +2,7 @@
  * The messages of the stores that follow this one: the clients of an authority, and the neighbors of a follower.
  */
 
+import { once } from '../../core/base/memo'
 import { joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { forget } from './contacts'
@@ -13,11 +14,12 @@ import { showJoined } from './receive'
 import { assumedHello } from './roles'
 import type { OutboxSettings } from './settings'
 import { addAwaited, answerFollow, closeSink } from './source'
-import { type Contact, newLink } from './state'
+import { type Contact, newContact } from './state'
+
+const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
 export function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  if (contactOf(context, from).hello === undefined)
-    setContact(context, from, { hello: assumedHello('follower', false) })
+  if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
   if (contactOf(context, from).hello?.role !== 'follower') return
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
   else if (body.kind === 'submit') settings.deciding().receiveSubmit({ context, settings, from, of: body.of }, body)
@@ -48,14 +50,5 @@ export function connectAgain(context: StepContext, settings: OutboxSettings, { e
   const { peer } = event
   const before = contactOf(context, peer)
   forget(context, settings, peer)
-  const fresh = {
-    isDirect: false,
-    source: undefined,
-    isSink: false,
-    asked: undefined,
-    queue: [],
-    eventual: newLink,
-    causal: newLink,
-  }
-  setOutbox(context, { contacts: context.outbox.contacts.with(peer, { ...before, ...fresh }) })
+  setOutbox(context, { contacts: context.outbox.contacts.with(peer, { ...before, ...newContact }) })
 }

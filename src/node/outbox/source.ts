@@ -1,6 +1,7 @@
 /**
  * Serves followers: compares their confirmed state with this store's, and tells them what is void and what is saved.
  */
+
 import {
   type CausalContext,
   contextLeq,
@@ -30,7 +31,7 @@ import { commonDots, emptyLedger, hasDots, missingAnywhere, missingIn } from './
 import type { BodyOf, Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
-import { newLink, type Source } from './state'
+import { newContact, newLink, type Source } from './state'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
@@ -55,7 +56,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   if (eventual === undefined || causal === undefined) return
   post(context, from, { kind: 'answer', round: asked.round, verdicts: { eventual, causal } })
   if (eventual.action !== 'open' || causal.action !== 'open') return
-  setContact(context, from, { isSink: true, refusals: {} })
+  setContact(context, from, { isSink: true, refusals: newContact.refusals })
   if (role === 'follower') tellMachines(context, settings, from, true)
   else settings.direct.connected(context, { ...contactOf(context, from).event, role: 'client' })
 }

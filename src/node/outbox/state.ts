@@ -192,6 +192,19 @@ export const newLink: Link = {
   awaits: /* @__PURE__ */ emptyContext(),
 }
 
+/** What is known about a peer that has just connected. */
+export const newContact: Omit<Contact, 'event' | 'hello' | 'hasAsked' | 'isSlow'> = {
+  isDirect: false,
+  source: undefined,
+  isSink: false,
+  asked: undefined,
+  refusals: {},
+  queue: [],
+  chunks: [],
+  eventual: newLink,
+  causal: newLink,
+}
+
 /** The state of a node without the protocol, and of any node before its start. */
 export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): OutboxState => {
   const none = emptyContext()
