@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { checkBuiltModel } from './check-built-model.mjs'
 import { typeErrorsOf } from './check-hover-examples.mjs'
 import { checkNames } from './check-names.mjs'
 import { exampleProblems, tryStarter } from './check-packed-examples.mjs'
@@ -42,6 +43,9 @@ console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones
 for (const file of readdirSync(join(installed, 'dist', 'lazy')))
   if (/^import\b|\bimport\(/m.test(readFileSync(join(installed, 'dist', 'lazy', file), 'utf8')))
     throw new Error(`dist/lazy/${file} imports another module.`)
+
+await checkBuiltModel(folder, installed)
+console.log('The outbox model passes on the package.')
 
 const { linksOf } = await importTs('test/support/markdown.ts')
 const pages = readdirSync(installed, { recursive: true }).filter(path => path.endsWith('.md'))

@@ -40,6 +40,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly isKeyed?: boolean
   /** Set for a dot store that shows all its entries, although each write replaces those it has seen. @internal */
   readonly isRegister?: true
+  /** Set for a dot store in which each writer has a register of its own. @internal */
+  readonly hasSlots?: true
   /** Products: the type of each part of the state. @internal */
   readonly parts?: readonly AnyCrdt[]
   /** Splits long texts and lists for transfer. @internal */

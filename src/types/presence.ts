@@ -48,7 +48,7 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  * @see docs/types/presence.md
  */
 export function presence<T extends Json>(): Presence<T> {
-  return dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
+  const type = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
     tag: 'presence',
     view: slots,
     edit(scope) {
@@ -67,10 +67,10 @@ export function presence<T extends Json>(): Presence<T> {
     writeValue: (writer, value) => writer.value(value),
     readValue: reader => reader.value() as T,
   })
+  return { ...type, hasSlots: true }
 }
 
-/** Returns the value of each writer. */
-export const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
+const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
   <T>(state: PresenceState<T>) => {
     // Entries ascend by id, then counter, so the newest of an id comes last and takes the place of the first.
     return frozenMap(liveEntries(state).map(entry => [entry.id, entry.value as T]))

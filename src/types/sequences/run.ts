@@ -9,6 +9,7 @@
  * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest id first.
  * Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
  */
+import { sharedBy } from '../../core/base/memo'
 import type { ReplicaId } from '../../core/clock/replica-id'
 
 /** The side of its parent on which a run starts: 0 for left, 1 for right. */
@@ -52,7 +53,10 @@ class RunRecord implements Run {
 }
 
 /** The element before all others, which is never shown: the parent of what is inserted into an empty sequence. */
-export const rootRun: Run = /* @__PURE__ */ new RunRecord('' as ReplicaId, 0, null, 0, right, 0, 0, null)
+export const rootRun: Run = /* @__PURE__ */ sharedBy(
+  RunRecord,
+  /* @__PURE__ */ new RunRecord('' as ReplicaId, 0, null, 0, right, 0, 0, null),
+)
 
 /** Makes the run that starts at a dot, given where its first element hangs. */
 export function makeRun(id: ReplicaId, start: number, parent: Run, parentOffset: number, side: Side): Run {

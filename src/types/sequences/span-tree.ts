@@ -7,6 +7,7 @@
  * but never join; `treeOf` rebuilds a compact tree.
  */
 
+import { sharedBy } from '../../core/base/memo'
 import { blankSlots } from '../../core/collections/champ'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
@@ -43,7 +44,10 @@ const keptAtEdge = 24
 
 const noKids: readonly Node<never>[] = []
 const noSpans: readonly Span<never>[] = []
-const blankTree: Node<never> = /* @__PURE__ */ new NodeRecord<never>(null, 0, noKids, noSpans, 0, rootRun, 0)
+const blankTree: Node<never> = /* @__PURE__ */ sharedBy(
+  NodeRecord,
+  /* @__PURE__ */ new NodeRecord<never>(null, 0, noKids, noSpans, 0, rootRun, 0),
+)
 
 /** The tree without spans, one object for all. */
 export function emptyTree<C>(): Node<C> {

@@ -6,6 +6,7 @@
  * changes applied.
  */
 
+import { sharedBy } from '../../core/base/memo'
 import {
   type CausalContext,
   type CollectedDots,
@@ -166,9 +167,15 @@ export function makePiece<C>(
 
 const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
-const nothingPending: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], null, nothing, nothing, [])
+const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
+  PendingRecord,
+  /* @__PURE__ */ new PendingRecord<never>(null, [], null, nothing, nothing, []),
+)
 const nothingPlaced: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], nothing, nothing, nothing, [])
-const bottom: SequenceState<never> = /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing)
+const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
+  StateRecord,
+  /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing),
+)
 
 /** The log of a writer that did nothing. */
 export function noWriterLog(): WriterLog {

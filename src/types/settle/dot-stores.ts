@@ -7,7 +7,6 @@ import { compareDots, type Dot } from '../../core/clock/dot'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
-import { slots } from '../presence'
 import { joinDeltas } from './structure'
 
 type Store = DotFun<unknown>
@@ -17,7 +16,7 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
   const returned = without(onlyIn(now, was), delta)
   if (returned.length === 0) return delta
   // In `presence`, each writer's slot is a register of its own.
-  if (type.view === slots)
+  if (type.hasSlots)
     return joinDeltas(type, delta, removeLive(returned.filter(({ id }) => delta.some(entry => entry.id === id))))
   if (!replacesAll(delta, was, now)) return delta
   const replacing = joinDeltas(type, delta, removeLive(returned))

@@ -15,7 +15,7 @@ import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structur
 /** Returns true for a dot map from nodes to their moves. */
 export function isTree(type: AnyCrdt): boolean {
   const slot = cellOf(type)
-  return slot !== undefined && partsOf(slot)?.[0] === movesType
+  return slot !== undefined && partsOf(slot)?.[0]?.tag === movesType.tag
 }
 
 /** Returns undefined if the delta edits, moves or creates a node that needs a rejected change to be visible. */

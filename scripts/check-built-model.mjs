@@ -1,0 +1,34 @@
+// Runs schedules of the outbox model on an installed package. Its lazy modules have copies of some constants, which src/ has only once.
+
+import { spawnSync } from 'node:child_process'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
+import { root } from './ensure-install.mjs'
+
+const schedules = 30
+
+/** `meldkit` must resolve to `installed` from `folder`. Throws if a schedule goes wrong. */
+export async function checkBuiltModel(folder, installed) {
+  const lazy = join(installed, 'dist', 'lazy')
+  // Virtual time does not wait for files.
+  const imports = readdirSync(lazy).map(name => `await import(${JSON.stringify(pathToFileURL(join(lazy, name)).href)})`)
+  const outfile = join(folder, 'model.mjs')
+  await build({
+    entryPoints: [join(root, 'test', 'outbox', 'soak.ts')],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    // Without the paths of tsconfig.json, `meldkit` is a package.
+    tsconfigRaw: {},
+    banner: { js: imports.join('\n') },
+    logLevel: 'error',
+  })
+  const { status, stdout, stderr } = spawnSync(process.execPath, [outfile, '--count', `${schedules}`], {
+    encoding: 'utf8',
+  })
+  if (status !== 0) throw new Error(`The outbox model fails on the built package:\n${stdout.slice(-3000)}${stderr}`)
+}
