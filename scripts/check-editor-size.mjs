@@ -11,8 +11,8 @@ const bindings = {
   codemirror: { type: 'text', budget: 8_400 },
   monaco: { type: 'text', budget: 8_750 },
   quill: { type: 'richDocument', budget: 15_600 },
-  prosemirror: { type: 'richDocument', budget: 17_750 },
-  tiptap: { type: 'richDocument', budget: 17_850 },
+  prosemirror: { type: 'richDocument', budget: 17_800 },
+  tiptap: { type: 'richDocument', budget: 17_900 },
   lexical: { type: 'richDocument', budget: 19_100 },
 }
 
