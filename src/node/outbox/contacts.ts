@@ -1,3 +1,7 @@
+/**
+ * Records the peers that connect and disconnect.
+ */
+
 import { votersOf } from '../members'
 import type { StepContext } from '../part'
 import { partialWith } from '../replicated/partial-state'

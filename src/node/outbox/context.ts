@@ -1,3 +1,7 @@
+/**
+ * Reads and changes the outbox state in the step context.
+ */
+
 import { type CausalContext, joinContexts } from '../../core/clock/causal-context'
 import type { Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

@@ -1,3 +1,7 @@
+/**
+ * Routes a peer's message by this store's role, and by what that peer is to it.
+ */
+
 import { emptyContext } from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'

@@ -1,3 +1,7 @@
+/**
+ * Chooses a store's role and its upstream, and announces both to its peers.
+ */
+
 import { covers, noFields, sameFields } from '../field-set'
 import { votersOf } from '../members'
 import { classes } from '../node-message'

@@ -1,3 +1,7 @@
+/**
+ * Sends a peer the fields that this node lacks.
+ */
+
 import { send } from '../effects'
 import { noFields, unite, withoutMentions } from '../field-set'
 import { classes } from '../node-message'

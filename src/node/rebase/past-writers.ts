@@ -1,3 +1,7 @@
+/**
+ * Reads the retired writers of earlier editions, and translates imports that name them.
+ */
+
 import { diff } from '../../replica/diff'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'

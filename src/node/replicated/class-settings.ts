@@ -1,3 +1,7 @@
+/**
+ * The settings of one class of data.
+ */
+
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'
