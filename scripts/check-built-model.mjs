@@ -1,4 +1,4 @@
-// Runs schedules of the outbox model on an installed package. Its lazy modules have copies of some constants, which src/ has only once.
+// Runs schedules of the outbox model on dist/. Its lazy modules have copies of some constants, which src/ has only once.
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -9,12 +9,13 @@ import { root } from './ensure-install.mjs'
 
 const schedules = 30
 
-/** `meldkit` must resolve to `installed` from `folder`. Throws if a schedule goes wrong. */
-export async function checkBuiltModel(folder, installed) {
-  const lazy = join(installed, 'dist', 'lazy')
+/** Throws if a schedule goes wrong. */
+export async function checkBuiltModel() {
+  const lazy = join(root, 'dist', 'lazy')
   // Virtual time does not wait for files.
   const imports = readdirSync(lazy).map(name => `await import(${JSON.stringify(pathToFileURL(join(lazy, name)).href)})`)
-  const outfile = join(folder, 'model.mjs')
+  // Below the project, `meldkit` resolves through our `exports` to dist/.
+  const outfile = join(root, '.generated', 'model.mjs')
   await build({
     entryPoints: [join(root, 'test', 'outbox', 'soak.ts')],
     outfile,

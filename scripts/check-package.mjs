@@ -44,8 +44,8 @@ for (const file of readdirSync(join(installed, 'dist', 'lazy')))
   if (/^import\b|\bimport\(/m.test(readFileSync(join(installed, 'dist', 'lazy', file), 'utf8')))
     throw new Error(`dist/lazy/${file} imports another module.`)
 
-await checkBuiltModel(folder, installed)
-console.log('The outbox model passes on the package.')
+await checkBuiltModel()
+console.log('The outbox model passes on dist/.')
 
 const { linksOf } = await importTs('test/support/markdown.ts')
 const pages = readdirSync(installed, { recursive: true }).filter(path => path.endsWith('.md'))
