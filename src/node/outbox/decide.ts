@@ -117,11 +117,11 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   const after = merge(type, before, delta)
   const isNew = contextsDisjoint(dots, before.seen)
   if (isNew) refuseForged(type, before, after, delta)
-  const isAllowed = isNew
-    ? contextsDisjoint(dots, ledger.voids) &&
-      withFittingStamps(judging, before, delta) === delta &&
-      problemOf(judging, before, after, delta) === undefined
-    : contextsDisjoint(dots, ledger.voids) && isDecided(type, before.seen, ledger, delta)
+  const isAllowed =
+    contextsDisjoint(dots, ledger.voids) &&
+    (isNew
+      ? withFittingStamps(judging, before, delta) === delta && problemOf(judging, before, after, delta) === undefined
+      : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     askAgain(judging)
     return

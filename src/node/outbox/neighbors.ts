@@ -1,5 +1,5 @@
 /**
- * Takes entries and repairs from neighbors. Whoever holds an entry also holds its pending causes, so each follower can settle alone.
+ * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle alone.
  */
 
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts } from '../../core/clock/causal-context'

@@ -85,7 +85,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     return
   const { old, ledger, lacks } = reset
   const base = { version: old, ledger: context.outbox[of].ledger }
-  const held = subtractContexts(old.seen, commonDots(missingAnywhere(base.ledger), old.seen))
+  const held = subtractContexts(old.seen, missingAnywhere(base.ledger))
   const lost = subtractContexts(
     subtractContexts(held, outbox.dots),
     subtractContexts(replica.seen, missingAnywhere(ledger)),

@@ -20,7 +20,7 @@ import { schemasOf } from '../schema/state'
 import { confirmedOf, markDirty, setClass, setFollower, shownOf } from './context'
 import type { Exported } from './entry'
 import { dotsOf, type Entry } from './entry'
-import { hasDots } from './ledger'
+import { commonDots, hasDots } from './ledger'
 import { allEntries, withEntry } from './pages'
 import { awaitsServer } from './queries'
 import type { OutboxSettings } from './settings'
@@ -33,7 +33,7 @@ export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMer
   const entries = isApart ? allEntries(type, follower.outbox, schemasOf(state)) : []
   return {
     version,
-    voids: isMerged ? emptyContext() : subtractContexts(ledger.voids, subtractContexts(ledger.voids, version.seen)),
+    voids: isMerged ? emptyContext() : commonDots(ledger.voids, version.seen),
     entries: entries.filter(({ delta }) => !contextLeq(dotsOf(delta), version.seen)),
   }
 }
