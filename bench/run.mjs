@@ -3,7 +3,7 @@
 // tables of these jobs, or else the *.bench.ts files whose names contain one of them, each in a process of its own, so that no benchmark
 // runs on what another one compiled or left on the heap.
 
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensureInstall, root } from '../scripts/ensure-install.mjs'
@@ -12,7 +12,7 @@ import { runAll } from './all.mjs'
 
 const bench = join(root, 'bench')
 const args = process.argv.slice(2)
-const takesValue = ['--scale', '--seed', '--peer', '--rounds', '--kept', '--sizes', '--limit']
+const takesValue = ['--scale', '--seed', '--peer', '--rounds', '--kept', '--sizes', '--limit', '--against']
 const names = args.filter((arg, i) => !arg.startsWith('-') && !takesValue.includes(args[i - 1] ?? ''))
 const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && names.some(name => file.includes(name)))
 
@@ -42,12 +42,43 @@ async function runTable() {
 }
 
 async function runProcesses(part) {
-  await runBundles([`${part}/main.ts`, `${part}/side.ts`], folder => [
+  await runBundles([`${part}/main.ts`, `${part}/side.ts`], async folder => [
     join(folder, 'main.mjs'),
     ...args,
     '--side',
     join(folder, 'side.mjs'),
+    ...(args.includes('--against') ? ['--earlier-side', await bundleEarlier(`${part}/side.ts`, folder)] : []),
   ])
+}
+
+/** Bundles a file with the source of the commit after `--against`, and returns the path of the bundle. */
+async function bundleEarlier(file, folder) {
+  const earlier = join(folder, 'earlier')
+  mkdirSync(earlier)
+  const commit = args[args.indexOf('--against') + 1]
+  execFileSync('git', ['archive', '-o', join(earlier, 'files.tar'), commit, 'src', 'tsconfig.json'], { cwd: root })
+  execFileSync('tar', ['-xf', 'files.tar'], { cwd: earlier })
+  await bundle([file], earlier, join(earlier, 'tsconfig.json'))
+  return join(earlier, 'side.mjs')
+}
+
+async function bundle(files, outdir, tsconfig) {
+  const { build } = await import('esbuild')
+  await build({
+    absWorkingDir: root,
+    entryPoints: files.map(file => join(bench, file)),
+    outdir,
+    outExtension: { '.js': '.mjs' },
+    bundle: true,
+    // An adapter and its library are a chunk of their own, loaded only by the processes that measure it.
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node20',
+    tsconfig,
+    packages: 'external',
+    logLevel: 'warning',
+  })
 }
 
 /** Bundles the files and runs Node with what `command` makes of the folder of the bundles. */
@@ -58,23 +89,8 @@ async function runBundles(files, command) {
   // Below bench/, so that the libraries are found from there.
   const folder = mkdtempSync(join(generated, 'run-'))
   try {
-    const { build } = await import('esbuild')
-    await build({
-      absWorkingDir: root,
-      entryPoints: files.map(file => join(bench, file)),
-      outdir: folder,
-      outExtension: { '.js': '.mjs' },
-      bundle: true,
-      // An adapter and its library are a chunk of their own, loaded only by the processes that measure it.
-      splitting: true,
-      platform: 'node',
-      format: 'esm',
-      target: 'node20',
-      tsconfig: join(bench, 'tsconfig.json'),
-      packages: 'external',
-      logLevel: 'warning',
-    })
-    process.exitCode = spawnSync(process.execPath, command(folder), { cwd: root, stdio: 'inherit' }).status ?? 1
+    await bundle(files, folder, join(bench, 'tsconfig.json'))
+    process.exitCode = spawnSync(process.execPath, await command(folder), { cwd: root, stdio: 'inherit' }).status ?? 1
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

@@ -5,9 +5,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { random } from '../random'
+import { compare } from '../store/against'
 import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
-import { flagsWithRounds } from '../store/flags'
+import { flagsWithCommit } from '../store/flags'
 import type { Figures, Run } from '../store/jobs'
 import { writeSection } from '../store/section'
 import { versionsOf } from '../versions'
@@ -18,7 +19,7 @@ import { loadPeers } from './peers'
 import { loadSection, type Measured, tablesOf } from './tables'
 import { typing } from './typing'
 
-const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
 
 interface Job {
@@ -49,6 +50,14 @@ const { isWanted, peers } = chosen(offered, positionals.slice(1), options)
 const order = random(seed)
 const started = performance.now()
 console.log(`seed ${seed}${scale === 1 ? '' : `, scale ${scale}: figures are not those of the page`}\n`)
+if (options.against !== undefined) {
+  await compare(
+    Object.entries(jobs).flatMap(([name, { run }]) => (isWanted(name) ? [[name, run] as const] : [])),
+    options,
+    order,
+  )
+  process.exit()
+}
 const measured: Measured = new Map()
 for (const [name, { run, isShort, takesPart }] of Object.entries(jobs)) {
   if (!isWanted(name)) continue

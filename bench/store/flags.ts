@@ -9,3 +9,10 @@ export const flags = {
 
 /** The same for a benchmark that repeats its jobs. */
 export const flagsWithRounds = { ...flags, rounds: { type: 'string', default: '3' } } as const
+
+/** The same for one that can also measure an earlier commit. */
+export const flagsWithCommit = {
+  ...flagsWithRounds,
+  against: { type: 'string' },
+  'earlier-side': { type: 'string' },
+} as const

@@ -6,8 +6,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'
 import { versionsOf } from '../versions'
+import { compare } from './against'
 import { attempt, inRounds } from './attempts'
-import { flagsWithRounds } from './flags'
+import { flagsWithCommit } from './flags'
 import { convergence, type Figures, firstSync, load, local, type Run, reconnect, replicate, restart } from './jobs'
 import { loadSvg } from './load-svg'
 import type { StorePeer } from './peer'
@@ -15,7 +16,7 @@ import { storePeers } from './peers'
 import { folderOf, writeSection } from './section'
 import { type LoadCurves, loadTable, type Measured, storeSection, tableOf } from './tables'
 
-const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
 
 /** Changes a second, each a point of the curve; a store that does not carry one is not asked for more. */
 const offers = [1_000, 5_000, 20_000, 50_000, 100_000, 200_000]
@@ -40,6 +41,12 @@ const tried = (name: string, peer: StorePeer, job: (run: Run) => Promise<Figures
   attempt(`${name} ${peer.name}`, () => job({ file: options.side as string, peer: peer.name, scale }))
 
 console.log(`seed ${seed}${scale === 1 ? '' : `, scale ${scale}: figures are not those of the page`}\n`)
+if (options.against !== undefined) {
+  const points = offers.map(offered => [`load ${offered}`, (run: Run) => load(run, offered)] as const)
+  const all = [...Object.entries(jobs).filter(([name]) => isWanted(name)), ...(isWanted('load') ? points : [])]
+  await compare(all, options, order)
+  process.exit()
+}
 const converging: StorePeer[] = []
 for (const peer of peers) if ((await tried('convergence', peer, convergence)) !== undefined) converging.push(peer)
 
