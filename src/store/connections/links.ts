@@ -220,16 +220,16 @@ class NodeLinks implements Links, LinkContext {
   }
 
   permit(peer: string, given: Grant | undefined): boolean {
-    if (!this.open.has(peer)) return false
-    for (const each of [...this.all]) {
-      if (each.hello()?.name !== peer) continue
+    // Also those that are still in their handshake, which would otherwise open with the old permissions.
+    const links = [...this.all].filter(each => each.hello()?.name === peer)
+    for (const each of links) {
       if (given === undefined) each.close('no longer authorized', 'refused')
       else if (each.handlers.isAccepted?.() === true) each.permit(given)
       // What `authorize` answers now may be older than this.
       else each.close('permissions have changed')
     }
-    if (given !== undefined) this.events.permitted?.(peerOf(this.to(peer) as Link))
-    return true
+    if (given !== undefined && this.open.has(peer)) this.events.permitted?.(peerOf(this.to(peer) as Link))
+    return links.length > 0
   }
 
   close(reason: string): void {
@@ -294,7 +294,8 @@ class NodeLinks implements Links, LinkContext {
     }
     const same = this.open.get(name) ?? []
     if (same.length > 0) this.events.disconnected(name, 'a newer connection', this.timers.nowMs())
-    this.open.set(name, [...same, link])
+    // A spread would reserve room for 17 links.
+    this.open.set(name, same.concat(link))
     this.events.opened?.(link.connection)
     this.events.connected(peerOf(link))
     if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')

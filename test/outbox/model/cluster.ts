@@ -119,8 +119,12 @@ export class Cluster {
     this.history.grants.push({ user, role, fromMs: this.world.now() })
     const { store, rooms } = this.server ?? {}
     await rooms?.reauthorize({ user })
-    for (const [name, { isConnected }] of Object.entries(store?.status().peers ?? {}))
-      if (isConnected && this.names.get(name) === user) store?.permit(name, this.permissionsOf(user))
+    for (const [name, owner] of this.names)
+      try {
+        if (owner === user) store?.permit(name, this.permissionsOf(user))
+      } catch (error) {
+        if (!/no peer .* is connected/.test(String(error))) throw error
+      }
   }
 
   /** Records what a receipt says about a change. */
