@@ -6,7 +6,7 @@ import { addWinsSet, eventual, pnCounter, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, rulesOf } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { random } from './random'
+import { random, shuffled } from './random'
 
 const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
 const schema = { note: eventual(text()), tags: eventual(addWinsSet<string>()), count: eventual(pnCounter()) }
@@ -37,6 +37,7 @@ async function offlineClient() {
   const [server, client] = [await serve(), await start()]
   await client.synced()
   await server.close()
+  while (client.status().server.isConnected) await turn()
   return { client, start, serve, seen }
 }
 
@@ -59,23 +60,34 @@ async function keystrokes(count: number): Promise<void> {
   await Promise.all([reopened.close(), server.close()])
 }
 
-async function rejections(count: number): Promise<void> {
+type Edit = (client: Awaited<ReturnType<typeof offlineClient>>['client'], at: number, isForbidden: boolean) => unknown
+
+const singleChange: Edit = (client, at, isForbidden) =>
+  isForbidden ? client.tags.change(tags => tags.add('forbidden')) : client.tags.change(tags => tags.add(`tag ${at}`))
+
+const transaction: Edit = (client, at, isForbidden) =>
+  client.transaction('eventual', ({ note, tags, count }) => {
+    note.insert(at, isForbidden ? '!' : 'a')
+    count.increment()
+    if (isForbidden) tags.add('forbidden')
+  })
+
+/** A rule rejects a tenth of the edits, at random positions. */
+async function rejections(count: number, name: string, edit: Edit): Promise<void> {
   const { client, serve, seen } = await offlineClient()
-  for (let i = 0; i < count; i++)
-    client.transaction('eventual', ({ note, tags, count }) => {
-      note.insert(i, i % 10 === 5 ? '!' : 'a')
-      count.increment()
-      if (i % 10 === 5) tags.add('forbidden')
-    })
+  const forbidden = new Set(shuffled([...Array(count).keys()], random(1)).slice(0, count / 10))
+  for (let i = 0; i < count; i++) edit(client, i, forbidden.has(i))
+  await turn()
   const server = await serve()
-  await timed(`settle ${count / 10} rejections among ${count} transactions`, () => client.synced({ deadline: '5m' }))
+  await timed(`settle ${count / 10} rejections among ${count} ${name}`, () => client.synced({ deadline: '5m' }))
   const allowed = 0.9 * count
-  const isRight = [server, client].every(
-    store => store.count.value === allowed && store.note.value === 'a'.repeat(allowed),
+  const isRight = [server, client].every(({ note, tags, count }) =>
+    edit === singleChange ? tags.value.size === allowed : count.value === allowed && note.value === 'a'.repeat(allowed),
   )
   if (!isRight || seen.rejections !== count / 10) throw new Error('The allowed changes did not count exactly once.')
   await Promise.all([client.close(), server.close()])
 }
 
 await keystrokes(100_000 * scale)
-await rejections(10_000 * scale)
+await rejections(10_000 * scale, 'changes', singleChange)
+await rejections(10_000 * scale, 'transactions', transaction)

@@ -86,22 +86,32 @@ export async function local({ file, peer, scale }: Run): Promise<Figures> {
 /** As many increments as come over, and the latency of one alone. */
 export async function replicate(run: Run): Promise<Figures> {
   return pair(run, async (server, client) => {
-    await server.call('record')
-    const before = await client.call('count')
-    const at = await client.call('lone', Math.round(500 * run.scale), 5)
-    await expectCount(server, before + at.length, 'lone changes')
-    const seen = await server.call('recorded')
-    const due = at.map((made, i) => ({ made, count: before + i + 1 }))
-    const lone = quantiles(latencies(due, seen), [0.5, 0.99])
+    const [cold, warm] = [await lone(server, client, run), await lone(server, client, run)]
     const ms = 2000 * run.scale
-    await client
-      .call('produce', ms / 2)
-      .then(({ made }) => expectCount(server, before + at.length + made, 'the warm-up'))
+    const before = await client.call('count')
+    await client.call('produce', ms / 2).then(({ made }) => expectCount(server, before + made, 'the warm-up'))
     const single = await rate(server, client, 'produce', ms)
     const grouped = await rate(server, client, 'produceAtOnce', ms)
     await expectSame(server, client, await client.call('count'))
-    return { perSecond: single, perSecondAtOnce: grouped, p50: lone[0], p99: lone[1] }
+    return {
+      perSecond: single,
+      perSecondAtOnce: grouped,
+      p50: cold[0],
+      p99: cold[1],
+      warmP50: warm[0],
+      warmP99: warm[1],
+    }
   })
+}
+
+/** Returns the median and the 99th percentile of the latency of single changes. */
+async function lone(server: Child, client: Child, { scale }: Run): Promise<readonly (number | undefined)[]> {
+  await server.call('record')
+  const before = await client.call('count')
+  const at = await client.call('lone', Math.round(500 * scale), 5)
+  await expectCount(server, before + at.length, 'lone changes')
+  const due = at.map((made, i) => ({ made, count: before + i + 1 }))
+  return quantiles(latencies(due, await server.call('recorded')), [0.5, 0.99])
 }
 
 async function rate(server: Child, client: Child, how: 'produce' | 'produceAtOnce', ms: number): Promise<number> {

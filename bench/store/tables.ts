@@ -38,12 +38,14 @@ const tables: { readonly [job: string]: Table } = {
   replicate: {
     title: 'Replication',
     about:
-      'The client increments in memory for 2 s, yielding every 5 ms. Timing ends when the server has the sum. Latency is measured to the server’s listener, for 500 increments 5 ms apart.',
+      'The client increments in memory for 2 s, yielding every 5 ms. Timing ends when the server has the sum. Latency is measured to the server’s listener, for 500 increments 5 ms apart: first in new processes, then again.',
     columns: [
       { title: 'increments/s', of: of('perSecond'), goal: { least: 100_000 } },
       { title: 'in transactions of 1,000', of: of('perSecondAtOnce') },
       { title: 'p50, ms', of: of('p50'), goal: { most: 3 } },
       { title: 'p99, ms', of: of('p99') },
+      { title: 'warm: p50, ms', of: of('warmP50') },
+      { title: 'p99, ms', of: of('warmP99') },
     ],
   },
   'first-sync': {

@@ -127,7 +127,10 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   }
   return {
     node: node(options, { ...replicatedCode, outbox: outboxCode, schema, parts, findPart }),
-    codecs: name => (name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec),
+    codecs(name) {
+      if (name === 'retired') return replicatedCode.rebase().retiredCodec as MessageCodec
+      return name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec
+    },
   }
 }
 
@@ -144,6 +147,7 @@ const replicatedCode: ReplicatedCode = {
   peers: () => features.peers.get().peers,
   sync: {
     rejections: () => features.peers.get().peers.rejections,
+    anyOrder: () => features.peers.get().peers.receiveAnyOrder,
     ranges: () => features.ranges.get().ranges,
     fragments: () => features.fragments.get().fragments,
     broadcast: () => features.broadcast.get().broadcast,

@@ -111,7 +111,17 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   return { store: observed?.observedStore(store, schema, options) ?? store, context, supervisor }
 }
 
-const forPeers = [features.peers, features.serving, features.deciding, features.settling, features.rebase]
+/** The code of one server and its clients. Only a server with `authorize` hides fields, which needs `rebase`. */
+function codeForPeers({ peers, authorize }: StoreOptions): readonly Lazy<unknown>[] {
+  if (!peers?.length) return []
+  return [
+    features.peers,
+    features.serving,
+    features.deciding,
+    features.settling,
+    ...(authorize ? [features.rebase] : []),
+  ]
+}
 
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Lazy<unknown>[] {
@@ -119,7 +129,7 @@ function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly 
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
-    ...(isDownloaded() ? [] : [features.translator, ...(options.peers?.length ? forPeers : [])]),
+    ...(isDownloaded() ? [] : [features.translator, ...codeForPeers(options)]),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
     ...(agreed.length > 0 ? [features.recovery] : []),

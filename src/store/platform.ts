@@ -43,7 +43,7 @@ export const systemClock: Clock = {
 
 /** Random whole numbers from 0 to 2^32 - 1 that nobody can foretell, fetched many at a time for all stores. */
 export const systemRandom: () => () => number = /* @__PURE__ */ once(() => {
-  const numbers = new Uint32Array(128)
+  const numbers = new Uint32Array(1024)
   let used = numbers.length
   return () => {
     if (used === numbers.length) {

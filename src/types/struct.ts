@@ -174,7 +174,8 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
       const start = writer.offset?.() ?? 0
       for (let i = 0; i < children.length; i++) {
         if (state[i] === bottom[i]) continue
-        const [name, child] = children[i] as (typeof children)[number]
+        // An array pattern would allocate an iterator for each change.
+        const { 0: name, 1: child } = children[i] as (typeof children)[number]
         writer.beginTuple()
         writer.key(name, previous)
         writer.uint(known[i] as number)

@@ -85,7 +85,14 @@ describe('messages', () => {
   const role = fc.constantFrom('authority', 'follower', 'equal', 'direct')
   const fields: Record<Body['kind'], Record<string, fc.Arbitrary<unknown>>> = {
     hello: { role, decides: flag, expectsServer: flag, path: few(text), lacks: byClass(lacks), isAsking: flag },
-    follow: { round: count, claims: byClass(fc.record(claim)), isMutual: flag, canReset: flag, hasRepaired: flag },
+    follow: {
+      round: count,
+      claims: byClass(fc.record(claim)),
+      sessions: byClass(count),
+      isMutual: flag,
+      canReset: flag,
+      hasRepaired: flag,
+    },
     answer: { round: count, verdicts: byClass(fc.record({ ...claim, action, isEmpty: flag, reasons: few(reason) })) },
     again: {},
     unfollow: {},

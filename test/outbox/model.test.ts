@@ -3,10 +3,11 @@
 // `MELDKIT_OUTBOX_SEED=7` prints the story of one seed, shrunk if it is wrong.
 // `npm run soak:outbox` searches for longer.
 
-import { beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import * as pages from '../../src/node/outbox/pages'
 import { byDepth, isLong } from '../support/depth'
 import { kinds } from './model/kinds'
-import { mutants } from './model/mutants'
+import { mutants, replacing } from './model/mutants'
 import { runSchedule } from './model/run'
 import { scheduleOf, topologies } from './model/schedule'
 import { replay, type Search, search, seedsFrom, summaryOf } from './model/search'
@@ -14,7 +15,7 @@ import { replay, type Search, search, seedsFrom, summaryOf } from './model/searc
 const only = process.env.MELDKIT_OUTBOX_SEED
 const schedules = byDepth(40, 150, 5000)
 /** Each has found a fault that has no short story, mostly with tabs and a server that loses changes. */
-const hardSeeds = [44, 84, 95, 116, 160, 222, 347, 410, 449]
+const hardSeeds = [44, 84, 95, 116, 160, 222, 347, 410, 449, 6351]
 
 const occurrences = [
   ...topologies,
@@ -52,6 +53,14 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
     expect(occurrences.filter(what => !result.statistics.has(what))).toEqual([])
     const counted = [...result.statistics.keys()]
     expect(edits.filter(edit => !counted.some(what => what.endsWith(edit)))).toEqual([])
+  })
+
+  test('no schedule goes wrong when two offline changes make a page', { timeout: 6000 * schedules }, async () => {
+    onTestFinished(replacing(pages, 'earlyPageEntries', () => 2 as 64)())
+    const paged = vi.spyOn(pages, 'paged')
+    onTestFinished(() => paged.mockRestore())
+    expect(summaryOf(await search(new Set(seedsFrom(5001, schedules / 2))))).toEqual([])
+    expect(paged.mock.calls.length).toBeGreaterThan(schedules)
   })
 
   test('a seed repeats its run exactly', async () => {

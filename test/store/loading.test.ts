@@ -115,10 +115,12 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
 
 test('members can be changed without strong fields', async () => {
   const [loads, on] = [unloaded(), hubOf({ members: ['ann'] })]
-  const [ann] = [await opened(cart(), on('ann')), await opened(cart(), on('bob'))]
+  const [ann, bob] = [await opened(cart(), on('ann')), await opened(cart(), on('bob'))]
+  await bob.synced()
+  const forSync = loads.length
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
-  // Whether `deciding` is needed depends on what arrives before the members change.
-  expect(loads.filter(name => name !== 'deciding')).toEqual(['strong', 'members', 'serving', 'peers'])
+  expect(loads.slice(0, forSync)).toEqual(['serving', 'broadcast', 'peers'])
+  expect(loads.slice(forSync)).toEqual(['strong', 'members'])
 })
 
 test('a deadline also holds while code loads', async () => {

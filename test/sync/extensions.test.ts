@@ -37,6 +37,7 @@ function onDemand(isEveryStep = false) {
       ranges: getter('ranges', allExtensions.ranges()),
       fragments: getter('fragments', allExtensions.fragments()),
       rejections: allExtensions.rejections,
+      anyOrder: allExtensions.anyOrder,
       broadcast: getter('broadcast', allExtensions.broadcast()),
       isLoaded: name => isEveryStep || loaded.has(node + name),
     })

@@ -54,9 +54,9 @@ export interface ByteWriter extends Writer, Ahead {
   at(id: ReplicaId, counter: number): void
 }
 
-/** Makes a writer. A stream goes on with the ids that were named before, in a buffer that it hands on. */
-export function byteWriter(known: readonly ReplicaId[] = noIds, buffer?: Uint8Array): ByteWriter {
-  return new WriterRecord(known, buffer ?? new Uint8Array(64)) as unknown as ByteWriter
+/** Makes a writer. A stream goes on with the ids that were named before, and reuses a buffer whose first `kept` bytes stay. */
+export function byteWriter(known: readonly ReplicaId[] = noIds, buffer?: Uint8Array, kept = 0): ByteWriter {
+  return new WriterRecord(known, buffer ?? new Uint8Array(64), undefined, kept) as unknown as ByteWriter
 }
 
 /** Makes a writer that packs quickly. */

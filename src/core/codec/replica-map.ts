@@ -11,12 +11,14 @@ export function writeReplicaMap<Value>(
   write: (value: Value, id: ReplicaId) => void,
 ): void {
   const { ids, values } = map
-  writer.list(ids, (id, i) =>
-    writer.tuple(() => {
-      writer.id(id)
-      write(values[i] as Value, id)
-    }),
-  )
+  writer.beginList(ids.length)
+  for (let i = 0; i < ids.length; i++) {
+    writer.beginTuple()
+    writer.id(ids[i] as ReplicaId)
+    write(values[i] as Value, ids[i] as ReplicaId)
+    writer.end()
+  }
+  writer.end()
 }
 
 export function readReplicaMap<Value>(reader: Reader, read: (id: ReplicaId) => Value): ReplicaMap<Value> {

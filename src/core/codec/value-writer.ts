@@ -30,7 +30,7 @@ export function byte(of: ByteOutput, value: number): void {
 export function uint(of: ByteOutput, n: number): void {
   let rest = n
   while (rest > 0x7f) {
-    byte(of, (rest % 128) | 0x80)
+    byte(of, rest | 0x80)
     rest = Math.floor(rest / 128)
   }
   byte(of, rest)

@@ -5,7 +5,8 @@
 import { contextsDisjoint, countDots } from '../../core/clock/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
-import { replicaOf } from '../../replica/replica'
+import { type Delta, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
@@ -15,7 +16,7 @@ import { isLong } from '../sync/item-size'
 import { confirmedOf, followerOf, markDirty, type OfNode, setClass, setContact, setOutbox } from './context'
 import { cancelResets, endLinks } from './follow'
 import type { Role } from './messages'
-import { emptyOutbox, endOf, entriesOf } from './pages'
+import { emptyOutbox, endOf, entriesOf, type Page, pageEntries } from './pages'
 import { isDecided, pendingOf } from './pending'
 import type { OutboxSettings } from './settings'
 import { setReplica, startFollower } from './shown'
@@ -32,9 +33,9 @@ export function hasOutgrown(context: StepContext, settings: OutboxSettings, from
     const { outbox } = followerOf(context, of)
     const before = from?.outbox[of].follower?.outbox
     if (outbox === before) return false
-    if (outbox.pages.length > 0 || countDots(outbox.dots) > dotsWithoutServer) return true
+    if (endOf(outbox) - outbox.first >= pageEntries || countDots(outbox.dots) > dotsWithoutServer) return true
     const news = logItems(outbox.recent, before ? Math.max(0, endOf(before) - outbox.recentFirst) : 0)
-    return [...news].some(({ delta }) => isLong(settings[of].type, delta.state))
+    return [...(before ? [] : outbox.pages), ...news].some(({ delta }) => isLong(settings[of].type, delta.state))
   })
 }
 
@@ -64,10 +65,16 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
   const { shown, outbox } = followerOf(context, of)
   const { ledger } = context.outbox[of]
   const confirmed = confirmedOf(context, of)
-  const last = outbox.pages.at(-1)
-  const deltas = [...pendingOf(context, settings)].flatMap(({ delta }) =>
-    delta === last?.delta ? entriesOf(type, last, schemasOf(context)).map(entry => entry.delta) : [delta],
-  )
+  const latest = new Map<Delta<AnyCrdt>, Page>()
+  for (let at = outbox.pages.length - 1, count = 0; at >= 0 && count < pageEntries; at--) {
+    const page = outbox.pages[at] as Page
+    latest.set(page.delta, page)
+    count += page.count
+  }
+  const deltas = [...pendingOf(context, settings)].flatMap(({ delta }) => {
+    const page = latest.get(delta)
+    return page ? entriesOf(type, page, schemasOf(context)).map(entry => entry.delta) : [delta]
+  })
   setClass(context, of, { follower: undefined })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
   const { past } = context

@@ -68,8 +68,15 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
 /** Voids take room too, and may exceed the limits by a quarter. */
 const voidShare = 1.25
 
-/** Returns the blank of a change. One that would reveal content which no rule has seen is replaced by the empty change. */
-export function safeBlank({ context, settings, of }: Judging, before: Version, change: Delta<AnyCrdt>): Delta<AnyCrdt> {
+/**
+ * Returns the blank of a change, and the version with it. A blank that would reveal content which no rule has seen is replaced by
+ * the empty change.
+ */
+export function safeBlank(
+  { context, settings, of }: Judging,
+  before: Version,
+  change: Delta<AnyCrdt>,
+): { readonly delta: Delta<AnyCrdt>; readonly after: Version } {
   const { type } = settings[of]
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
@@ -87,7 +94,7 @@ export function safeBlank({ context, settings, of }: Judging, before: Version, c
   }
   const problem = sizeProblem(limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
   if (problem !== undefined) throw limitError(problem)
-  return delta
+  return { delta, after: isSafe ? after : merge(type, before, delta) }
 }
 
 const stampsPerMs = 1024

@@ -12,7 +12,7 @@ import type { OutboxSettings } from './settings'
 import { type Contact, newContact } from './state'
 
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
-  const { peer, role, hasOutbox, denied } = event
+  const { kind, peer, role, hasOutbox, hidden, denied } = event
   // The peer may not have seen a new connection.
   if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
   forget(context, settings, peer)
@@ -22,9 +22,11 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
     : role === 'server'
       ? assumedHello('authority', true)
       : undefined
-  const contact = Object.assign({ event, hello, hasAsked: false, isSlow: false }, newContact)
+  // The event is kept without its moment, which a server would store thousands of times.
+  const kept = { kind, peer, role, hasOutbox, hidden, denied } as Contact['event']
+  const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
-  if (event.hidden?.length) setOutbox(context, { hidesFields: true })
+  if (hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
   // The role comes first on a connection, unless this peer changes it.
   if (role === undefined || context.outbox.role === 'direct') greet(context, settings, peer, true)

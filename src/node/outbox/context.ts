@@ -12,7 +12,7 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import type { Entry } from './entry'
 import type { Body, OutboxMessage, Reason } from './messages'
-import { withEntry } from './pages'
+import { pageEntries, withEntry } from './pages'
 import {
   type ClassOutbox,
   type Contact,
@@ -158,8 +158,11 @@ export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(
 /** Appends a local change to the outbox. `shown` has it already. */
 export function addChange(context: StepContext, settings: ClassSettings, shown: Replica<AnyCrdt>, entry: Entry): void {
   const { of, type } = settings
-  const outbox = withEntry(type, followerOf(context, of).outbox, entry, context.outbox.upstream !== undefined)
+  const { outbox: before, isExact, durable, unverified, doubtful, reset } = followerOf(context, of)
+  const outbox = withEntry(type, before, entry, (context.outbox.upstream === undefined ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
-  setFollower(context, of, { shown, outbox, hasPending: true })
+  setClass(context, of, {
+    follower: { shown, outbox, hasPending: true, isExact, durable, unverified, doubtful, reset },
+  })
   markDirty(context, settings)
 }

@@ -106,6 +106,8 @@ function receiveJoin(judging: Judging, bytes: Uint8Array): void {
   decideJoin(judging, delta, isTranslated() ? undefined : bytes.slice())
 }
 
+const shortBytes = 1000
+
 /** Accepts the join of several entries as one, or asks for each of them. */
 function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array): void {
   const { context, settings, from, of } = judging
@@ -126,7 +128,9 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
     askAgain(judging)
     return
   }
-  if (isNew && after !== before) keepOwn(context, settings[of], after, delta, undefined, bytes)
+  // If only the author listens, a short join returns to it together with `saved`. Long ones are not worth joining again.
+  const canWait = (bytes?.length ?? 0) < shortBytes && context[of].sync.peers.size === 1
+  if (isNew && after !== before) keepOwn(context, settings[of], after, delta, { bytes, canWait })
   addAwaited(context, settings, from, of, dots)
 }
 
@@ -165,7 +169,8 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     hasLowered: false,
   }
   let stop: 'unsettled' | 'missing' | Reason | undefined
-  let [at, size, voids] = [0, 1, 0]
+  const voids: number[] = []
+  let at = 0
   while (at < entries.length && stop === undefined) {
     const entry = entries[at] as Entry
     const dots = dotsOf(entry.delta)
@@ -174,12 +179,10 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     else if (contextsDisjoint(dots, made.pass.now.seen)) {
       const [count, problem] = entry.isVoid
         ? [0, { reason: needsVoid, data: [] }]
-        : acceptRun(judging, made, entries.slice(at, at + size))
+        : acceptRun(judging, made, entries.slice(at, at + runLength(voids, at)))
       at += count
       if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
-      if (problem !== undefined && stop === undefined) [at, voids] = [at + 1, voids + 1]
-      // A run that passes half of the time needs the fewest checks.
-      size = problem === undefined ? 2 * count : Math.ceil((0.7 * at) / voids)
+      if (problem !== undefined && stop === undefined) voids.push(at++)
     } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
       merge(type, made.pass.now, entry.delta)
       made.known = joinContexts(made.known, dots)
@@ -201,6 +204,20 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     post(context, from, { kind: 'drop', of, reason: stop })
   } else if (stop !== undefined) askAgain(judging)
   else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
+}
+
+/**
+ * Returns how many entries to check as one, from the position `at` on. A run that fails wastes the rebasing of its later entries.
+ *
+ * @param voids the positions of the voids so far.
+ */
+function runLength(voids: readonly number[], at: number): number {
+  const [last = -1, second = -1, third] = [voids.at(-1), voids.at(-2), voids.at(-3)]
+  // A loop that makes one forbidden change in each pass will probably go on doing so.
+  const expected = third !== undefined && last - second === second - third ? 2 * last - second : -1
+  if (expected >= at) return Math.max(1, expected - at)
+  // A run that passes half of the time needs the fewest checks. After a long gap, the runs double.
+  return Math.max(1, Math.ceil((0.7 * Math.max(0, last)) / Math.max(1, voids.length)), at - last - 1)
 }
 
 /** An entry in its rebased form, and the versions after it. */
@@ -280,9 +297,9 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const isKnown = contextLeq(dots, ledger.voids)
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
-  const delta = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
+  const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
   const blank = { delta, undoes: undefined, isVoid: true }
-  const pass = advanced(type, made.pass, entry, blank)
+  const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
   if (!isKnown) made.reasons.push({ dots, reason, data, sender: from })
   addSettled(made, pass, [blank], delta, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))

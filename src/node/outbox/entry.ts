@@ -8,7 +8,7 @@ import { authoredDots } from '../../core/clock/initial-writer'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
+import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
 import type { Limits } from '../../core/codec/format'
 import type { Mark } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
@@ -46,11 +46,11 @@ const followsFlag = 4
 const shortDotsMax = 256
 
 /** The writer and the last mark of an entry that has one writer. */
-type Last = readonly [ReplicaId, Mark] | undefined
+type Last = { readonly id: ReplicaId; readonly mark: Mark } | undefined
 
 function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
   const mark = countReplicas(seen) === 1 ? chains.values[0]?.at(-1) : undefined
-  return mark && [seen.ids[0] as ReplicaId, mark]
+  return mark && { id: seen.ids[0] as ReplicaId, mark }
 }
 
 /**
@@ -62,28 +62,45 @@ function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
 export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShorten = true): Uint8Array {
   return withBlobs(to => {
     let last: Last
+    // Consecutive short forms share one buffer. Allocating one for each would double the time.
+    let shorts = byteWriter([], new Uint8Array(32 * entries.length))
     to.head.list(entries, ({ delta, undoes, isVoid }) => {
-      const short = mayShorten && last ? encodeNext(type, last, delta) : undefined
-      to.head.uint((isVoid ? isVoidFlag : 0) | (undoes ? undoesFlag : 0) | (short ? followsFlag : 0))
+      const longer = mayShorten && last ? withNext(type, shorts, last, delta) : undefined
+      to.head.uint((isVoid ? isVoidFlag : 0) | (undoes ? undoesFlag : 0) | (longer ? followsFlag : 0))
       if (undoes) writeContext(to.head, undoes)
-      to.blob(short ?? encodeQuickly(type, delta))
+      if (longer) to.head.uint(longer.offset() - shorts.offset())
+      else {
+        to.blobs(shorts.copy())
+        to.blob(encodeQuickly(type, delta))
+      }
+      shorts = longer ?? byteWriter([], shorts.buffer())
       last = lastOf(delta)
     })
+    to.blobs(shorts.done())
   })
 }
 
-function encodeNext(type: AnyCrdt, [id, before]: NonNullable<Last>, delta: Delta<AnyCrdt>): Uint8Array | undefined {
-  const [first, mark, more] = delta.chains.values[0] ?? []
-  if (lastOf(delta)?.[0] !== id || mark === undefined || more !== undefined) return undefined
-  const isNext = first?.counter === before.counter && first.hash === before.hash && first.stamp === before.stamp
+/** Appends the short form of a change to `body`, and returns the new writer. Returns undefined if the change has none. */
+function withNext(
+  type: AnyCrdt,
+  body: ByteWriter,
+  last: NonNullable<Last>,
+  delta: Delta<AnyCrdt>,
+): ByteWriter | undefined {
+  const { id, mark: before } = last
+  const marks = delta.chains.values[0]
+  if (countReplicas(delta.seen) !== 1 || delta.seen.ids[0] !== id || marks?.length !== 2) return undefined
+  const first = marks[0] as Mark
+  const mark = marks[1] as Mark
+  const isNext = first.counter === before.counter && first.hash === before.hash && first.stamp === before.stamp
   if (!isNext || mark.counter - before.counter > shortDotsMax) return undefined
-  const writer = byteWriter([id])
+  const writer = byteWriter(delta.seen.ids, body.buffer(), body.offset())
   writer.uint(mark.counter - before.counter)
   writer.uint(mark.stamp - before.stamp)
   writer.uint(mark.hash)
   writer.at(id, before.counter)
   type.write(writer, delta.state)
-  return writer.needsForm ? undefined : writer.done()
+  return writer.needsForm ? undefined : writer
 }
 
 /** Throws `DecodeError`. */
@@ -96,7 +113,7 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
       const blob = from.blob()
       const before = flags & followsFlag ? (last ?? from.head.refuse('a previous change', flags)) : undefined
       const delta = before
-        ? lend(blob, 0, blob.length, limits, [before[0]], reader => readNext(type, reader, before, blob.length))
+        ? lend(blob, 0, blob.length, limits, [before.id], reader => readNext(type, reader, before, blob.length))
         : decode(type, blob, limits)
       last = lastOf(delta)
       return { delta, undoes, isVoid: (flags & isVoidFlag) !== 0 }
@@ -104,7 +121,12 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
   })
 }
 
-function readNext(type: AnyCrdt, reader: ByteReader, [id, before]: NonNullable<Last>, end: number): Delta<AnyCrdt> {
+function readNext(
+  type: AnyCrdt,
+  reader: ByteReader,
+  { id, mark: before }: NonNullable<Last>,
+  end: number,
+): Delta<AnyCrdt> {
   const counter = before.counter + reader.uint()
   const stamp = before.stamp + reader.uint()
   if (counter <= before.counter || counter > counterMax || stamp <= before.stamp || stamp > stampMax)

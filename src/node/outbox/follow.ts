@@ -107,13 +107,27 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
   postInOrder(context, settings, name, {
     kind: 'follow',
     round,
+    sessions: {
+      eventual: isGreeted ? greeting(context, settings.eventual, name) : 0,
+      causal: isGreeted ? greeting(context, settings.causal, name) : 0,
+    },
     claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
     isMutual: upstream === undefined,
     // A store with a server of its own keeps its data until that server has seen it.
     canReset: isAuthority || (name === upstream && !hasOwnServer(context, settings)),
     hasRepaired,
   })
-  if (isGreeted) tellMachines(context, settings, name, true)
+}
+
+/** Connects a sync machine to the authority. Returns its session instead of sending its handshake, or 0 if it would send none. */
+function greeting(context: StepContext, settings: ClassSettings, peer: string): number {
+  const { effects } = context
+  const { length } = effects
+  tell(context, settings, { kind: 'connected', peer, role: 'server' })
+  const at = effects.findIndex(({ kind }, i) => i >= length && kind === 'send')
+  if (at < 0) return 0
+  effects.splice(at, 1)
+  return context[settings.of].sync.session
 }
 
 export function receiveAnswer(

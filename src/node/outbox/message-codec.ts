@@ -85,6 +85,7 @@ const formats: BodyFormats = {
   follow: {
     round: number,
     claims: byClass(recordOf<Claim>({ seen: dots, ledger, lacks })),
+    sessions: byClass(number),
     isMutual: flag,
     canReset: flag,
     hasRepaired: flag,

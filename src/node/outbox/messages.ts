@@ -49,6 +49,8 @@ export interface Follow {
   readonly kind: 'follow'
   readonly round: number
   readonly claims: ByClass<Claim>
+  /** The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the dots. */
+  readonly sessions: ByClass<number>
   /** True between neighbors that reach no authority, and follow each other. */
   readonly isMutual: boolean
   /** True if the sender gives up its confirmed state when the two disagree. */

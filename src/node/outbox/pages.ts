@@ -20,7 +20,10 @@ import { noLimits } from '../replicated/load'
 import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
 import { commonDots } from './ledger'
 
-const pageEntries = 1000
+export const pageEntries = 1000
+/** Offline, a write makes a page of fewer entries, unless the outbox has many pages already. */
+export const earlyPageEntries = 64
+export const earlyPagesMax = 200
 
 export interface Page {
   readonly count: number
@@ -53,22 +56,25 @@ export function emptyOutbox(first = 0): Outbox {
 /** The position after the last entry. */
 export const endOf = ({ recent, recentFirst }: Outbox): number => recentFirst + recent.length
 
-/** @param isConnected true if the entries will probably be gone soon, so that a page is rarely worth its work. */
-export function withEntry(type: AnyCrdt, outbox: Outbox, entry: Entry, isConnected = false): Outbox {
+/** @param recentMax the number of recent entries that become a page. Entries that will soon be gone are rarely worth one. */
+export function withEntry(type: AnyCrdt, outbox: Outbox, entry: Entry, recentMax = pageEntries): Outbox {
   const { first, pages, recentFirst } = outbox
   const recent = logPush(outbox.recent, entry)
   const dots = joinContexts(outbox.dots, dotsOf(entry.delta))
   const voids = entry.isVoid ? joinContexts(outbox.voids, dotsOf(entry.delta)) : outbox.voids
-  if (recent.length < (isConnected ? 8 : 1) * pageEntries) return { first, pages, recent, recentFirst, dots, voids }
-  const entries = [...logItems(recent)]
+  const next = { first, pages, recent, recentFirst, dots, voids }
+  return recent.length < recentMax ? next : paged(type, next)
+}
+
+/** Makes a page of the recent entries. */
+export function paged(type: AnyCrdt, outbox: Outbox): Outbox {
+  const entries = [...logItems(outbox.recent)]
   const delta = joinOf(type, entries)
-  const page = {
-    count: entries.length,
-    delta,
-    voids: commonDots(voids, delta.seen),
-    bytes: encodeEntries(type, entries),
-  }
-  return withPage({ ...outbox, recent: emptyLog() }, page)
+  const voids = commonDots(outbox.voids, delta.seen)
+  return withPage(
+    { ...outbox, recent: emptyLog() },
+    { count: entries.length, delta, voids, bytes: encodeEntries(type, entries) },
+  )
 }
 
 /** Appends a page to an outbox without recent entries. */

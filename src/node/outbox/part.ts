@@ -105,12 +105,9 @@ function request(
   event: RequestEvent<ReplicatedRequest>,
 ): void {
   const { kind } = event.request
-  const isFollower = context.outbox.role === 'follower'
   if (event.request.kind === 'join') join(context, settings, plain, event, event.request)
   else plain.request(context, event)
-  if (isFollower && kind === 'flush') submitAll(context, settings)
-  else if (isFollower && context.outbox.contacted === 'no peers')
-    for (const of of classes) trimOutbox(context, settings[of])
+  if (kind === 'flush' && context.outbox.role === 'follower') submitAll(context, settings)
 }
 
 /** An import that fails changes nothing. */
@@ -143,6 +140,8 @@ function join(
 function saved(context: StepContext, settings: OutboxSettings, plain: Plain, token: number): void {
   const before = context.outbox
   plain.saved(context, token)
+  if (before.role === 'follower' && before.contacted === 'no peers')
+    for (const of of classes) trimOutbox(context, settings[of])
   for (const of of before.role === 'authority' ? classes : []) {
     const holds = subtractContexts(before[of].holds, context.outbox[of].holds)
     if (!hasDots(holds)) continue
@@ -179,13 +178,16 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
     }
   if (contacts.size > (upstream !== undefined && contactOf(context, upstream).hello?.role === 'authority' ? 1 : 0))
     serveNeighbors(context, settings)
-  // A single change leaves at once. While it is undecided, the next ones gather.
+  // Half the time, because the authority gathers again before it broadcasts.
+  const gatherMs = settings.batchMs / 2
+  // A single change leaves at once. Those that follow it closely gather.
   const isBurst = classes.some(of => {
     const old = before.outbox[of].follower
-    return old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
+    const isNew = old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
+    const sentMs = upstream === undefined ? undefined : contactOf(context, upstream)[of].sentMs
+    return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
   })
-  // Half the time, because the authority gathers again before it broadcasts.
-  if (isBurst) startTimer(context, 'submit', settings.batchMs / 2)
+  if (isBurst) startTimer(context, 'submit', gatherMs)
   else if (!context.outbox.timers.submit) submitAll(context, settings)
   if (context.outbox !== before.outbox) watchStall(context)
 }

@@ -72,13 +72,13 @@ export function withoutDots(version: Delta<AnyCrdt>, dots: CausalContext): Delta
   return { ...deltaOf(version), seen: subtractContexts(version.seen, dots) }
 }
 
-/** Computes what the application sees from confirmed state and the outbox. */
-export function rebuildShown(context: StepContext, settings: OfClass): void {
+/** Computes what the application sees from confirmed state and the outbox. `joined` is their join, if the caller has it. */
+export function rebuildShown(context: StepContext, settings: OfClass, joined?: Delta<AnyCrdt>): void {
   const { of, type } = settings
   const { shown, isExact } = followerOf(context, of)
   const dots = pendingDots(context, settings)
-  let version = withoutDots(confirmedOf(context, of), dots)
-  for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
+  let version = joined ?? withoutDots(confirmedOf(context, of), dots)
+  if (!joined) for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
   const hasPending = hasDots(dots)
   setFollower(context, of, {
     shown: replicaOf(shown.id, withAscendingStamps(version), emptyDeltaLog()),

@@ -19,11 +19,11 @@ import { noLimits, numbersOf } from '../replicated/load'
 import { schemasOf } from '../schema/state'
 import { type BlobReader, checked, opened, readFlag } from '../wire/blobs'
 import { readContext, writeContext } from '../wire/sync-codec'
-import { type OfNode, raiseContacted, setClass, shownOf } from './context'
+import { followerOf, type OfNode, raiseContacted, setClass, setFollower, shownOf } from './context'
 import { decodeEntries, encodeEntries } from './entry'
 import { readLedger, writeLedger } from './ledger'
 import { reasons } from './message-codec'
-import { emptyOutbox, endOf, type Outbox, withEntry, withPage } from './pages'
+import { earlyPageEntries, earlyPagesMax, emptyOutbox, endOf, type Outbox, paged, withEntry, withPage } from './pages'
 import { contactLevels, type OutboxDisk } from './state'
 
 const ledgerMark = 0x6c656431
@@ -81,7 +81,7 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   const { disk, follower, holds } = context.outbox[of]
   if (!disk.isDirty) return
   const { token } = context
-  const outbox = follower?.outbox ?? emptyOutbox(Number.POSITIVE_INFINITY)
+  const outbox = follower === undefined ? emptyOutbox(Number.POSITIVE_INFINITY) : pagedEarly(context, settings)
   const pages = new Set(outbox.pages)
   const kept = disk.records.filter(({ number, content }) => {
     const isKept = typeof content === 'number' ? content > outbox.recentFirst : pages.has(content)
@@ -100,6 +100,15 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   setClass(context, of, {
     disk: { isDirty: false, isLedgerDirty: false, writing, saved: writing ? disk.saved : seen, records, next },
   })
+}
+
+/** Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once. */
+function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
+  const { outbox } = followerOf(context, of)
+  const { recent, pages } = outbox
+  if (recent.length >= earlyPageEntries && pages.length < earlyPagesMax && context.outbox.upstream === undefined)
+    setFollower(context, of, { outbox: paged(type, outbox) })
+  return followerOf(context, of).outbox
 }
 
 /** Records a finished write. Returns false if the write of this class is not among those up to `token`. */
@@ -141,8 +150,8 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
     isCut = next === undefined && isOrdered
     if (next === undefined && !context.damaged.includes(key)) context.damaged = [...context.damaged, key]
     const page = next?.pages === outbox.pages ? undefined : next?.pages.at(-1)
-    // Entries that were dropped but are still on disk have filled a page, so all records are written again.
-    isRepaged ||= page !== undefined && outbox.recent.length > 0
+    // Recent entries have filled pages that no record holds as such, so all records are written again.
+    isRepaged ||= page !== undefined && (page.count < endOf(next as Outbox) - endOf(outbox) || outbox.recent.length > 0)
     records.push({ number, content: page ?? (next ? endOf(next) : 0) })
     outbox = next ?? outbox
   }

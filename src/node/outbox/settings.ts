@@ -31,7 +31,7 @@ export interface OutboxCode {
 export interface OutboxSettings extends Replicated, OutboxCode {
   readonly options: OutboxOptions
   /** The replicated part without the outbox. It runs the sync machines of every store but a follower. */
-  readonly direct: Required<Pick<Part, 'connected' | 'disconnected'>>
+  readonly direct: Required<Pick<Part, 'connected' | 'disconnected' | 'message'>>
 }
 
 /** A follower's message about one class. */

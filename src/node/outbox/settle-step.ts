@@ -42,14 +42,17 @@ export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
   return { delta: blankDelta(type, delta), undoes: undefined, isVoid: true }
 }
 
-/** @param settled undefined for an entry that is dropped. */
+/**
+ * @param settled undefined for an entry that is dropped.
+ * @param next `now` with the settled entry, if the caller has merged them already.
+ */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
   { was, now, voids }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
+  next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
 ): Pass<Version> {
-  const next = settled === undefined ? now : (merge(type, now, settled.delta) as Version)
   const isSame = was === now && (made === settled || made.isVoid)
   return {
     was: isSame

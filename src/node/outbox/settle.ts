@@ -24,12 +24,13 @@ import { schemasOf } from '../schema/state'
 import { namesHeld } from '../sync/leaf-fields'
 import { confirmedOf, contactOf, followerOf, keepReasons, markDirty, post, setFollower, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
-import { commonDots, hasDots } from './ledger'
+import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
 import { advanced, blanked, isIn, type Pass, rebased } from './settle-step'
+import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
 
@@ -56,6 +57,8 @@ export function settleOutbox(
   const found: Reason[] = []
   let pass: Pass = { was: start, now: start, voids: ledger.voids }
   let outbox = emptyOutbox(endOf(before))
+  // A connected authority has decided about a whole submit, and confirms it next.
+  const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -70,7 +73,7 @@ export function settleOutbox(
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
-    if (settled !== undefined) outbox = withEntry(type, outbox, settled)
+    if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
     if (typeof form !== 'string' || entry.isVoid) continue
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
     if (!known.has(keyOf(dots))) found.push(reason)
@@ -78,7 +81,8 @@ export function settleOutbox(
   }
   keepReasons(context, of, found)
   setFollower(context, of, { outbox, isExact: false })
-  rebuildShown(context, settings[of])
+  const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
+  rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
   for (const [name, { hello, [of]: link }] of context.outbox.contacts) {
     const isAuthority = hello?.role === 'authority'

@@ -20,7 +20,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { confirmedOf, followerOf, markDirty, setClass, setFollower } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
-import { type Outbox, withoutFirst } from './pages'
+import { joinOf, type Outbox, withoutFirst } from './pages'
 import { pendingDots, rebuildShown } from './pending'
 
 /** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
@@ -93,15 +93,21 @@ export function dropSaved(context: StepContext, settings: ClassSettings, saved =
   if (rest !== outbox) markDirty(context, settings)
 }
 
-/** A store that has never had peers keeps this many pages. */
-const pagesWithoutPeers = 10
+/** A store that has never had peers keeps at least this many entries, and drops older ones once it has a tenth more. */
+const entriesWithoutPeers = 10_000
 
-/** Merges the oldest page of a store without peers into confirmed state. */
+/** Merges the oldest pages of a store without peers into confirmed state. */
 export function trimOutbox(context: StepContext, settings: ClassSettings): void {
   const { of, type } = settings
-  const { pages } = followerOf(context, of).outbox
-  const join = pages.length > pagesWithoutPeers ? pages[0]?.delta : undefined
-  if (join === undefined) return
+  const { pages, first, recentFirst } = followerOf(context, of).outbox
+  let extra = recentFirst - first - entriesWithoutPeers
+  if (extra < entriesWithoutPeers / 10) return
+  const oldest = pages.filter(({ count }) => {
+    extra -= count
+    return extra >= 0
+  })
+  if (oldest.length === 0) return
+  const join = joinOf(type, oldest)
   keepOwn(context, settings, merge(type, confirmedOf(context, of), join), join)
   setFollower(context, of, { outbox: withoutFirst(followerOf(context, of).outbox, dotsOf(join)) })
 }

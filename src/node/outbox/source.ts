@@ -10,6 +10,7 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import { emptyReplicaMap } from '../../core/clock/replica-map'
 import { covers, type FieldSet, sameFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -58,7 +59,18 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   if (eventual.action !== 'open' || causal.action !== 'open') return
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   if (role === 'follower') tellMachines(context, settings, from, true)
-  else settings.direct.connected(context, { ...contactOf(context, from).event, role: 'client' })
+  else startSync(context, settings, from, asked)
+}
+
+/** Connects an authority's sync machines to a follower, and gives them the handshakes that its `follow` stands for. */
+function startSync(context: StepContext, { direct }: OutboxSettings, from: string, { claims, sessions }: Follow): void {
+  direct.connected(context, { ...contactOf(context, from).event, role: 'client' })
+  for (const of of classes) {
+    // Only the disks of members count, and a follower is none.
+    const unsaved = { saved: emptyReplicaMap<number>(), epoch: 0 }
+    const sync = { kind: 'hello', session: sessions[of], heard: undefined, seen: claims[of].seen, ...unsaved } as const
+    if (sync.session !== 0) direct.message(context, from, { to: of, sync })
+  }
 }
 
 /** Returns true if a claim has content that another one lacks. */

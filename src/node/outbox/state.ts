@@ -139,7 +139,7 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
 export interface Source {
   readonly round: number
   readonly isOpen: boolean
-  /** True if the sync handshake was sent together with `follow`. */
+  /** True if `follow` has carried the sync handshake. */
   readonly isGreeted: boolean
 }
 
@@ -149,6 +149,8 @@ export interface Link {
   readonly next: number | undefined
   /** The number of submits since the restart. */
   readonly count: number
+  /** The time of the last submit. */
+  readonly sentMs: number
   /** True if entries are sent one by one, because their join was not accepted. */
   readonly isSplit: boolean
   /** The confirmed dots that a neighbor knows the entries to depend on. */
@@ -182,6 +184,7 @@ interface Parked {
 export const newLink: Link = {
   next: undefined,
   count: 0,
+  sentMs: Number.NEGATIVE_INFINITY,
   isSplit: false,
   version: /* @__PURE__ */ emptyContext(),
   received: /* @__PURE__ */ emptyContext(),

@@ -23,7 +23,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { briefOf } from '../sync/brief'
-import { isLong } from '../sync/item-size'
+import { bytesOf } from '../sync/item-size'
 import { namesHeld } from '../sync/leaf-fields'
 import { withBlobs } from '../wire/blobs'
 import { confirmedOf, contactOf, followerOf, ownerOf, post, setContact, setLink, startTimer } from './context'
@@ -41,7 +41,7 @@ const chunkBytesMax = 64 * 1024
 /** The most that one step sends to a peer. The connection reports backpressure between steps. */
 const stepBytes = 512 * 1024
 /** The rejections in one submit cost one round trip, and its entries hold up the authority for one step. */
-const entriesMax = 16_000
+export const entriesMax = 16_000
 /** Connections send a longer brief change in its full form. */
 const briefBytesMax = 1000
 
@@ -129,7 +129,12 @@ function submitNext(context: StepContext, settings: OutboxSettings, name: string
   const { seen } = confirmedOf(context, of)
   const isRestart = count === 0
   const version = isAuthority ? emptyContext() : isRestart ? seen : subtractContexts(seen, link.version)
-  setLink(context, name, of, { next: upTo, count: count + 1, version: isAuthority ? version : seen })
+  setLink(context, name, of, {
+    next: upTo,
+    count: count + 1,
+    sentMs: context.moment.monotonicMs,
+    version: isAuthority ? version : seen,
+  })
   const isJoined = isAuthority && !link.isSplit && !entries.some(({ isVoid }) => isVoid)
   const bytes = isJoined
     ? sendChanges(context, settings, name, of, joinOf(type, [...pages, ...entries]), count)
@@ -149,7 +154,8 @@ function sendChanges(
   count: number,
 ): number | Uint8Array {
   const { type } = settings[of]
-  if (isLong(type, delta.state)) return encodeQuickly(type, delta)
+  // Tight packing would take longer than the transfer.
+  if (bytesOf(type, delta.state) > chunkBytesMax) return encodeQuickly(type, delta)
   const short = briefOf(type, delta)
   const brief = short && short.bytes.length < briefBytesMax ? short : undefined
   const bytes = brief ? nothing : encode(type, delta)
@@ -186,7 +192,8 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
     else if (skip < page.count) source = source.concat(entriesOf(type, page, schemasOf(context)).slice(skip))
     start += page.count
   }
-  if (start === outbox.recentFirst && (link.isSplit || pages.length === 0))
+  // A void entry would keep the pages before it from being joined.
+  if (start === outbox.recentFirst && (link.isSplit || pages.length === 0 || !hasDots(outbox.voids)))
     source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
   const { ledger } = context.outbox[of]
   const isHidden = (field: string): boolean => hasField(lacksOf(context, settings), field)

@@ -153,7 +153,7 @@ export function followGain(context: StepContext, settings: Classes, of: DataClas
 function absorb(context: StepContext, settings: Classes, copy: PartialCopy, delta: Delta<AnyCrdt>, from: string): void {
   try {
     const joined = joinPart(copy.type, context[copy.of].sync.replica, delta)
-    if (joined !== undefined) keepOwn(context, settings[copy.of], ...joined, from)
+    if (joined !== undefined) keepOwn(context, settings[copy.of], ...joined, { from })
   } catch (error) {
     endForked(context, copy, error)
   }

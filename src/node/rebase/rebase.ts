@@ -5,6 +5,7 @@
  */
 
 import type { ReplicatedSettings } from '../replicated/settings'
+import { retiredCodec } from '../wire/retired-codec'
 import { tellLacks } from './announce-lacks'
 import { follow, followAgain, followAny, receivePast, stopFollowing, takeEdition } from './follow-edition'
 import { followGain, permitted, tellCopies, tellCopy } from './partial-copies'
@@ -30,6 +31,7 @@ export const rebase = {
   receiveForRetake,
   tellFetching,
   // Retired writers
+  retiredCodec,
   beginEdition,
   followMembers,
   follow,

@@ -359,7 +359,7 @@ export function begin(context: StepContext, settings: ClassSettings, beginning: 
     if (name !== connect?.peer && isReachable(sync, name))
       tell(context, settings, { kind: 'connected', peer: name, role })
   if (connect !== undefined) tell(context, settings, { kind: 'connected', ...connect })
-  for (const { replica: next, delta, from } of made) keepOwn(context, settings, next, delta, from)
+  for (const { replica: next, delta, from } of made) keepOwn(context, settings, next, delta, { from })
   write(context, settings)
   // Another restart in the same step needs a session and a writer of its own.
   context.moment = { ...context.moment, random: (context.moment.random + 1) >>> 0 }

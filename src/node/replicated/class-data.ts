@@ -3,7 +3,6 @@
  */
 
 import type { OperationId } from '../../core/base/operation-id'
-import { operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { type CausalContext, highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
@@ -298,8 +297,7 @@ export function keepOwn(
   settings: ClassSettings,
   next: StepContext['eventual']['sync']['replica'],
   delta: Delta<AnyCrdt>,
-  from?: string,
-  bytes?: Uint8Array,
+  { from, bytes, canWait }: Pick<Extract<Told, { kind: 'made' }>, 'from' | 'bytes' | 'canWait'> = {},
 ): void {
   const { id, seen } = next
   const { follower } = context.outbox[settings.of]
@@ -316,13 +314,14 @@ export function keepOwn(
   if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
     context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
-  hear(context, settings, { kind: 'made', replica: next, delta, bytes, from, wallMs, monotonicMs, random })
+  hear(context, settings, { kind: 'made', replica: next, delta, bytes, from, canWait, wallMs, monotonicMs, random })
   keep(context, settings, delta, bytes)
 }
 
 function changed(id: ReplicaId, before: CausalContext, after: CausalContext): NodeReply {
   const last = highestOf(after, id)
-  return { kind: 'changed', operation: last === highestOf(before, id) ? undefined : operationId(id, last) }
+  // The same text as `operationId`, whose checks a writer and its counter always pass.
+  return { kind: 'changed', operation: last === highestOf(before, id) ? undefined : (`${id}/${last}` as OperationId) }
 }
 
 /** Writes the whole state in place of all records, unless a write is under way. */

@@ -9,7 +9,7 @@
 import { show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
-import type { CausalContext, Runs } from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext, type Runs } from '../../core/clock/causal-context'
 import { countReplicas, foldReplicasOnce } from '../../core/clock/replica-map'
 import { removesOnly } from '../../core/codec/removal-writer'
 import { diff } from '../../replica/diff'
@@ -38,8 +38,12 @@ export interface Growth {
   readonly elsewhere: number
 }
 
-/** What the latest version of each store takes at most. That of the version before is deleted: many weak entries cost more than all else here. */
-const latest = /* @__PURE__ */ new WeakMap<object, number>()
+/**
+ * The upper bound of each store's latest version, by its dots, which determine the state. The last one stays outside the map,
+ * because writing a weak entry for each change would cost a twentieth of its time.
+ */
+const bounds = /* @__PURE__ */ new WeakMap<object, number>()
+const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Number.POSITIVE_INFINITY }
 /** No byte that a type writes takes more in memory, nor does what a change adds around them. */
 const bytesPerByte = 128
 const bytesPerChange = 2048
@@ -61,7 +65,7 @@ export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefi
     countUnknown(type, after) > countUnknown(type, before)
   )
     return `This store keeps at most ${unknownFieldsMax} fields that its schema does not declare. Nothing was changed. Upgrade it.`
-  const known = latest.get(before.state as object)
+  const known = before.seen === last.seen ? last.bytes : bounds.get(before.seen)
   if (known !== undefined) {
     const added = bytesPerChange + bytesPerByte * bytesOf(type, delta.state) + historyBytes(delta.seen)
     const bytes = known + added
@@ -77,8 +81,9 @@ function countUnknown(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
 }
 
 function remember({ before, after }: Growth, bytes: number): undefined {
-  latest.delete(before.state as object)
-  latest.set(after.state as object, bytes)
+  if (before.seen !== last.seen) bounds.set(last.seen, last.bytes).delete(before.seen)
+  last.seen = after.seen
+  last.bytes = bytes
 }
 
 /** What a version takes in memory with its history. */

@@ -5,12 +5,22 @@
 import { areAble } from '../member-quorums'
 import type { Rebasing } from '../rebase/rebase'
 import type { SyncExtensions } from '../sync/extensions'
+import { receiveAnyOrder } from '../sync/receive-early'
 import { rejections } from '../sync/rejections'
 import { compactClass } from './compaction'
 import { followFirst, isApart, setApart } from './edition-handshake'
 import { judge } from './judge'
 
-export const peers = { isApart, setApart, followFirst, compactClass, rejections, judge, areAble } as const
+export const peers = {
+  isApart,
+  setApart,
+  followFirst,
+  compactClass,
+  rejections,
+  receiveAnyOrder,
+  judge,
+  areAble,
+} as const
 
 /** The code of replicated data that is loaded on first use. */
 export interface ReplicatedCode extends Pick<Rebasing, 'rebase'> {

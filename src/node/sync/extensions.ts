@@ -27,12 +27,14 @@ export interface SyncExtensions {
   broadcast(): BroadcastExtension
   /** Returns `rejections` of `rejections.ts`. */
   rejections(): RejectionsExtension
+  /** Returns `receiveAnyOrder` of `receive-early.ts`. */
+  anyOrder(): Receive<'changes'>
   /** Returns true if the getter of this name will not throw, now or later. */
   isLoaded(name: ExtensionName): boolean
 }
 
 /** The name of a getter whose code may send. */
-export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'rejections'>
+export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'rejections' | 'anyOrder'>
 
 /** Finds the difference to a peer by comparing fingerprints. */
 export interface RangesExtension {

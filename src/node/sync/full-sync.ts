@@ -8,6 +8,7 @@ import { broadcast } from './broadcast'
 import type { SyncExtensions } from './extensions'
 import { fragments } from './fragments/fragments'
 import { ranges } from './ranges/ranges'
+import { receiveAnyOrder } from './receive-early'
 import { rejections } from './rejections'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { syncMachine } from './sync-machine'
@@ -18,6 +19,7 @@ export const allExtensions: SyncExtensions = {
   fragments: () => fragments,
   broadcast: () => broadcast,
   rejections: () => rejections,
+  anyOrder: () => receiveAnyOrder,
   isLoaded: () => true,
 }
 

@@ -76,7 +76,7 @@ const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly 
 export function carries(type: AnyCrdt, state: unknown): boolean {
   if (state === type.bottom || !isStruct(type)) return false
   const parts = state as ProductState
-  return parts.length > type.children.length || type.children.some(([, child], i) => carries(child, parts[i]))
+  return parts.length > type.children.length || type.children.some((field, i) => carries(field[1], parts[i]))
 }
 
 /** Returns the paths to all carried leaves, and with `isAll` to the declared ones too. */

@@ -231,7 +231,7 @@ function isWaiting<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, 
 }
 
 /** Sets the `batch` timer, unless it is running. */
-function scheduleBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
+export function scheduleBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
   if (state.isBatching) return { state, effects: [] }
   const afterMs = Math.max(context.batchMs, spacingMs(context, state))
   return { state: stateWith(state, { isBatching: true }), effects: [{ kind: 'timer', timer: 'batch', afterMs }] }

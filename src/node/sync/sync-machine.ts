@@ -19,7 +19,7 @@ import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
 import { isReachable } from './queries'
 import { receiveChanges } from './receive-changes'
 import type { Span } from './rejection'
-import { sendBatch, sendOrBatch, sendTo, sendToAll } from './send'
+import { scheduleBatch, sendBatch, sendOrBatch, sendTo, sendToAll } from './send'
 import { rewound, type SharedStream, streamWith } from './stream'
 import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import {
@@ -33,6 +33,7 @@ import {
   type SyncState,
   sessionUnit,
   stateWith,
+  unknownPeer,
   withPeer,
   withReplica,
   withRow,
@@ -200,13 +201,14 @@ function onLocalChange<T extends AnyCrdt>(
   state: SyncState<T>,
   event: EventOf<T, 'made'>,
 ): Next<T> {
-  const { replica: changed, delta, bytes, from, monotonicMs } = event
+  const { replica: changed, delta, bytes, from, canWait, monotonicMs } = event
   if (countReplicas(delta.seen) === 0) return { state: stateWith(state, { replica: changed }), effects: [] }
   const outbox = outboxPush(context.type, state.outbox, { delta, bytes, from, life: 0 }, state.replica.seen)
   const next = withReplica(state, changed, outbox)
   // While a batch is gathered, this is all; half an outbox is gathered at most.
   const isDue = outboxEnd(outbox) % Math.max(1, context.outboxMax >> 1) === 0
   if (next.peers.size === 0 || (state.isBatching && !isDue)) return { state: next, effects: [] }
+  if (canWait && !isDue) return scheduleBatch(context, next)
   return withRetryTimer(context, sendToAll(context, next, monotonicMs, isDue), monotonicMs)
 }
 
@@ -278,6 +280,9 @@ function wake<T extends AnyCrdt>(context: Context<T>, before: SyncState<T>, step
   return next
 }
 
+/** All clients of an unused machine share this record. */
+const silentClient = /* @__PURE__ */ peerWith(unknownPeer, { role: 'client', isLost: true })
+
 /** Sends a handshake, and resends what was in flight on the previous connection. */
 function onConnected<T extends AnyCrdt>(
   context: Context<T>,
@@ -287,8 +292,11 @@ function onConnected<T extends AnyCrdt>(
   const { peer: name, role, monotonicMs: nowMs } = event
   if (name === state.self) return { state, effects: [] }
   const peer = peerOf(state, name)
-  if (isUnused(context, state))
-    return { state: withPeer(state, name, peerWith(peer, { role, out: undefined, isLost: true })), effects: [] }
+  if (isUnused(context, state)) {
+    const isUsual = peer === unknownPeer && role === 'client'
+    const silent = isUsual ? silentClient : peerWith(peer, { role, out: undefined, isLost: true })
+    return { state: withPeer(state, name, silent), effects: [] }
+  }
   const out = peer.out && streamWith(rewound(peer.out), { retries: 0, isStopped: false, isSlow: false })
   const greeted = sendHandshake(
     withPeer(state, name, peerWith(peer, { out, role, isLost: false, unanswered: 0 })),

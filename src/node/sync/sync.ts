@@ -94,8 +94,11 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         /** Set if the replica is a peer's snapshot. */
         readonly copied?: Copied | undefined
       }
-    /** The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it. */
-    | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array | undefined; readonly from?: string | undefined } // biome-ignore format: one line
+    /**
+     * The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it. With `canWait`,
+     * it leaves with the next batch.
+     */
+    | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array | undefined; readonly from?: string | undefined; readonly canWait?: boolean | undefined } // biome-ignore format: one line
     /** Reports the changes that are now on disk. */
     | { readonly kind: 'saved'; readonly seen: CausalContext }
     /** Reports that a peer connected or disconnected. These events are optional. */

@@ -14,6 +14,8 @@ import { type Limits, sizeMaxDefault } from '../../core/codec/format'
 export interface BlobWriter {
   readonly head: ByteWriter
   blob(bytes: Uint8Array): void
+  /** Adds several blobs whose lengths the caller has written to the head. */
+  blobs(bytes: Uint8Array): void
 }
 
 /** Reads a head, and what is behind it. */
@@ -33,6 +35,7 @@ export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
       head.uint(bytes.length)
       blobs.push(bytes)
     },
+    blobs: bytes => blobs.push(bytes),
   })
   const body = head.done()
   const length = byteWriter()

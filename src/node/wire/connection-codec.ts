@@ -17,7 +17,8 @@ import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../../core/codec/format'
-import type { ClassMessage, DataClass, NodeMessage } from '../node-message'
+import type { DataClass, NodeMessage } from '../node-message'
+import type { OutboxMessage } from '../outbox/messages'
 import { stateStart } from '../sync/brief'
 import type { Broadcast } from '../sync/sync'
 import type { SyncMessage, SyncSession } from '../sync/sync-message'
@@ -90,7 +91,7 @@ interface Said {
   table: WriterTable | undefined
 }
 
-type Memory = { [of in DataClass]?: Said }
+type Memory = Record<DataClass, Said | undefined>
 
 const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, brief: undefined, table: undefined })
 
@@ -112,8 +113,8 @@ export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codec
 const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
 
 class StatefulCodec implements ConnectionCodec {
-  private readonly sent: Memory = {}
-  private readonly came: Memory = {}
+  private readonly sent: Memory = { eventual: undefined, causal: undefined }
+  private readonly came: Memory = { eventual: undefined, causal: undefined }
 
   constructor(
     private readonly isShort: boolean,
@@ -134,10 +135,19 @@ class StatefulCodec implements ConnectionCodec {
       if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
         return encodeChanges(of(this.sent, to), to, sync, sync.to, this.last)
       if (sync.kind === 'ack') return encodeAck(of(this.sent, to), to, sync)
-      if (this.tables !== undefined)
-        return encodeCut(of(this.sent, to), message, encodeMessage(message, this.codecs), this.tables === 'kept')
     }
-    return this.isShort ? encodeMessage(message, this.codecs) : encodeForEarlier(message, this.codecs)
+    if (!this.isShort) return encodeForEarlier(message, this.codecs)
+    const bytes = encodeMessage(message, this.codecs)
+    if (this.tables === undefined) return bytes
+    if ('sync' in message) {
+      const { to, sync } = message
+      const said = of(this.sent, to)
+      return encodeCut(said, to, sync.kind === 'hello' ? sync.seen.ids : said.table, bytes, this.tables === 'kept')
+    }
+    const { body } = message as Partial<OutboxMessage>
+    return body?.kind === 'follow'
+      ? encodeCut(silence(), 'eventual', body.claims.eventual.seen.ids, bytes, false)
+      : bytes
   }
 
   decode(bytes: Uint8Array, limits: Limits): NodeMessage {
@@ -157,8 +167,7 @@ class StatefulCodec implements ConnectionCodec {
 
 const lend = /* @__PURE__ */ readerLender()
 
-function encodeCut(said: Said, { to, sync }: ClassMessage, bytes: Uint8Array, keeps: boolean): Uint8Array {
-  const table = sync.kind === 'hello' ? sync.seen.ids : said.table
+function encodeCut(said: Said, to: DataClass, table: Said['table'], bytes: Uint8Array, keeps: boolean): Uint8Array {
   if (table === undefined || table.length < tableMin) return bytes
   const isNew = table !== said.table
   const head = byteWriter()

@@ -14,7 +14,6 @@ import type {
   MembersMessage,
   NodeMessage,
   PartialMessage,
-  RetiredMessage,
   WithheldMessage,
 } from '../node-message'
 import type { MessageCodec } from '../part'
@@ -23,16 +22,7 @@ import type { BlobReader, BlobWriter } from './blobs'
 import { readBlobs, readFlag, readText, withBlobs, writeText } from './blobs'
 import { readMembers, writeMembers } from './members-codec'
 import { readPartial, writePartial } from './partial-codec'
-import {
-  readPart,
-  readRejected,
-  readRetired,
-  readSync,
-  writePart,
-  writeRejected,
-  writeRetired,
-  writeSync,
-} from './sync-codec'
+import { readPart, readRejected, readSync, writePart, writeRejected, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
 export type Codecs = (part: string) => MessageCodec | undefined
@@ -159,13 +149,12 @@ function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void
 }
 
 /** The other messages that need no codec of a part. */
-type CommonMessage = PartialMessage | WithheldMessage | RetiredMessage | MembersMessage | DeniedMessage
+type CommonMessage = PartialMessage | WithheldMessage | MembersMessage | DeniedMessage
 
 /** Returns false for any other message. */
 function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
   if (message.to === 'partial') writePartial(writeKind(to, 'partial').head, message)
   else if (message.to === 'withheld') writeKind(to, 'withheld').head.uint(message.of === 'causal' ? 1 : 0)
-  else if (message.to === 'retired') writeRetired(writeKind(to, 'retired'), message)
   else if (message.to === 'members') {
     if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
     else writeMembers(writeKind(to, 'members'), message.members)
@@ -180,7 +169,6 @@ function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
 function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
   if (name === 'partial') return readPartial(from.head)
   if (name === 'withheld') return { to: 'withheld', of: readFlag(from) ? 'causal' : 'eventual' }
-  if (name === 'retired') return readRetired(from)
   if (name === 'rejected') return readRejected(from)
   if (name === 'part') return readPart(from)
   if (name === 'members') return { to: 'members', members: readMembers(from) }

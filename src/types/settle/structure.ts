@@ -65,7 +65,8 @@ export function hasRowsLike(sample: object, { bottom }: AnyCrdt, state: unknown)
   const rows = state as ReplicaMap<unknown>
   const first = firstReplica(rows, '' as ReplicaId)
   const row: object = Object(first && getOf(rows, first))
-  return Object.keys(row).length === Object.keys(sample).length && Object.keys(sample).every(key => key in row)
+  const keys = Object.keys(sample)
+  return keys.every(key => key in row) && Object.keys(row).length === keys.length
 }
 
 /** Joins two deltas of one change. */

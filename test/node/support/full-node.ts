@@ -33,6 +33,7 @@ import { peers } from '../../../src/node/replicated/peers'
 import { schemaCodec } from '../../../src/node/schema/part'
 import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
+import { retiredCodec } from '../../../src/node/wire/retired-codec'
 import * as wire from '../../../src/node/wire/wire'
 import type { AnyCrdt } from '../../../src/types/contract'
 import { oldServer, type Retiring } from './old-server'
@@ -123,7 +124,7 @@ const byName = new Map<string, MessageCodec>(
     schema: schemaCodec,
   }),
 )
-const codecs: wire.Codecs = name => byName.get(name)
+const codecs: wire.Codecs = name => (name === 'retired' ? (retiredCodec as never) : byName.get(name))
 
 export const encodeMessage = (message: NodeMessage) => wire.encodeMessage(message, codecs)
 export const decodeMessage = (bytes: Uint8Array, limits: Limits = {}) =>

@@ -1,6 +1,6 @@
 // Plausible mistakes in the outbox. Each replaces one function of src/ with a wrapper while the model runs.
 
-import { emptyContext } from 'meldkit'
+import { emptyContext, merge } from 'meldkit'
 import * as checks from '../../../src/node/outbox/checks'
 import { post } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'
@@ -18,7 +18,7 @@ export interface Mutant {
 }
 
 /** Vitest reads an import from its module on each call, so other modules call the replacement too. */
-const replacing =
+export const replacing =
   <Module extends object, Name extends keyof Module>(
     module: Module,
     name: Name,
@@ -43,15 +43,17 @@ export const mutants: readonly Mutant[] = [
     apply: replacing(
       checks,
       'safeBlank',
-      () =>
-        ({ settings, of }, _, change) =>
-          settle.emptyChange(settings[of].type, change),
+      real => (judging, before, change) =>
+        real(judging, before, settle.emptyChange(judging.settings[judging.of].type, change)),
     ),
   },
   {
     name: 'a blank keeps the content of its change',
     seed: 1,
-    apply: replacing(checks, 'safeBlank', () => (_, __, change) => change),
+    apply: replacing(checks, 'safeBlank', () => ({ settings, of }, before, delta) => ({
+      delta,
+      after: merge(settings[of].type, before, delta),
+    })),
   },
   {
     name: 'the undo of a void change is kept',

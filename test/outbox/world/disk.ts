@@ -6,6 +6,8 @@ import type { Process, Time } from './time'
 export interface Disk {
   /** The time that a write takes. */
   delayMs: number
+  /** The bytes of all records that were written so far. */
+  writtenBytes: number
   /**
    * The disk as a storage of one process. With `uncopiedId`, a reloaded store may keep its writer, as in a browser tab.
    */
@@ -24,9 +26,11 @@ export function disk(time: Time, delayMs = 2, records = new Map<string, Uint8Arr
   let waiters: (() => void)[] = []
 
   function apply(changes: readonly RecordChange[]): void {
-    for (const { key, value } of changes)
+    for (const { key, value } of changes) {
       if (value === undefined) records.delete(key)
       else records.set(key, value.slice())
+      self.writtenBytes += value?.length ?? 0
+    }
   }
 
   function session(process: Process, uncopiedId: string | undefined): StorageSession {
@@ -63,6 +67,7 @@ export function disk(time: Time, delayMs = 2, records = new Map<string, Uint8Arr
 
   const self: Disk = {
     delayMs,
+    writtenBytes: 0,
     storage: (process, uncopiedId) => ({
       label: 'disk',
       async open(whenFree) {
