@@ -9,7 +9,7 @@ import { type Delta, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { keepOwn } from '../replicated/class-data'
+import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { schemasOf } from '../schema/state'
 import { isLong } from '../sync/item-size'
@@ -77,6 +77,7 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
   })
   setClass(context, of, { follower: undefined })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
+  tell(context, settings, { kind: 'saved', seen: context[of].disk.saved })
   const { past } = context
   for (const delta of deltas) {
     const { replica } = context[of].sync

@@ -201,7 +201,8 @@ function keep(
     const { seen } = sync.replica
     context[of] = classWith(context[of], sync, savedAt(disk, seen))
     const { wallMs, monotonicMs, random } = context.moment
-    hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
+    // A follower is no member, so nobody counts what it has saved.
+    if (follower === undefined) hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
     return
   }
   if (disk.gathered === undefined && disk.writing === undefined) {

@@ -145,6 +145,7 @@ export function recordResult<T extends AnyCrdt>(
 
 /** Adds the sender and the writers to the authors. A writer may have moved here from the server that forwards its changes. */
 function authorsOf(state: SyncState<AnyCrdt>, from: string, { ids }: CausalContext): readonly string[] {
+  if (!state.members.includes(state.self)) return state.authors
   return authorsWith(state, [from, ...ids.map(id => replicaIdParts(id).name)])
 }
 
