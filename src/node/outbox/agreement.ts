@@ -11,7 +11,7 @@ import {
 } from '../../core/clock/causal-context'
 import { type FieldSet, hasField } from '../field-set'
 import { editionOf } from '../replicated/edition'
-import { commonDots, type Ledger, ledgerOf, missingIn } from './ledger'
+import { commonDots, hasDots, type Ledger, ledgerOf, missingIn } from './ledger'
 import type { Claim } from './messages'
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
@@ -54,6 +54,7 @@ export function joinLedgers({ seen, ledger }: Version, other: Ledger): Ledger {
 
 /** Returns a ledger that says nothing about hidden fields, not even their names. */
 export function withoutHidden(ledger: Ledger, hidden: FieldSet): Ledger {
+  if (ledger.missing.size === 0 && !hasDots(ledger.missingElsewhere)) return ledger
   const fields = hidden.isInverse ? hidden.names : [...ledger.missing.keys()].filter(field => !hasField(hidden, field))
   return ledgerOf(ledger.voids, fields, field =>
     field === undefined && hidden.isInverse ? emptyContext() : missingIn(ledger, field),
