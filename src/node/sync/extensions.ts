@@ -2,7 +2,7 @@
  * The optional code of a sync machine, and the step context that carries it. This file has types only.
  *
  * A getter may throw while its module is not loaded. The caller then loads the module and repeats the step with the same state and event.
- * Only two kinds of step ask for a missing module: the `batch` timer, and a message of that module, before anything of it is applied.
+ * Only two kinds of step ask for a missing module: the `batch` timer, and a message that needs that module, before anything of it is applied.
  * Other steps check `isLoaded` and leave the sending to the `batch` timer.
  */
 
