@@ -3,6 +3,7 @@
  * Client and server share one process and run once, cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
 import { addWinsSet, eventual, pnCounter, text } from 'meldkit'
+import { undoOf } from 'meldkit/edit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, rulesOf } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
@@ -73,8 +74,9 @@ const transaction: Edit = (client, at, isForbidden) =>
   })
 
 /** A rule rejects a tenth of the edits, at random positions. */
-async function rejections(count: number, name: string, edit: Edit): Promise<void> {
+async function rejections(count: number, name: string, edit: Edit, hasUndo = false): Promise<void> {
   const { client, serve, seen } = await offlineClient()
+  if (hasUndo) undoOf(client, ['note', 'tags', 'count'])
   const forbidden = new Set(shuffled([...Array(count).keys()], random(1)).slice(0, count / 10))
   for (let i = 0; i < count; i++) edit(client, i, forbidden.has(i))
   await turn()
@@ -91,3 +93,5 @@ async function rejections(count: number, name: string, edit: Edit): Promise<void
 await keystrokes(100_000 * scale)
 await rejections(10_000 * scale, 'changes', singleChange)
 await rejections(10_000 * scale, 'transactions', transaction)
+await rejections(10_000 * scale, 'changes with an undo history', singleChange, true)
+await rejections(10_000 * scale, 'transactions with an undo history', transaction, true)

@@ -90,10 +90,10 @@ function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
   return shownOf(context.state(), of)
 }
 
-/** Returns true if the store has an edit, and no part of it was rejected. */
+/** Returns true if the store has an edit, no part of it was rejected, and its undo brings back nothing that was. */
 function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
-  const { ledger, follower } = context.state().outbox[of]
-  const voids = [ledger.voids, follower?.outbox.voids ?? emptyContext()]
+  const { ledger, irreversible, follower } = context.state().outbox[of]
+  const voids = [ledger.voids, irreversible, follower?.outbox.voids ?? emptyContext()]
   return hasEdit(replicaIn(context, of).seen, edit) && voids.every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
 }
 

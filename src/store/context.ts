@@ -8,7 +8,7 @@
 import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
-import type { CausalContext } from '../core/clock/causal-context'
+import { type CausalContext, emptyContext } from '../core/clock/causal-context'
 import type { EngineRelay } from '../guarantees/eventual/engine'
 import type { EngineStrong } from '../guarantees/strong/engine'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
@@ -159,7 +159,11 @@ class OpenContext implements OwnedContext {
     return reason === undefined ? '' : ` The last connection was refused: ${sentence(reason)}`
   }
 
-  change(of: DataClass, recipe: (edit: never) => unknown, undoes?: CausalContext): OperationId | undefined {
+  change(
+    of: DataClass,
+    recipe: (edit: never) => unknown,
+    undoes = this.onChange && emptyContext(),
+  ): OperationId | undefined {
     this.assertOpen()
     const guarded = guard(this.rights.guarded(this.preview?.checked(of, recipe) ?? recipe))
     const now = this.clock.wallMs()

@@ -1,7 +1,6 @@
 // The limits that docs/limits.md lists under "After a rejection". All replicas still agree in each of them.
 
 import { addWinsSet, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
-import { undoOf } from 'meldkit/edit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { type Story, story } from './stories'
@@ -9,7 +8,6 @@ import { type Story, story } from './stories'
 const schema = {
   forbidden: eventual(pnCounter()),
   tags: eventual(addWinsSet<string>()),
-  title: eventual(lwwRegister('')),
   cards: eventual(orMap(struct({ title: lwwRegister(''), tags: addWinsSet<string>() }))),
 }
 const rules = rulesOf(schema, { forbidden: () => 'No' })
@@ -28,10 +26,9 @@ async function settled(w: Story, later: (ann: Shop) => unknown) {
   const ann = await w.open(schema, { peers: [line] })
   await w.wait(ann.synced())
   line.cut()
-  ann.transaction('eventual', ({ forbidden, tags, title, cards }) => {
+  ann.transaction('eventual', ({ forbidden, tags, cards }) => {
     forbidden.increment()
     tags.remove('a')
-    title.set('rejected')
     cards.at('card').tags.remove('a')
   })
   later(ann)
@@ -59,18 +56,6 @@ test(
       }),
     )
     expect(tags.has('a')).toBe(true)
-  }),
-)
-
-test(
-  'an undo can restore a rejected value',
-  story(true, async w => {
-    const { title } = await settled(w, ann => {
-      const history = undoOf(ann, ['title'])
-      ann.title.change(title => title.set('later'))
-      history.undo()
-    })
-    expect(title).toBe('rejected')
   }),
 )
 

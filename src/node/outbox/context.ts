@@ -91,8 +91,8 @@ export function setOutbox(context: StepContext, parts: Partial<OutboxState>): vo
 }
 
 export function setClass(context: StepContext, of: DataClass, parts: Partial<ClassOutbox>): void {
-  const { ledger, holds, reasons, repaired, follower, disk } = context.outbox[of]
-  const next = Object.assign({ ledger, holds, reasons, repaired, follower, disk }, parts)
+  const { ledger, holds, reasons, repaired, irreversible, follower, disk } = context.outbox[of]
+  const next = Object.assign({ ledger, holds, reasons, repaired, irreversible, follower, disk }, parts)
   setOutbox(context, of === 'causal' ? { causal: next } : { eventual: next })
 }
 

@@ -38,7 +38,7 @@ import { joinOf } from './pages'
 import { isDecided } from './pending'
 import { fillEntries } from './repair'
 import type { Judging, OutboxSettings } from './settings'
-import { advanced, needsVoid, type Pass, rebased } from './settle-step'
+import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
 import { addAwaited, publishVoids } from './source'
 
 /** Returns false for a submit that follows a void which its sender had not settled. */
@@ -157,9 +157,9 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
   const { type } = settings[of]
   const { ledger } = context.outbox[of]
   const { replica } = context[of].sync
-  const pass = { was: replica, now: replica, voids: ledger.voids }
+  const undone = entries.reduce((all, { undoes }) => (undoes ? joinContexts(all, undoes) : all), emptyContext())
   const made: Decisions = {
-    pass,
+    pass: startPass(replica, ledger.voids, undone),
     ready: [],
     replica,
     parked: [],

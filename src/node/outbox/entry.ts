@@ -20,7 +20,7 @@ import { readContext, writeContext } from '../wire/sync-codec'
 /** One pending change or transaction. */
 export interface Entry {
   readonly delta: Delta<AnyCrdt>
-  /** The pending changes that it reverts. It is void if one of them is. */
+  /** The pending changes that it reverts. It is void if one of them is. Undefined if no undo history can have it. */
   readonly undoes: CausalContext | undefined
   /** True if the change is rejected, and `delta` is its blank. */
   readonly isVoid: boolean

@@ -17,11 +17,11 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { noLimits, numbersOf } from '../replicated/load'
 import { schemasOf } from '../schema/state'
-import { type BlobReader, checked, opened, readFlag } from '../wire/blobs'
+import { type BlobReader, checked, opened } from '../wire/blobs'
 import { readContext, writeContext } from '../wire/sync-codec'
 import { followerOf, type OfNode, raiseContacted, setClass, setFollower, shownOf } from './context'
 import { decodeEntries, encodeEntries } from './entry'
-import { readLedger, writeLedger } from './ledger'
+import { hasDots, readLedger, writeLedger } from './ledger'
 import { reasons } from './message-codec'
 import { earlyPageEntries, earlyPagesMax, emptyOutbox, endOf, type Outbox, paged, withEntry, withPage } from './pages'
 import { contactLevels, type OutboxDisk } from './state'
@@ -35,12 +35,13 @@ export const ledgerKey = (of: DataClass): string => `${of}/ledger`
 const outboxKey = (of: DataClass, number: number | ''): string => `${of}/outbox/${number}`
 
 export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Array {
-  const { ledger, repaired, follower } = outbox[of]
+  const { ledger, repaired, irreversible, follower } = outbox[of]
   return checked(ledgerMark, to => {
     writeLedger(to.head, ledger)
     writeContext(to.head, repaired)
-    to.head.uint(Number(follower !== undefined))
+    to.head.uint(follower === undefined ? 0 : hasDots(irreversible) ? 2 : 1)
     if (follower === undefined) return
+    if (hasDots(irreversible)) writeContext(to.head, irreversible)
     to.head.uint(contactLevels.indexOf(outbox.contacted))
     writeContext(to.head, follower.unverified)
     writeContext(to.head, follower.doubtful)
@@ -165,7 +166,9 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
 function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader): Omit<Stored, 'outbox'> | undefined {
   const { head } = from
   setClass(context, of, { ledger: readLedger(head), repaired: readContext(head) })
-  if (!readFlag(from)) return undefined
+  const kind = head.uint()
+  if (kind === 0) return undefined
+  if (kind > 1) setClass(context, of, { irreversible: readContext(head) })
   raiseContacted(context, contactLevels[head.uint()] ?? 'none')
   const known = { unverified: readContext(head), doubtful: readContext(head) }
   setClass(context, of, { reasons: reasons.read(from) })

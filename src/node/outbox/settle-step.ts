@@ -2,12 +2,19 @@
  * One step of settling: an entry becomes its blank, or the change that its author would have made without the voids before it.
  */
 
-import { type CausalContext, contextsDisjoint, hasSeen, joinContexts } from '../../core/clock/causal-context'
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  hasSeen,
+  joinContexts,
+} from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { makeDelta } from '../../replica/replica'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
+import { undoRevealsVoid } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
 import { dotsOf, type Entry } from './entry'
@@ -19,23 +26,37 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> {
   /** With the blank or the rebased form of each entry. */
   readonly now: Version
   readonly voids: CausalContext
+  /** The changes that an undo may revert. Undefined stands for all that are in an undo history. */
+  readonly undone: CausalContext | undefined
+  /** The changes of this pass whose undo would bring back a void change. */
+  readonly irreversible: CausalContext
+}
+
+export function startPass<Version extends Delta<AnyCrdt>>(
+  base: Version,
+  voids: CausalContext,
+  undone?: CausalContext,
+): Pass<Version> {
+  return { was: base, now: base, voids, undone, irreversible: emptyContext() }
 }
 
 const undoesVoid = 'It reverts a change that was rejected.'
+const restoresVoid = 'It restores what a rejected change had written.'
 export const needsVoid = 'It depends on a change that was rejected.'
 
 /** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
-export function rebased(type: AnyCrdt, { was, now, voids }: Pass, entry: Entry): Entry | string {
+export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, entry: Entry): Entry | string {
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
+  if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now)
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
 
-/** Returns true if the dots of an entry are among some voids. O(log n), since they are void together. */
-export function isIn(voids: CausalContext, { delta }: Entry): boolean {
+/** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */
+export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   const { ids, values } = dotsOf(delta)
-  return hasSeen(voids, ids[0] as ReplicaId, values[0]?.[0] as number)
+  return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
 }
 
 export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
@@ -48,18 +69,24 @@ export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, voids }: Pass<Version>,
+  { was, now, voids, undone, irreversible }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
   next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
 ): Pass<Version> {
   const isSame = was === now && (made === settled || made.isVoid)
+  const after = isSame
+    ? next
+    : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta))
+  const isKept = settled?.isVoid === false
+  const mayUndo = made.undoes !== undefined && (undone === undefined || isIn(undone, made))
+  const reveals = mayUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next])
   return {
-    was: isSame
-      ? next
-      : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta)),
+    was: after,
     now: next,
-    voids: settled?.isVoid === false || isIn(voids, made) ? voids : joinContexts(voids, dotsOf(made.delta)),
+    voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dotsOf(made.delta)),
+    undone,
+    irreversible: reveals ? joinContexts(irreversible, dotsOf(made.delta)) : irreversible,
   }
 }
 
@@ -90,7 +117,7 @@ export function settleAll(
   voids: CausalContext,
   entries: readonly Entry[],
 ): readonly Entry[] {
-  let pass: Pass = { was: base, now: base, voids }
+  let pass = startPass(base, voids)
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
     const form = entry.isVoid ? entry : isVoided ? needsVoid : rebased(type, pass, entry)

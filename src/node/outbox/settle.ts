@@ -22,14 +22,24 @@ import type { StepContext } from '../part'
 import { writerIn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
 import { namesHeld } from '../sync/leaf-fields'
-import { confirmedOf, contactOf, followerOf, keepReasons, markDirty, post, setFollower, setLink } from './context'
+import {
+  confirmedOf,
+  contactOf,
+  followerOf,
+  keepReasons,
+  markDirty,
+  post,
+  setClass,
+  setFollower,
+  setLink,
+} from './context'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, type Pass, rebased } from './settle-step'
+import { advanced, blanked, isIn, rebased, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -55,7 +65,7 @@ export function settleOutbox(
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
-  let pass: Pass = { was: start, now: start, voids: ledger.voids }
+  let pass = startPass(start, ledger.voids)
   let outbox = emptyOutbox(endOf(before))
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
@@ -80,6 +90,7 @@ export function settleOutbox(
     if (!base?.reported || !isIn(base.reported, entry)) report(context, type, of, entry, reason, was)
   }
   keepReasons(context, of, found)
+  setClass(context, of, { irreversible: joinContexts(context.outbox[of].irreversible, pass.irreversible) })
   setFollower(context, of, { outbox, isExact: false })
   const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)

@@ -67,6 +67,8 @@ export interface ClassOutbox {
   readonly reasons: readonly Reason[]
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
   readonly repaired: CausalContext
+  /** A follower's changes that cannot be undone, because that would bring back a void change. */
+  readonly irreversible: CausalContext
   readonly follower: Follower | undefined
   readonly disk: OutboxDisk
 }
@@ -212,7 +214,15 @@ export const newContact: Omit<Contact, 'event' | 'hello' | 'hasAsked' | 'isSlow'
 export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): OutboxState => {
   const none = emptyContext()
   const disk = { isDirty: false, isLedgerDirty: false, writing: undefined, saved: none, records: [], next: 1 }
-  const empty = { ledger: emptyLedger, holds: none, reasons: [], repaired: none, follower: undefined, disk }
+  const empty = {
+    ledger: emptyLedger,
+    holds: none,
+    reasons: [],
+    repaired: none,
+    irreversible: none,
+    follower: undefined,
+    disk,
+  }
   return {
     eventual: empty,
     causal: empty,

@@ -19,7 +19,7 @@ import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
 import { addChange, confirmedOf, markDirty, setFollower, shownOf } from '../outbox/context'
-import { commonDots, hasDots } from '../outbox/ledger'
+import { commonDots } from '../outbox/ledger'
 import { outboxSaved, writeOutbox } from '../outbox/records'
 import type { StepContext } from '../part'
 import { schemasOf } from '../schema/state'
@@ -255,10 +255,9 @@ export function changeClass(
     return
   }
   if (next !== before && follower !== undefined) {
-    const pending = undoes && commonDots(undoes, follower.outbox.dots)
     addChange(context, settings, next, {
       delta,
-      undoes: pending && hasDots(pending) ? pending : undefined,
+      undoes: undoes && commonDots(undoes, follower.outbox.dots),
       isVoid: false,
     })
   } else if (next !== before) keepOwn(context, settings, next, delta)

@@ -8,6 +8,7 @@ import * as ledger from '../../../src/node/outbox/ledger'
 import * as settleStep from '../../../src/node/outbox/settle-step'
 import * as source from '../../../src/node/outbox/source'
 import * as settle from '../../../src/replica/settle'
+import * as undoAfterVoid from '../../../src/replica/undo-after-void'
 
 export interface Mutant {
   readonly name: string
@@ -65,8 +66,13 @@ export const mutants: readonly Mutant[] = [
     ),
   },
   {
+    name: 'an undo restores what a void change had written',
+    seed: 15,
+    apply: replacing(undoAfterVoid, 'undoRevealsVoid', () => () => false),
+  },
+  {
     name: 'a void is published before it is saved',
-    seed: 1,
+    seed: 6,
     apply: replacing(deciding, 'receiveSubmit', real => (judging, submit) => {
       const { settings, of } = judging
       real({ ...judging, settings: { ...settings, [of]: { ...settings[of], isVolatile: true } } }, submit)
@@ -83,7 +89,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'the server ignores repairs',
-    seed: 3,
+    seed: 18,
     apply: replacing(deciding, 'receiveRepair', () => () => {}),
   },
   {

@@ -140,7 +140,7 @@ class Oracle {
     } else if (count !== 1) {
       if (this.mayCount(field, token, count)) history.count('concurrent undo of a counter or copy')
       else history.find('doubled', `${name} counts ${count} times`)
-    } else if (creator && !this.addersOf(field, token).some(this.isPossible))
+    } else if (creator && !facts.changesThat('adds', field, token).some(each => !each.reverts && this.isPossible(each)))
       history.find('ghost', `${name} is visible, although ${changeText(creator)} had no effect`)
     else {
       const remover = facts.changesThat('removes', field, token).find(change => this.isFinal(field, token, change))

@@ -1,0 +1,72 @@
+/**
+ * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected edit.
+ *
+ * Load this file lazily: it imports the undo code of all types.
+ */
+
+import { authoredDots } from '../core/clock/initial-writer'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { hashWriter } from '../core/codec/hash-writer'
+import { type CarriedField, compareFields } from '../types/carried'
+import type { AnyCrdt, Restored } from '../types/contract'
+import { facetsOf } from '../types/facets'
+import { showsSame } from '../types/looks-same'
+import { attempt } from '../types/record-fields'
+import { mapParts } from '../types/settle/structure'
+import { hiddenIn } from '../types/view-source'
+import { changeInScope } from './change'
+import { type Delta, emptyDeltaLog, replicaOf } from './replica'
+
+/** The versions of a record around one change. */
+type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]
+
+const noneRestored: Restored = { find: dot => dot, note: () => undefined }
+
+/**
+ * Returns true if an undo gives another value for a change as it was made than for its rebased form.
+ *
+ * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every type.
+ */
+export function undoRevealsVoid(type: AnyCrdt, change: Delta<AnyCrdt>, was: Around, now: Around): boolean {
+  const author = authoredDots(change.seen).ids[0] as ReplicaId
+  const states = [...was, ...now].map(({ state }) => state)
+  let reveals = false
+  mapParts(type, change.state, states, (field, part, [wasBefore, wasAfter, nowBefore, nowAfter]) => {
+    if (reveals || wasBefore === nowBefore) return part
+    const replica = replicaOf<AnyCrdt>(author, { ...now[1], state: nowAfter }, emptyDeltaLog())
+    const undo = (before: unknown, after: unknown) =>
+      changeInScope(field, replica, scope => facetsOf(field).inverse(scope, before, after, noneRestored), {})
+    // A type without facets has no undo.
+    attempt(() => {
+      const [[asMade, madeDelta], [asRebased, rebasedDelta]] = [undo(wasBefore, wasAfter), undo(nowBefore, nowAfter)]
+      // Most deltas are equal, and they are cheaper to compare than a long text.
+      reveals =
+        hashOf(field, madeDelta) !== hashOf(field, rebasedDelta) &&
+        !sameInAllVersions(field, asMade.state, asRebased.state)
+    })
+    return part
+  })
+  return reveals
+}
+
+function hashOf(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.hash()
+}
+
+/** Also compares carried fields, so that a server of another schema version decides like its client. */
+function sameInAllVersions(type: AnyCrdt, a: unknown, b: unknown): boolean {
+  if (!showsSame(type, a, b)) return false
+  const [ours, theirs] = [hiddenIn(type.view(a)), hiddenIn(type.view(b))]
+  return (
+    ours.length === theirs.length &&
+    ours.every((field, i) => {
+      const other = theirs[i] as CarriedField
+      return (
+        field === other ||
+        (compareFields(field, other) === 0 && sameInAllVersions(field.type, field.state, other.state))
+      )
+    })
+  )
+}

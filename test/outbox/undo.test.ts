@@ -1,0 +1,134 @@
+// An undo never brings back a rejected change, also if the change that it reverts was allowed.
+
+import {
+  addWinsSet,
+  eventual,
+  list,
+  lwwMap,
+  lwwRegister,
+  movableList,
+  mvRegister,
+  orMap,
+  pnCounter,
+  removeWinsSet,
+  resettableCounter,
+  richText,
+  struct,
+  text,
+  tree,
+} from 'meldkit'
+import { undoOf } from 'meldkit/edit'
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { type Story, story } from './stories'
+
+const row = () => struct({ title: lwwRegister(''), votes: pnCounter(), note: text() })
+function fill(edit, word: string) {
+  edit.title.set(word)
+  edit.votes.increment(word.length)
+  edit.note.insert(0, word)
+}
+const json = (value: unknown) =>
+  JSON.stringify(value, (_, part) => (typeof part === 'object' && part?.[Symbol.iterator] ? [...part] : part))
+
+let nodes: string[] = []
+
+type Edit = (edit) => unknown
+/** A type, its accepted edit, the rejected one, and the allowed one that is undone. */
+type Case = readonly [name: string, type: unknown, old: Edit, rejected: Edit, later: Edit]
+
+// biome-ignore format: a table
+const hiding: readonly Case[] = [
+  ['lwwRegister', lwwRegister(''), e => e.set('old'), e => e.set('rejected'), e => e.set('later')],
+  ['mvRegister', mvRegister(), e => e.set('old'), e => e.set('rejected'), e => e.set('later')],
+  ['addWinsSet', addWinsSet(), e => e.add('old'), e => e.add('rejected'), e => e.clear()],
+  ['a rejected removal', addWinsSet(), e => e.add('old'), e => e.remove('old'), e => e.add('old')],
+  ['removeWinsSet', removeWinsSet(), e => e.add('old'), e => e.add('rejected'), e => e.remove('rejected')],
+  ['lwwMap', lwwMap(), e => e.set('k', 'old'), e => e.set('k', 'rejected'), e => e.set('k', 'later')],
+  ['resettableCounter', resettableCounter(), e => e.increment(1), e => e.increment(10), e => e.reset()],
+  ['marks', richText(), e => e.insert(0, 'old'), e => e.mark(0, 3, 'link', 'no'), e => e.mark(0, 3, 'link', 'later')],
+  ['list of rows', list(row()), e => fill(e.push(), 'old'), e => fill(e.at(0), 'rejected'), e => e.delete(0, 1)],
+  ['movableList', movableList(), e => e.push('old'), e => e.push('rejected'), e => e.delete(0, 2)],
+  ['orMap', orMap(row()), e => fill(e.at('k'), 'old'), e => fill(e.at('k'), 'rejected'), e => e.remove('k')],
+  ['tree', tree(), e => (nodes = [0, 1, 2].map(() => e.create(null))), e => e.move(nodes[0], nodes[1]), e => e.move(nodes[0], nodes[2])],
+]
+
+// biome-ignore format: a table
+const independent: readonly Case[] = [
+  ['pnCounter', pnCounter(), e => e.increment(1), e => e.increment(10), e => e.increment(100)],
+  ['addWinsSet', addWinsSet(), e => e.add('old'), e => e.add('rejected'), e => e.remove('old')],
+  ['text', text(), e => e.insert(0, 'old'), e => e.insert(0, 'rejected'), e => e.delete(0, 11)],
+  ['list', list(), e => e.push('old'), e => e.push('rejected'), e => e.delete(0, 2)],
+  ['orMap', orMap(row()), e => fill(e.at('k'), 'old'), e => fill(e.at('j'), 'rejected'), e => e.remove('k')],
+]
+
+/** Makes the rejected and the later edit offline. */
+async function offline(w: Story, [, type, old, rejected, later]: Case, isNewField = false) {
+  const known = { forbidden: eventual(pnCounter()) }
+  const schema = { ...known, field: eventual(type as never) }
+  const server = await w.serve(isNewField ? known : schema, { rules: rulesOf(known, { forbidden: () => 'No' }) })
+  const [line, disk] = [w.at.line(), w.disk()]
+  const open = async () => {
+    const ann = await w.open(schema, { peers: [line], disk })
+    return { ann, history: undoOf(ann, ['field'], { groupMs: 0 }) }
+  }
+  const { ann, history } = await open()
+  const bob = await w.open(schema, { peers: [w.at.line()] })
+  bob.field.change(old)
+  await w.pass(1000)
+  const first = json(bob.field.value)
+  line.cut()
+  ann.transaction('eventual', ({ forbidden, field }) => {
+    forbidden.increment()
+    rejected(field)
+  })
+  ann.field.change(later)
+  const last = json(ann.field.value)
+  async function connect() {
+    line.heal()
+    await w.pass(2000)
+    expect(server.forbidden.value).toBe(0)
+    return json(bob.field.value)
+  }
+  return { ann, history, open, connect, first, last }
+}
+
+describe.each(hiding.map(edits => [edits[0], edits] as const))('an edit that hid a rejected one: %s', (_, edits) => {
+  test.each([false, true])(
+    'its pending undo is rejected, also if the server does not know the field: %s',
+    story(true, async (w, isNewField: boolean) => {
+      const { ann, history, connect, last } = await offline(w, edits, isNewField)
+      const [receipt] = history.undo().receipts
+      const value = await connect()
+      expect(await w.reached(receipt!)).toBe('failed')
+      expect(w.rejections.map(({ reason }) => reason)).toEqual([
+        'No',
+        'It restores what a rejected change had written.',
+      ])
+      expect([value, json(ann.field.value)]).toEqual([last, value])
+    }),
+  )
+
+  test.each([false, true])(
+    'it leaves the history, also after a reload: %s',
+    story(true, async (w, reloads: boolean) => {
+      const { ann, history, open, connect, last } = await offline(w, edits)
+      await connect()
+      if (reloads) await w.wait(ann.close())
+      expect((reloads ? (await open()).history : history).undo().kind).toBe('nothing')
+      expect(await connect()).toBe(last)
+    }),
+  )
+})
+
+describe.each(independent.map(edits => [edits[0], edits] as const))('an edit beside a rejected one: %s', (_, edits) => {
+  test.each([false, true])(
+    'its undo counts, also before the rejection: %s',
+    story(true, async (w, isEarly: boolean) => {
+      const { history, connect, first } = await offline(w, edits)
+      if (!isEarly) await connect()
+      history.undo()
+      expect([await connect(), w.rejections.length]).toEqual([first, 1])
+    }),
+  )
+})
