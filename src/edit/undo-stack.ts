@@ -93,8 +93,11 @@ function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
 /** Returns true if the store has an edit, no part of it was rejected, and its undo brings back nothing that was. */
 function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
   const { ledger, irreversible, follower } = context.state().outbox[of]
-  const voids = [ledger.voids, irreversible, follower?.outbox.voids ?? emptyContext()]
-  return hasEdit(replicaIn(context, of).seen, edit) && voids.every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
+  const barred = [ledger.voids, irreversible, follower?.outbox.voids]
+  return (
+    hasEdit(replicaIn(context, of).seen, edit) &&
+    barred.every(dots => !dots || contextsDisjoint(dots, dotsOfEdit(edit)))
+  )
 }
 
 function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>): void {
