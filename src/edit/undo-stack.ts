@@ -92,12 +92,9 @@ function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
 
 /** Returns true if the store has an edit, no part of it was rejected, and its undo brings back nothing that was. */
 function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
-  const { ledger, irreversible, follower } = context.state().outbox[of]
-  const barred = [ledger.voids, irreversible, follower?.outbox.voids]
-  return (
-    hasEdit(replicaIn(context, of).seen, edit) &&
-    barred.every(dots => !dots || contextsDisjoint(dots, dotsOfEdit(edit)))
-  )
+  const { ledger, irreversible } = context.state().outbox[of]
+  const barred = [ledger.voids, irreversible]
+  return hasEdit(replicaIn(context, of).seen, edit) && barred.every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
 }
 
 function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>): void {

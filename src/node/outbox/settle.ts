@@ -10,6 +10,7 @@ import {
   highestOf,
   joinContexts,
   rangeContext,
+  subtractContexts,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
@@ -53,7 +54,7 @@ export function settleOutbox(
   dropped?: Reason,
 ): void {
   const { type } = settings[of]
-  const { ledger, reasons } = context.outbox[of]
+  const { ledger, reasons, irreversible } = context.outbox[of]
   const { version, ledger: baseLedger } = base ?? { version: confirmedOf(context, of), ledger }
   const before = followerOf(context, of).outbox
   const entries = allEntries(type, before, schemasOf(context))
@@ -90,7 +91,8 @@ export function settleOutbox(
     if (!base?.reported || !isIn(base.reported, entry)) report(context, type, of, entry, reason, was)
   }
   keepReasons(context, of, found)
-  setClass(context, of, { irreversible: joinContexts(context.outbox[of].irreversible, pass.irreversible) })
+  const vetoed = subtractContexts(outbox.voids, ledger.voids)
+  setClass(context, of, { irreversible: [pass.irreversible, vetoed].reduce(joinContexts, irreversible) })
   setFollower(context, of, { outbox, isExact: false })
   const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
