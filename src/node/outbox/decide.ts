@@ -11,6 +11,7 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
+  subtractContexts,
 } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
@@ -332,7 +333,7 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
     })
     keepReasons(context, of, reasons)
     markDirty(context, settings[of], true)
-    if (isVolatile) publishVoids(context, of, voids)
+    if (isVolatile) publishVoids(context, of, voids, subtractContexts(replica.seen, context[of].sync.replica.seen))
     note(context, 'change voided')
   }
   const delta = ready.length > 0 ? joinOf(type, ready) : undefined

@@ -53,6 +53,14 @@ export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, 
   return delta === entry.delta ? entry : { ...entry, delta }
 }
 
+/**
+ * Rebases as much as possible of an entry that another store keeps, although it fails here. That store has a newer version, such as one
+ * in which another user has created the same row. The pass must skip the entry, so that later ones keep building on all of it.
+ */
+export function forced(type: AnyCrdt, { was, now }: Pass, entry: Entry): Entry {
+  return { ...entry, delta: rebaseDelta(type, entry.delta, was, now, true) ?? entry.delta }
+}
+
 /** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */
 export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   const { ids, values } = dotsOf(delta)
@@ -110,17 +118,19 @@ function sharing(
   return makeDelta<AnyCrdt>(false, next.seen, next.ahead, next.chains, next.stamp, state)
 }
 
-/** Settles entries that were made on `base` against some voids. */
+/** Settles entries that were made on `base` against some voids. Those among `kept` get no veto. */
 export function settleAll(
   type: AnyCrdt,
   base: Delta<AnyCrdt>,
   voids: CausalContext,
+  kept: CausalContext,
   entries: readonly Entry[],
 ): readonly Entry[] {
   let pass = startPass(base, voids)
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
     const form = entry.isVoid ? entry : isVoided ? needsVoid : rebased(type, pass, entry)
+    if (typeof form === 'string' && !isVoided && isIn(kept, entry)) return forced(type, pass, entry)
     const settled = typeof form === 'string' ? blanked(type, entry) : form
     pass = advanced(type, pass, entry, settled)
     return settled

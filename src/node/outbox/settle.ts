@@ -39,19 +39,18 @@ import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
-import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, rebased, startPass } from './settle-step'
+import type { OutboxSettings, SettleOptions } from './settings'
+import { advanced, blanked, forced, isIn, rebased, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
 
-/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a blank. */
+/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. */
 export function settleOutbox(
   context: StepContext,
   settings: OutboxSettings,
   of: DataClass,
-  base?: Base,
-  dropped?: Reason,
+  { base, kept = emptyContext(), dropped }: SettleOptions,
 ): void {
   const { type } = settings[of]
   const { ledger, reasons, irreversible } = context.outbox[of]
@@ -70,6 +69,7 @@ export function settleOutbox(
   let outbox = emptyOutbox(endOf(before))
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
+  let skipped = emptyContext()
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -81,6 +81,11 @@ export function settleOutbox(
     const isVoided = !entry.isVoid && isIn(ledger.voids, entry)
     const form =
       isDropped || isVoided ? unknownReason : entry.isVoid || !isOpen.has(entry) ? entry : rebased(type, pass, entry)
+    if (typeof form === 'string' && !isDropped && !isVoided && isIn(kept, entry)) {
+      outbox = withEntry(type, outbox, forced(type, pass, entry), recentMax)
+      skipped = joinContexts(skipped, dots)
+      continue
+    }
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
@@ -92,9 +97,9 @@ export function settleOutbox(
   }
   keepReasons(context, of, found)
   const vetoed = subtractContexts(outbox.voids, ledger.voids)
-  setClass(context, of, { irreversible: [pass.irreversible, vetoed].reduce(joinContexts, irreversible) })
+  setClass(context, of, { irreversible: [pass.irreversible, vetoed, skipped].reduce(joinContexts, irreversible) })
   setFollower(context, of, { outbox, isExact: false })
-  const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
+  const isPlain = base === undefined && dropped === undefined && ![skipped, missingAnywhere(ledger)].some(hasDots)
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
   for (const [name, { hello, [of]: link }] of context.outbox.contacts) {
@@ -134,7 +139,7 @@ export function dropEntry(
   const id = writer === shown.id ? writerIn(context, of, lifeIn(context.moment)) : shown.id
   if (of === 'causal') context.past = emptyContext()
   setFollower(context, of, { doubtful: joinContexts(doubtful, dots), shown: replicaOf(id, shown, shown.log) })
-  settleOutbox(context, settings, of, undefined, { ...reason, dots })
+  settleOutbox(context, settings, of, { dropped: { ...reason, dots } })
   if (!isLost) return
   const text = `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`
   context.effects.push({ kind: 'warning', text })

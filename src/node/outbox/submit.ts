@@ -172,11 +172,11 @@ const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 function batchFrom(context: StepContext, settings: ClassSettings, name: string, from: number): Batch {
   const { of, type } = settings
-  const { outbox } = followerOf(context, of)
+  const { outbox, isExact } = followerOf(context, of)
   const { seen } = confirmedOf(context, of)
   const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
-  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen)
+  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen, isExact)
   // The bytes of a page may be of an earlier schema version, which the authority would not know.
   const takesPages =
     isAuthority && !(link.isSplit && context.schema?.stored.some(text => text !== context.schema?.own.text))
@@ -215,12 +215,15 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
 }
 
 /**
- * Returns true if some changes come from another user's store that can submit them itself. The authority judges by the sender's
- * permissions, so it should hear from the author.
+ * Returns true if some changes should wait for their author, who can submit them itself. The authority judges by the sender's
+ * permissions. Even a tab of the same user waits after settling, because the author may have vetoed what this tab keeps.
  */
-function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext): boolean {
+function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext, isExact: boolean): boolean {
   if (outbox.contacts.size === 1 || outbox.stall.count > 0) return false
   return ids.some(id => {
-    return ownerOf(id) !== ownerOf(self) && outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
+    return (
+      (!isExact || ownerOf(id) !== ownerOf(self)) &&
+      outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
+    )
   })
 }

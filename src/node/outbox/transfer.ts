@@ -47,7 +47,8 @@ export function settledHere(
 ): readonly Entry[] {
   const { voids } = context.outbox[of].ledger
   const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
-  return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
+  if (!isStale) return entries
+  return settings.settling().settleAll(settings[of].type, version, voids, confirmedOf(context, of).seen, entries)
 }
 
 /** Adds the voids of an import to the ledger. It must precede their blanks. */

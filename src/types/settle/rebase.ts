@@ -17,13 +17,21 @@ import { rebaseSequence } from './sequences'
 import { isCounter, isDotStore, isSequence, mapParts, type Rebasing } from './structure'
 import { isTree, rebaseTree } from './trees'
 
-/** Returns the function that rebases the parts of one change. `last` is the last dot of its author. */
-export function rebasing(seen: CausalContext, last: Dot): Rebasing['rebase'] {
+/** Returns the function that rebases the parts of one change. `last` is the last dot of its author. With `isForced` it never fails. */
+export function rebasing(seen: CausalContext, last: Dot, isForced: boolean): Rebasing['rebase'] {
   const change: Rebasing = { seen, last, rebase }
   const own: Rebasing['rebase'] = (type, delta, was, now) => type.rebase?.(delta, was, now, rebase as RebaseOf)
 
   function rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
     if (was === now || delta === type.bottom) return delta
+    return byRule(type, delta, was, now) ?? (isForced ? byParts(type, delta, was, now) : undefined)
+  }
+
+  function byParts<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
+    return mapParts(type, delta, [was, now], (child, part, [old, next]) => rebase(child, part, old, next))
+  }
+
+  function byRule<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
     if (isDotStore(type)) {
       const rebased = type.rebase ? own(type, delta, was, now) : rebaseDotStore(type, delta, was, now, last)
       return rebased && withoutVoid(rebased, was, now)
@@ -36,7 +44,7 @@ export function rebasing(seen: CausalContext, last: Dot): Rebasing['rebase'] {
     if (isTree(type)) return rebaseTree(type, delta, was, now, change)
     if (isBounded(type, delta)) return rebaseBounded(delta, was, now, change)
     if (type === lengths) return rebaseLength(delta, was, now)
-    return mapParts(type, delta, [was, now], (child, part, [old, next]) => rebase(child, part, old, next))
+    return byParts(type, delta, was, now)
   }
   return rebase
 }
