@@ -26,13 +26,24 @@ const noneRestored: Restored = { find: dot => dot, note: () => undefined }
  * Returns true if an undo gives another value for a change as it was made than for its rebased form.
  *
  * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every type.
+ *
+ * @param isAffected True if the change refers to a rejected one, or needed a rebase.
  */
-export function undoRevealsVoid(type: AnyCrdt, change: Delta<AnyCrdt>, was: Around, now: Around): boolean {
+export function undoRevealsVoid(
+  type: AnyCrdt,
+  change: Delta<AnyCrdt>,
+  was: Around,
+  now: Around,
+  isAffected: boolean,
+): boolean {
   const author = authoredDots(change.seen).ids[0] as ReplicaId
   const states = [...was, ...now].map(({ state }) => state)
   let reveals = false
   mapParts(type, change.state, states, (field, part, [wasBefore, wasAfter, nowBefore, nowAfter]) => {
     if (reveals || wasBefore === nowBefore) return part
+    // A concurrent change has hidden what the author removed, so no undo here would show it.
+    reveals = isAffected && sameInAllVersions(field, wasBefore, wasAfter)
+    if (reveals) return part
     const replica = replicaOf<AnyCrdt>(author, { ...now[1], state: nowAfter }, emptyDeltaLog())
     const undo = (before: unknown, after: unknown) =>
       changeInScope(field, replica, scope => facetsOf(field).inverse(scope, before, after, noneRestored), {})

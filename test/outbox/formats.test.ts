@@ -89,7 +89,6 @@ describe('messages', () => {
       round: count,
       claims: byClass(fc.record(claim)),
       sessions: byClass(count),
-      pending: byClass(dots),
       isMutual: flag,
       canReset: flag,
       hasRepaired: flag,
@@ -97,9 +96,9 @@ describe('messages', () => {
     answer: { round: count, verdicts: byClass(fc.record({ ...claim, action, isEmpty: flag, reasons: few(reason) })) },
     again: {},
     unfollow: {},
-    submit: { of, isRestart: flag, isJoined: flag, version: dots, bytes },
+    submit: { of, isRestart: flag, isJoined: flag, version: dots, standing: dots, bytes },
     repair: { of, unverified: dots, ledger, lacks, bytes },
-    voids: { of, dots, reasons: few(reason), kept: dots },
+    voids: { of, dots, reasons: few(reason) },
     taken: { of, dots },
     resend: { of, isSplit: flag },
     drop: { of, reason },
@@ -144,13 +143,13 @@ describe('messages', () => {
 describe('entries', () => {
   const histories = fc.constantFrom(...fixtures).chain(({ type: field, edits, apply }) => {
     const type = struct({ field })
-    const step = fc.tuple(edits, fc.constantFrom(0, 0, 0, 1), fc.option(dots, { nil: undefined }), flag)
+    const step = fc.tuple(edits, fc.constantFrom(0, 0, 0, 1), fc.option(dots, { nil: undefined }), flag, flag)
     return fc.array(step, { minLength: 1, maxLength: 6 }).map(steps => {
       const writers = [replica(type, 'ann'), replica(type, 'ben')]
-      const entries = steps.flatMap(([op, by, undoes, isVoid], now): Entry[] => {
+      const entries = steps.flatMap(([op, by, undoes, isVoid, isVetoed], now): Entry[] => {
         const [next, delta] = change(type, writers[by]!, edit => void apply(edit.field, op), { now })
         writers[by] = next
-        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid }]
+        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed }]
       })
       const plain = (all: readonly Entry[]) => all.map(entry => ({ ...entry, delta: encode(type, entry.delta) }))
       return { type, entries, plain }

@@ -18,7 +18,6 @@ import { hasDots } from './ledger'
 import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
 import { settleOutbox } from './settle'
-import type { Follower } from './state'
 
 /** Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged. */
 export function compareTakenOver(
@@ -44,14 +43,14 @@ export function compareTakenOver(
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory.ledger) : winner.ledger
   setClass(context, of, { ledger })
-  const settled = (outbox: Outbox, base: Base, other: Follower): Outbox => {
+  const settled = (outbox: Outbox, base: Base): Outbox => {
     if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) return outbox
     setFollower(context, of, { outbox })
-    settleOutbox(context, settings, of, { base, kept: subtractContexts(other.shown.seen, other.outbox.voids) })
+    settleOutbox(context, settings, of, base)
     return followerOf(context, of).outbox
   }
-  const second = settled(theirs.outbox, memory, ours)
-  const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids }, theirs)
+  const second = settled(theirs.outbox, memory)
+  const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
   adoptLacks(context, settings, of, winner.lacks)
   return [first, second, canMerge ? undefined : winner.version]
 }

@@ -96,6 +96,10 @@ export function setClass(context: StepContext, of: DataClass, parts: Partial<Cla
   setOutbox(context, of === 'causal' ? { causal: next } : { eventual: next })
 }
 
+export function addIrreversible(context: StepContext, of: DataClass, dots: CausalContext): void {
+  setClass(context, of, { irreversible: joinContexts(context.outbox[of].irreversible, dots) })
+}
+
 export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
   const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset } = followerOf(context, of)
   setClass(context, of, {

@@ -11,7 +11,6 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
-  subtractContexts,
 } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
@@ -158,9 +157,9 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
   const { type } = settings[of]
   const { ledger } = context.outbox[of]
   const { replica } = context[of].sync
-  const undone = entries.reduce((all, { undoes }) => (undoes ? joinContexts(all, undoes) : all), emptyContext())
+  const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
   const made: Decisions = {
-    pass: startPass(replica, ledger.voids, undone),
+    pass: startPass(replica, ledger.voids, hasUndo),
     ready: [],
     replica,
     parked: [],
@@ -333,7 +332,7 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
     })
     keepReasons(context, of, reasons)
     markDirty(context, settings[of], true)
-    if (isVolatile) publishVoids(context, of, voids, subtractContexts(replica.seen, context[of].sync.replica.seen))
+    if (isVolatile) publishVoids(context, of, voids)
     note(context, 'change voided')
   }
   const delta = ready.length > 0 ? joinOf(type, ready) : undefined

@@ -24,6 +24,8 @@ export interface Entry {
   readonly undoes: CausalContext | undefined
   /** True if the change is rejected, and `delta` is its blank. */
   readonly isVoid: boolean
+  /** True if it depends on a rejected change in this store's version. That asks the authority for a void. */
+  readonly isVetoed?: boolean
 }
 
 /** One class of an export. */
@@ -42,6 +44,7 @@ const isVoidFlag = 1
 const undoesFlag = 2
 /** The entry is the next change of the previous entry's writer, so it has no header of its own. */
 const followsFlag = 4
+const isVetoedFlag = 8
 /** The longest change that takes the short form, in dots. Longer ones gain nothing by it. */
 const shortDotsMax = 256
 
@@ -64,9 +67,14 @@ export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShort
     let last: Last
     // Consecutive short forms share one buffer. Allocating one for each would double the time.
     let shorts = byteWriter([], new Uint8Array(32 * entries.length))
-    to.head.list(entries, ({ delta, undoes, isVoid }) => {
+    to.head.list(entries, ({ delta, undoes, isVoid, isVetoed }) => {
       const longer = mayShorten && last ? withNext(type, shorts, last, delta) : undefined
-      to.head.uint((isVoid ? isVoidFlag : 0) | (undoes ? undoesFlag : 0) | (longer ? followsFlag : 0))
+      to.head.uint(
+        (isVoid ? isVoidFlag : 0) |
+          (isVetoed ? isVetoedFlag : 0) |
+          (undoes ? undoesFlag : 0) |
+          (longer ? followsFlag : 0),
+      )
       if (undoes) writeContext(to.head, undoes)
       if (longer) to.head.uint(longer.offset() - shorts.offset())
       else {
@@ -116,7 +124,7 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
         ? lend(blob, 0, blob.length, limits, [before.id], reader => readNext(type, reader, before, blob.length))
         : decode(type, blob, limits)
       last = lastOf(delta)
-      return { delta, undoes, isVoid: (flags & isVoidFlag) !== 0 }
+      return { delta, undoes, isVoid: (flags & isVoidFlag) !== 0, isVetoed: (flags & isVetoedFlag) !== 0 }
     })
   })
 }

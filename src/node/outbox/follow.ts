@@ -1,13 +1,7 @@
 /**
  * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have none either.
  */
-import {
-  type CausalContext,
-  contextsDisjoint,
-  emptyContext,
-  sameContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import { contextsDisjoint, emptyContext, sameContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type Replica, replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type FieldSet, noFields, sameFields } from '../field-set'
@@ -118,10 +112,6 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
       causal: isGreeted ? greeting(context, settings.causal, name) : 0,
     },
     claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
-    pending: {
-      eventual: followerOf(context, 'eventual').outbox.dots,
-      causal: followerOf(context, 'causal').outbox.dots,
-    },
     isMutual: upstream === undefined,
     // A store with a server of its own keeps its data until that server has seen it.
     canReset: isAuthority || (name === upstream && !hasOwnServer(context, settings)),
@@ -168,7 +158,7 @@ export function receiveAnswer(
 }
 
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {
-  const { seen, ledger, lacks, isEmpty, reasons } = verdict
+  const { ledger, lacks, isEmpty, reasons } = verdict
   const { reset, unverified } = followerOf(context, of)
   if (reasons.length > 0) keepReasons(context, of, reasons)
   if (reset !== undefined) {
@@ -176,7 +166,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
     return
   }
   adoptLacks(context, settings, of, lacks)
-  adoptLedger(context, settings, of, ledger, seen)
+  adoptLedger(context, settings, of, ledger)
   if (!hasDots(unverified)) return
   setFollower(context, of, { unverified: emptyContext() })
   markDirty(context, settings[of], true)
@@ -186,18 +176,8 @@ export function adoptLacks(context: StepContext, settings: OutboxSettings, of: D
   if (!sameFields(lacks, lacksOf(context, settings[of]))) setLacks(context, settings, of, lacks)
 }
 
-/**
- * Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids.
- *
- * @param kept the pending changes that the source of the ledger keeps.
- */
-export function adoptLedger(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  ledger: Ledger,
-  kept?: CausalContext,
-): void {
+/** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */
+export function adoptLedger(context: StepContext, settings: OutboxSettings, of: DataClass, ledger: Ledger): void {
   const before = context.outbox[of].ledger
   if (
     sameContexts(ledger.voids, before.voids) &&
@@ -209,7 +189,7 @@ export function adoptLedger(
   markDirty(context, settings[of], true)
   const { outbox } = followerOf(context, of)
   if (!contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids))
-    settings.settling().settleOutbox(context, settings, of, { kept })
+    settings.settling().settleOutbox(context, settings, of)
   const news = subtractContexts(ledger.voids, before.voids)
   if (hasDots(news) && context.outbox.contacts.size > 1) settings.serving().publishVoids(context, of, news)
 }

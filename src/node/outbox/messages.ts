@@ -51,8 +51,6 @@ export interface Follow {
   readonly claims: ByClass<Claim>
   /** The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the dots. */
   readonly sessions: ByClass<number>
-  /** The dots of the sender's outbox. */
-  readonly pending: ByClass<CausalContext>
   /** True between neighbors that reach no authority, and follow each other. */
   readonly isMutual: boolean
   /** True if the sender gives up its confirmed state when the two disagree. */
@@ -70,7 +68,7 @@ export interface Reason {
   readonly sender?: string
 }
 
-/** The answer to `follow` for one class. With `open`, `seen` has the follower's pending changes that its source keeps. */
+/** The answer to `follow` for one class. `seen` is only sent with `repair`. */
 export interface Verdict extends Claim {
   readonly action: 'open' | 'repair' | 'reset'
   readonly isEmpty: boolean
@@ -87,6 +85,8 @@ export interface Submit {
   readonly isJoined: boolean
   /** For a neighbor: the confirmed dots that the entries depend on, beyond those of earlier submits. */
   readonly version: CausalContext
+  /** For a neighbor, at a restart: the sender's entries that are not void. Those that the neighbor has are not repeated. */
+  readonly standing: CausalContext
   readonly bytes: Uint8Array
 }
 
@@ -115,8 +115,6 @@ export type Body =
       readonly of: DataClass
       readonly dots: CausalContext
       readonly reasons: readonly Reason[]
-      /** Later changes that the sender keeps, unless they are among the voids. */
-      readonly kept: CausalContext
     }
   /** A neighbor has these entries. */
   | { readonly kind: 'taken'; readonly of: DataClass; readonly dots: CausalContext }

@@ -11,7 +11,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { agree, joinLedgers } from './agreement'
-import { confirmedOf, contactOf, followerOf, markDirty, post, setFollower, setLink } from './context'
+import { addIrreversible, confirmedOf, contactOf, followerOf, markDirty, post, setFollower, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
 import { limitError, limitsFor, refuseForged, submittedEntries } from './incoming'
@@ -23,7 +23,7 @@ import type { OutboxSettings } from './settings'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
-  const { of, isRestart, version, bytes } = submit
+  const { of, isRestart, version, standing, bytes } = submit
   const { type } = settings[of]
   const link = contactOf(context, from)[of]
   if ((link.isBlocked && !isRestart) || submit.isJoined) return
@@ -32,12 +32,13 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     setLink(context, from, of, { isBlocked: true, needs: version })
     return
   }
-  const { ledger, reasons } = context.outbox[of]
+  const { ledger, reasons, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
   let { shown, outbox } = before
   let received = emptyContext()
-  let isBlocked = false
-  for (const entry of submittedEntries(type, bytes, limitsFor(context, settings, from, of))) {
+  // The sender has not settled, and its entries build on a void change.
+  let isBlocked = !contextsDisjoint(standing, ledger.voids)
+  for (const entry of isBlocked ? [] : submittedEntries(type, bytes, limitsFor(context, settings, from, of))) {
     const dots = dotsOf(entry.delta)
     const isHeld = contextLeq(dots, outbox.dots)
     const isVoidHere = !contextsDisjoint(dots, ledger.voids) || !contextsDisjoint(dots, outbox.voids)
@@ -56,13 +57,14 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     if (isKnown) continue
     shown = withChange(context, settings, of, shown, entry)
     outbox = withEntry(type, outbox, entry)
+    if (entry.isVetoed) addIrreversible(context, of, dots)
   }
   setLink(context, from, of, { isBlocked, needs: undefined, received: joinContexts(link.received, received) })
   if (hasDots(received)) post(context, from, { kind: 'taken', of, dots: received })
   if (outbox === before.outbox) return
   const isExact = before.isExact && !hasDots(ledger.voids) && !hasDots(outbox.voids)
   setFollower(context, of, { shown, outbox, hasPending: true, isExact })
-  markDirty(context, settings[of])
+  markDirty(context, settings[of], context.outbox[of].irreversible !== irreversible)
 }
 
 type Shown = ReturnType<typeof confirmedOf>

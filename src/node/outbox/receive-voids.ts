@@ -3,24 +3,25 @@
  */
 
 import { contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { followerOf, keepReasons, setFollower } from './context'
 import { adoptLedger } from './follow'
-import type { BodyOf } from './messages'
+import type { Reason } from './messages'
 import type { OutboxSettings } from './settings'
 
 /** Returns false if the voids contradict confirmed state, which only those of a neighbor can. */
 export function receiveVoids(
   context: StepContext,
   settings: OutboxSettings,
-  { of, dots, reasons, kept }: BodyOf<'voids'>,
+  { of, dots, reasons }: { readonly of: DataClass; readonly reasons: readonly Reason[] } & Pick<Reason, 'dots'>,
 ): boolean {
   const { reset } = followerOf(context, of)
   const before = reset?.ledger ?? context.outbox[of].ledger
   if (!contextsDisjoint(subtractContexts(dots, before.voids), context[of].sync.replica.seen)) return false
   const ledger = { ...before, voids: joinContexts(before.voids, dots) }
   if (reasons.length > 0) keepReasons(context, of, reasons)
-  if (reset === undefined) adoptLedger(context, settings, of, ledger, kept)
+  if (reset === undefined) adoptLedger(context, settings, of, ledger)
   else setFollower(context, of, { reset: { ...reset, ledger } })
   return true
 }

@@ -111,7 +111,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   })
   adoptLacks(context, settings, of, lacks)
   if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
-  else settleOutbox(context, settings, of, { base, kept: replica.seen })
+  else settleOutbox(context, settings, of, base)
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
   markDirty(context, settings[of], true)

@@ -13,7 +13,7 @@ import type { Replicated } from '../replicated/peers'
 import type { MessageOf } from '../sync/sync-message'
 import type { OfNode } from './context'
 import type { Ledger } from './ledger'
-import type { Body, BodyOf, Follow, Reason, Repair, Role, Submit } from './messages'
+import type { Body, BodyOf, Follow, Repair, Role, Submit } from './messages'
 import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
 import type { Contact, OutboxOptions } from './state'
@@ -57,15 +57,6 @@ type Step<More extends unknown[], Result = void> = (
 ) => Result
 type Verdicts = BodyOf<'answer'>['verdicts']
 
-export interface SettleOptions {
-  /** What the entries were made on. Default: confirmed state. */
-  readonly base?: Base
-  /** The entries that another store has accepted or kept, perhaps on a newer version. They get no veto. */
-  readonly kept?: CausalContext | undefined
-  /** The entries that go without a blank. */
-  readonly dropped?: Reason
-}
-
 export interface Serving {
   readonly answerFollow: Step<[from: string, asked: Follow]>
   readonly receiveAsAuthority: Step<[from: string, body: Body]>
@@ -91,7 +82,7 @@ export interface Deciding {
 }
 
 export interface Settling {
-  readonly settleOutbox: Step<[of: DataClass, options: SettleOptions]>
+  readonly settleOutbox: Step<[of: DataClass, base?: Base]>
   readonly dropEntry: Step<[from: string, drop: BodyOf<'drop'>]>
   readonly repairOrReset: Step<[from: string, verdicts: Verdicts]>
   readonly finishReset: Step<[of: DataClass, upstream: string]>

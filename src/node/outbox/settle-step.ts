@@ -26,19 +26,22 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> {
   /** With the blank or the rebased form of each entry. */
   readonly now: Version
   readonly voids: CausalContext
-  /** The changes that an undo may revert. Undefined stands for all that are in an undo history. */
-  readonly undone: CausalContext | undefined
   /** The changes of this pass whose undo would bring back a void change. */
   readonly irreversible: CausalContext
+  /** False if no undo can revert a change of this pass. */
+  readonly hasUndo: boolean
 }
 
 export function startPass<Version extends Delta<AnyCrdt>>(
   base: Version,
   voids: CausalContext,
-  undone?: CausalContext,
+  hasUndo: boolean,
 ): Pass<Version> {
-  return { was: base, now: base, voids, undone, irreversible: emptyContext() }
+  return { was: base, now: base, voids, irreversible: emptyContext(), hasUndo }
 }
+
+/** Returns true if an undo history may have some of the entries. */
+export const isRecorded = (entries: readonly Entry[]): boolean => entries.some(({ undoes }) => undoes !== undefined)
 
 const undoesVoid = 'It reverts a change that was rejected.'
 const restoresVoid = 'It restores what a rejected change had written.'
@@ -48,17 +51,20 @@ export const needsVoid = 'It depends on a change that was rejected.'
 export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, entry: Entry): Entry | string {
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
+  if (entry.isVetoed) return needsVoid
   const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now)
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
 
 /**
- * Rebases as much as possible of an entry that another store keeps, although it fails here. That store has a newer version, such as one
- * in which another user has created the same row. The pass must skip the entry, so that later ones keep building on all of it.
+ * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created the same row
+ * meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry stays until the verdict.
  */
-export function forced(type: AnyCrdt, { was, now }: Pass, entry: Entry): Entry {
-  return { ...entry, delta: rebaseDelta(type, entry.delta, was, now, true) ?? entry.delta }
+export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
+  const form = rebased(type, pass, entry)
+  if (typeof form !== 'string' || form === undoesVoid) return form
+  return { ...entry, delta: rebaseDelta(type, entry.delta, pass.was, pass.now, true) ?? entry.delta, isVetoed: true }
 }
 
 /** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */
@@ -77,7 +83,7 @@ export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, voids, undone, irreversible }: Pass<Version>,
+  { was, now, voids, irreversible, hasUndo }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
   next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
@@ -87,14 +93,16 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     ? next
     : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta))
   const isKept = settled?.isVoid === false
-  const mayUndo = made.undoes !== undefined && (undone === undefined || isIn(undone, made))
-  const reveals = mayUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next])
+  const dots = dotsOf(made.delta)
+  const isAffected = made !== settled || !contextsDisjoint(made.delta.ahead, voids)
+  const reveals =
+    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], isAffected)
   return {
     was: after,
     now: next,
-    voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dotsOf(made.delta)),
-    undone,
-    irreversible: reveals ? joinContexts(irreversible, dotsOf(made.delta)) : irreversible,
+    voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
+    irreversible: reveals ? joinContexts(irreversible, dots) : irreversible,
+    hasUndo,
   }
 }
 
@@ -118,19 +126,17 @@ function sharing(
   return makeDelta<AnyCrdt>(false, next.seen, next.ahead, next.chains, next.stamp, state)
 }
 
-/** Settles entries that were made on `base` against some voids. Those among `kept` get no veto. */
+/** Settles entries that were made on `base` against some voids. */
 export function settleAll(
   type: AnyCrdt,
   base: Delta<AnyCrdt>,
   voids: CausalContext,
-  kept: CausalContext,
   entries: readonly Entry[],
 ): readonly Entry[] {
-  let pass = startPass(base, voids)
+  let pass = startPass(base, voids, isRecorded(entries))
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
-    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebased(type, pass, entry)
-    if (typeof form === 'string' && !isVoided && isIn(kept, entry)) return forced(type, pass, entry)
+    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry)
     const settled = typeof form === 'string' ? blanked(type, entry) : form
     pass = advanced(type, pass, entry, settled)
     return settled

@@ -24,13 +24,13 @@ import { writerIn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
 import { namesHeld } from '../sync/leaf-fields'
 import {
+  addIrreversible,
   confirmedOf,
   contactOf,
   followerOf,
   keepReasons,
   markDirty,
   post,
-  setClass,
   setFollower,
   setLink,
 } from './context'
@@ -39,21 +39,22 @@ import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
-import type { OutboxSettings, SettleOptions } from './settings'
-import { advanced, blanked, forced, isIn, rebased, startPass } from './settle-step'
+import type { Base, OutboxSettings } from './settings'
+import { advanced, blanked, isIn, isRecorded, rebasedOrVetoed, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
 
-/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. */
+/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a blank. */
 export function settleOutbox(
   context: StepContext,
   settings: OutboxSettings,
   of: DataClass,
-  { base, kept = emptyContext(), dropped }: SettleOptions,
+  base?: Base,
+  dropped?: Reason,
 ): void {
   const { type } = settings[of]
-  const { ledger, reasons, irreversible } = context.outbox[of]
+  const { ledger, reasons } = context.outbox[of]
   const { version, ledger: baseLedger } = base ?? { version: confirmedOf(context, of), ledger }
   const before = followerOf(context, of).outbox
   const entries = allEntries(type, before, schemasOf(context))
@@ -65,11 +66,10 @@ export function settleOutbox(
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
-  let pass = startPass(start, ledger.voids)
+  let pass = startPass(start, ledger.voids, isRecorded(open))
   let outbox = emptyOutbox(endOf(before))
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
-  let skipped = emptyContext()
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -80,15 +80,15 @@ export function settleOutbox(
     }
     const isVoided = !entry.isVoid && isIn(ledger.voids, entry)
     const form =
-      isDropped || isVoided ? unknownReason : entry.isVoid || !isOpen.has(entry) ? entry : rebased(type, pass, entry)
-    if (typeof form === 'string' && !isDropped && !isVoided && isIn(kept, entry)) {
-      outbox = withEntry(type, outbox, forced(type, pass, entry), recentMax)
-      skipped = joinContexts(skipped, dots)
-      continue
-    }
+      isDropped || isVoided
+        ? unknownReason
+        : entry.isVoid || !isOpen.has(entry)
+          ? entry
+          : rebasedOrVetoed(type, pass, entry)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
+    if (settled?.isVetoed) addIrreversible(context, of, dots)
     if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
     if (typeof form !== 'string' || entry.isVoid) continue
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
@@ -96,10 +96,9 @@ export function settleOutbox(
     if (!base?.reported || !isIn(base.reported, entry)) report(context, type, of, entry, reason, was)
   }
   keepReasons(context, of, found)
-  const vetoed = subtractContexts(outbox.voids, ledger.voids)
-  setClass(context, of, { irreversible: [pass.irreversible, vetoed, skipped].reduce(joinContexts, irreversible) })
+  addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
   setFollower(context, of, { outbox, isExact: false })
-  const isPlain = base === undefined && dropped === undefined && ![skipped, missingAnywhere(ledger)].some(hasDots)
+  const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
   for (const [name, { hello, [of]: link }] of context.outbox.contacts) {
@@ -139,7 +138,7 @@ export function dropEntry(
   const id = writer === shown.id ? writerIn(context, of, lifeIn(context.moment)) : shown.id
   if (of === 'causal') context.past = emptyContext()
   setFollower(context, of, { doubtful: joinContexts(doubtful, dots), shown: replicaOf(id, shown, shown.log) })
-  settleOutbox(context, settings, of, { dropped: { ...reason, dots } })
+  settleOutbox(context, settings, of, undefined, { ...reason, dots })
   if (!isLost) return
   const text = `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`
   context.effects.push({ kind: 'warning', text })

@@ -95,7 +95,7 @@ function verdictOn(
   settings: OutboxSettings,
   from: string,
   of: DataClass,
-  { claims, pending, isMutual, canReset, hasRepaired }: Follow,
+  { claims, isMutual, canReset, hasRepaired }: Follow,
 ): Verdict | undefined {
   const theirs = claims[of]
   const lacks = lacksFor(context, settings, from, of)
@@ -109,10 +109,8 @@ function verdictOn(
     : canReset || covers(lacks, theirs.lacks)
   if (fits && !isAhead && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const voids = subtractContexts(ledger.voids, holds)
-    const news = subtractContexts(voids, theirs.ledger.voids)
-    const reasons = reasonsFor(context, of, from, news)
-    const seen = hasDots(news) ? commonDots(pending[of], joinContexts(ours.seen, keptIn(context, of))) : verdict.seen
-    return { ...verdict, action: 'open', seen, ledger: withoutHidden({ ...ledger, voids }, lacks), reasons }
+    const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
+    return { ...verdict, action: 'open', ledger: withoutHidden({ ...ledger, voids }, lacks), reasons }
   }
   if (!canReset) return undefined
   // With missing dots, a difference would not do: the follower sends all that it has.
@@ -144,10 +142,8 @@ export function openMutual(
     endLink(context, settings, from)
     return
   }
-  for (const of of classes) {
-    const { ledger, seen } = verdicts[of]
-    adoptLedger(context, settings, of, joinLedgers(claimOf(context, settings[of]), ledger), seen)
-  }
+  for (const of of classes)
+    adoptLedger(context, settings, of, joinLedgers(claimOf(context, settings[of]), verdicts[of].ledger))
   setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true } })
   tellMachines(context, settings, from, true)
 }
@@ -161,27 +157,10 @@ function reasonsFor({ outbox }: OfNode, of: DataClass, name: string, voids: Caus
   )
 }
 
-/** Returns the undecided changes that this store does not veto: those in its outbox, or those that wait behind holds. */
-function keptIn({ outbox }: OfNode, of: DataClass): CausalContext {
-  const { follower } = outbox[of]
-  if (follower !== undefined) return subtractContexts(follower.outbox.dots, follower.outbox.voids)
-  let kept = emptyContext()
-  for (const { [of]: link } of outbox.contacts.values()) {
-    const checked = link.parked?.checked
-    if (checked !== undefined) kept = joinContexts(kept, subtractContexts(checked.after.seen, checked.before.seen))
-  }
-  return kept
-}
-
 /** Sends new voids to all followers. It must precede their blanks. */
-export function publishVoids(
-  context: StepContext,
-  of: DataClass,
-  dots: CausalContext,
-  kept = keptIn(context, of),
-): void {
+export function publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void {
   for (const [name, { isSink }] of context.outbox.contacts)
-    if (isSink) post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots), kept })
+    if (isSink) post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots) })
 }
 
 /** Returns the dots that the authority is known to have saved. */

@@ -67,7 +67,7 @@ export interface ClassOutbox {
   readonly reasons: readonly Reason[]
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
   readonly repaired: CausalContext
-  /** A follower's changes that no undo may revert: they will become void, or their undo would bring back a void change. */
+  /** A follower's changes that no undo may revert: they have a veto or will become void, or their undo would bring back a void change. */
   readonly irreversible: CausalContext
   readonly follower: Follower | undefined
   readonly disk: OutboxDisk

@@ -114,9 +114,12 @@ interface Batch {
 /** Sends one batch, and returns its size. Returns undefined if the next entry must wait. */
 function submitNext(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): number | undefined {
   const { type } = settings[of]
+  const { dots, voids, first } = followerOf(context, of).outbox
+  // A join would hide a veto.
+  if (!contextsDisjoint(context.outbox[of].irreversible, dots)) setLink(context, name, of, { isSplit: true })
   const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
-  const from = Math.max(link.next ?? 0, followerOf(context, of).outbox.first)
+  const from = Math.max(link.next ?? 0, first)
   const { upTo, pages, entries, skipped } = batchFrom(context, settings[of], name, from)
   if (upTo === from) return undefined
   const awaited = isAuthority ? skipped : entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), skipped)
@@ -140,7 +143,8 @@ function submitNext(context: StepContext, settings: OutboxSettings, name: string
     ? sendChanges(context, settings, name, of, joinOf(type, [...pages, ...entries]), count)
     : withBlobs(to => to.head.list([...pages.map(page => page.bytes), encodeEntries(type, entries)], to.blob))
   if (typeof bytes === 'number') return bytes
-  postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, bytes })
+  const standing = isRestart && !isAuthority ? subtractContexts(dots, voids) : emptyContext()
+  postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, standing, bytes })
   return bytes.length > chunkBytes(settings) ? 0 : bytes.length
 }
 
@@ -172,11 +176,11 @@ const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 function batchFrom(context: StepContext, settings: ClassSettings, name: string, from: number): Batch {
   const { of, type } = settings
-  const { outbox, isExact } = followerOf(context, of)
+  const { outbox } = followerOf(context, of)
   const { seen } = confirmedOf(context, of)
   const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
-  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen, isExact)
+  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen)
   // The bytes of a page may be of an earlier schema version, which the authority would not know.
   const takesPages =
     isAuthority && !(link.isSplit && context.schema?.stored.some(text => text !== context.schema?.own.text))
@@ -215,15 +219,12 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
 }
 
 /**
- * Returns true if some changes should wait for their author, who can submit them itself. The authority judges by the sender's
- * permissions. Even a tab of the same user waits after settling, because the author may have vetoed what this tab keeps.
+ * Returns true if some changes come from another user's store that can submit them itself. The authority judges by the sender's
+ * permissions, so it should hear from the author.
  */
-function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext, isExact: boolean): boolean {
+function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext): boolean {
   if (outbox.contacts.size === 1 || outbox.stall.count > 0) return false
   return ids.some(id => {
-    return (
-      (!isExact || ownerOf(id) !== ownerOf(self)) &&
-      outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
-    )
+    return ownerOf(id) !== ownerOf(self) && outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
   })
 }

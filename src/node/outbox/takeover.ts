@@ -13,8 +13,8 @@ import { replaced, rewritten } from '../replicated/disk'
 import { editionOf } from '../replicated/edition'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
-import type { OfNode } from './context'
-import { confirmedOf, followerOf, keepReasons, markDirty, setClass, setFollower } from './context'
+
+import { addIrreversible, confirmedOf, followerOf, keepReasons, markDirty, type OfNode, setFollower } from './context'
 import { dotsOf } from './entry'
 import { hasDots, missingAnywhere } from './ledger'
 import { allEntries, withEntry } from './pages'
@@ -31,7 +31,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   const [stored, memory] = [confirmedOf(context, of), confirmedOf(previous, of)]
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
   keepReasons(context, of, previous.outbox[of].reasons)
-  setClass(context, of, { irreversible: previous.outbox[of].irreversible })
+  addIrreversible(context, of, previous.outbox[of].irreversible)
   const isPlain =
     isBlank(context, of) &&
     isBlank(previous, of) &&

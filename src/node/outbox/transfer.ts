@@ -17,7 +17,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
-import { confirmedOf, markDirty, setClass, setFollower, shownOf } from './context'
+import { addIrreversible, confirmedOf, markDirty, setClass, setFollower, shownOf } from './context'
 import type { Exported } from './entry'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots } from './ledger'
@@ -47,8 +47,7 @@ export function settledHere(
 ): readonly Entry[] {
   const { voids } = context.outbox[of].ledger
   const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
-  if (!isStale) return entries
-  return settings.settling().settleAll(settings[of].type, version, voids, confirmedOf(context, of).seen, entries)
+  return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
 }
 
 /** Adds the voids of an import to the ledger. It must precede their blanks. */
@@ -85,7 +84,8 @@ export function importEntries(
         hasPending: true,
         isExact: false,
       })
-      markDirty(context, settings[of])
+      if (entry.isVetoed) addIrreversible(context, of, dotsOf(entry.delta))
+      markDirty(context, settings[of], entry.isVetoed)
     }
   }
 }
