@@ -52,6 +52,13 @@ export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<
   return makeDelta<T>(true, seen, emptyContext(), chains, delta.stamp, type.bottom as State<T>)
 }
 
+interface RebaseOptions {
+  /** The dots of the rejected changes. */
+  readonly voids?: CausalContext
+  /** Rebases as much as possible instead of failing. */
+  readonly isForced?: boolean
+}
+
 /**
  * Returns a change as if it had been made on `now` instead of `was`; `change` itself if that makes no difference.
  *
@@ -59,14 +66,13 @@ export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<
  *
  * @param was A version without this change, with the earlier pending changes as they were made.
  * @param now The same version with their blanks and rebased forms.
- * @param isForced Keeps the parts that depend on a rejected change, and rebases the others.
  */
 export function rebaseDelta<T extends AnyCrdt>(
   type: T,
   change: Delta<T>,
   was: Delta<T>,
   now: Delta<T>,
-  isForced = false,
+  { voids = emptyContext(), isForced = false }: RebaseOptions = {},
 ): Delta<T> | undefined {
   if (was.state === now.state) return change
   const delta = usable(type, change)
@@ -77,7 +83,11 @@ export function rebaseDelta<T extends AnyCrdt>(
   const withSeeds = (version: Delta<T>): Delta<T> =>
     seeds.reduce((all, seed) => merge(type, all, seed.delta as Delta<T>), version)
   const id = authorOf(delta)
-  const rebase = rebasing(delta.seen, { id, counter: highestOf(delta.seen, id) }, isForced)
+  const last = { id, counter: highestOf(delta.seen, id) }
+  const rebase = rebasing(
+    { seen: delta.seen, last, followsOwnVoid: (getOf(voids, id)?.[0] ?? last.counter) < last.counter },
+    isForced,
+  )
   const state = rebase(type, delta.state, usable(type, was).state, withSeeds(usable(type, now)).state)
   if (state === undefined) return undefined
   return withSeeds(state === delta.state ? change : withState(type, delta, state))

@@ -41,19 +41,19 @@ export function undoRevealsVoid(
   let reveals = false
   mapParts(type, change.state, states, (field, part, [wasBefore, wasAfter, nowBefore, nowAfter]) => {
     if (reveals || wasBefore === nowBefore) return part
-    // A concurrent change has hidden what the author removed, so no undo here would show it.
-    reveals = isAffected && sameInAllVersions(field, wasBefore, wasAfter)
-    if (reveals) return part
     const replica = replicaOf<AnyCrdt>(author, { ...now[1], state: nowAfter }, emptyDeltaLog())
     const undo = (before: unknown, after: unknown) =>
       changeInScope(field, replica, scope => facetsOf(field).inverse(scope, before, after, noneRestored), {})
     // A type without facets has no undo.
     attempt(() => {
-      const [[asMade, madeDelta], [asRebased, rebasedDelta]] = [undo(wasBefore, wasAfter), undo(nowBefore, nowAfter)]
+      const [asMade, madeDelta] = undo(wasBefore, wasAfter)
+      const [asRebased, rebasedDelta] = undo(nowBefore, nowAfter)
       // Most deltas are equal, and they are cheaper to compare than a long text.
-      reveals =
-        hashOf(field, madeDelta) !== hashOf(field, rebasedDelta) &&
-        !sameInAllVersions(field, asMade.state, asRebased.state)
+      const isSame =
+        hashOf(field, madeDelta) === hashOf(field, rebasedDelta) ||
+        sameInAllVersions(field, asMade.state, asRebased.state)
+      // An undo without effect proves nothing: a concurrent deletion may hide what the author's history restores.
+      reveals = !isSame || (isAffected && sameInAllVersions(field, asMade.state, nowAfter))
     })
     return part
   })

@@ -151,13 +151,17 @@ function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow
   return b.at > a.at ? b : a
 }
 
-/** Writes the writer's next row, with the rows on which it rests. */
+/** Writes the writer's next row, with the rows on which it rests. Spending names all givers, in case an own increment is rejected. */
 function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterRow) => BoundedCounterRow): void {
   const { writer } = scope
   const state = scope.peek()
-  const next = write(getOf(state, writer) ?? noRow)
+  const old = getOf(state, writer) ?? noRow
+  const next = write(old)
+  const spends = balanceOf(next) < balanceOf(old)
   const row: BoundedCounterRow = { at: scope.take(), granted: next.granted, used: next.used, given: next.given }
-  scope.emit(withBacking(setOf(state, writer, row), (_, id) => id === writer))
+  scope.emit(
+    withBacking(setOf(state, writer, row), ({ given }, id) => id === writer || (spends && !!getOf(given, writer))),
+  )
 }
 
 /**
@@ -189,7 +193,7 @@ export function rightsHeld(scope: Scope<BoundedCounterState>): number {
 }
 
 /** The rights of a replica without what others gave it. */
-function balanceOf(row: BoundedCounterRow): number {
+export function balanceOf(row: BoundedCounterRow): number {
   return row.given.values.reduce((left, amount) => left - amount, row.granted - row.used)
 }
 

@@ -52,7 +52,7 @@ export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, 
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   if (entry.isVetoed) return needsVoid
-  const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now)
+  const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now, { voids })
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
@@ -64,7 +64,11 @@ export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, 
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const form = rebased(type, pass, entry)
   if (typeof form !== 'string' || form === undoesVoid) return form
-  return { ...entry, delta: rebaseDelta(type, entry.delta, pass.was, pass.now, true) ?? entry.delta, isVetoed: true }
+  return {
+    ...entry,
+    delta: rebaseDelta(type, entry.delta, pass.was, pass.now, { isForced: true }) ?? entry.delta,
+    isVetoed: true,
+  }
 }
 
 /** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */

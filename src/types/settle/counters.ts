@@ -5,7 +5,7 @@
 import { hasSeen } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { everyReplica, getOf, mapDifferentReplicas, mapReplicas, setOf } from '../../core/clock/replica-map'
-import { type BoundedCounterState, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
+import { type BoundedCounterState, balanceOf, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
 import type { AnyCrdt } from '../contract'
 import { type CounterRow, type CounterState, makeRow, noRow } from '../counter-rows'
 import { hasRowsLike, type Rebasing } from './structure'
@@ -66,7 +66,10 @@ export function isBounded(type: AnyCrdt, delta: unknown): boolean {
   return hasRowsLike(noBoundedRow, type, delta)
 }
 
-/** Shifts the author's totals. Returns undefined if it spends rights that only rejected changes gave it. */
+/**
+ * Shifts the author's totals. Returns undefined if it spends rights that only rejected changes gave it. Transfers that it had not seen do
+ * not count, so that all replicas decide alike.
+ */
 export function rebaseBounded(
   delta: BoundedCounterState,
   was: BoundedCounterState,
@@ -88,5 +91,11 @@ export function rebaseBounded(
       return amount - (getOf(old.given, to) ?? 0) + (getOf(next.given, to) ?? 0) || undefined
     }),
   })
-  return (rightsOf(state).get(id) ?? 0) < 0 ? undefined : withBacking(state, (_, writer) => writer === id)
+  const seen = mapReplicas(delta, (known, writer) =>
+    writer !== id && totals(was, writer) === totals(now, writer) ? known : getOf(state, writer),
+  )
+  const lacksRights = [state, ...(balanceOf(row) < balanceOf(old) ? [seen] : [])].some(
+    rows => (rightsOf(rows).get(id) ?? 0) < 0,
+  )
+  return lacksRights ? undefined : withBacking(state, (_, writer) => getOf(delta, writer) !== undefined)
 }

@@ -1,12 +1,3 @@
-/**
- * Corrects the delta of a change that was made after a rejected one. This file picks the rule for each building block.
- *
- * `was` has the rejected changes and `now` has their blanks. Both may also have changes of other replicas that the
- * delta's author had not seen. Those stay concurrent to it.
- */
-
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
 import { isOdd, lengths } from '../causal-length-set'
 import type { AnyCrdt, State } from '../contract'
 import type { RebaseOf } from '../rejectable'
@@ -14,17 +5,23 @@ import { isBounded, rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutVoid } from './dot-stores'
 import { isMovableList, isRow, rebaseMovableList, rebaseRow } from './rows'
 import { rebaseSequence } from './sequences'
-import { isCounter, isDotStore, isSequence, mapParts, type Rebasing } from './structure'
+import { hasParts, isCounter, isDotStore, isSequence, mapParts, type Rebasing } from './structure'
 import { isTree, rebaseTree } from './trees'
 
-/** Returns the function that rebases the parts of one change. `last` is the last dot of its author. With `isForced` it never fails. */
-export function rebasing(seen: CausalContext, last: Dot, isForced: boolean): Rebasing['rebase'] {
-  const change: Rebasing = { seen, last, rebase }
+/** Returns the function that rebases the parts of one change. With `isForced` it never fails. */
+export function rebasing(
+  { seen, last, followsOwnVoid }: Omit<Rebasing, 'rebase'>,
+  isForced: boolean,
+): Rebasing['rebase'] {
+  const change: Rebasing = { seen, last, followsOwnVoid, rebase }
   const own: Rebasing['rebase'] = (type, delta, was, now) => type.rebase?.(delta, was, now, rebase as RebaseOf)
 
   function rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
     if (was === now || delta === type.bottom) return delta
-    return byRule(type, delta, was, now) ?? (isForced ? byParts(type, delta, was, now) : undefined)
+    const rebased = byRule(type, delta, was, now)
+    if (rebased !== undefined || !isForced) return rebased
+    // Totals that cannot be corrected must not reach later changes.
+    return hasParts(type) || isSequence(type) ? byParts(type, delta, was, now) : type.bottom
   }
 
   function byParts<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {

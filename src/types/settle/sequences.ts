@@ -63,8 +63,8 @@ export function rebaseSequence(
   now: SequenceState,
   change: Rebasing,
 ): SequenceState | undefined {
-  const { seen, last, rebase } = change
-  const versions: Versions = { seen, last, rebase, item: itemTypeOf(type), was, now }
+  const { seen, last, followsOwnVoid, rebase } = change
+  const versions: Versions = { seen, last, followsOwnVoid, rebase, item: itemTypeOf(type), was, now }
   const { root, writerLogs, pending, floor } = delta
   const patches = rebasePatches(pending.patches, versions)
   const revivals = rebaseRevivals(delta.revivals, versions)
@@ -90,10 +90,16 @@ function rebasePatches(patches: readonly Patch[], versions: Versions): readonly 
 }
 
 /** Rebases the delta of the item under a dot. */
-function rebaseItem({ id, counter }: Dot, delta: unknown, { item, seen, rebase, ...states }: Versions): unknown {
+function rebaseItem(
+  { id, counter }: Dot,
+  delta: unknown,
+  { item, seen, followsOwnVoid, rebase, ...states }: Versions,
+): unknown {
   const [was, now] = [states.was as ListState, states.now as ListState]
   const at = { id, counter, bottom: item?.bottom as unknown }
-  if (item === undefined || hasSeen(seen, id, counter) || !isShown(was, at)) return delta
+  if (item === undefined || hasSeen(seen, id, counter)) return delta
+  // Another tab's rejected deletion has erased the item in `was`, so the author's own rejected counts in it are unknown.
+  if (!isShown(was, at)) return followsOwnVoid && isShown(now, at) ? undefined : delta
   const [old, next] = [was, now].map(({ revivals }) => holderOf(revivalAt(revivals, at)))
   const isSameCopy = old === undefined || next === undefined ? old === next : compareDots(old, next) === 0
   return isShown(now, at) && isSameCopy ? rebase(item, delta, heldAt(was, at), heldAt(now, at)) : undefined

@@ -24,6 +24,8 @@ export interface Rebasing {
   readonly seen: CausalContext
   /** The last dot of its author. */
   readonly last: Dot
+  /** True if an earlier change of its author was rejected. */
+  readonly followsOwnVoid: boolean
   /** Rebases one part of its delta. */
   rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined
 }

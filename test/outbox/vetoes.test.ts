@@ -1,5 +1,5 @@
 // A change depends on a rejected one in its author's version, but not in the newer version of the store that decides.
-// That verdict counts everywhere.
+// All stores must reach the same verdict.
 
 import { boundedCounter, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
@@ -22,6 +22,8 @@ interface Case {
   readonly rescue: (server: Shop, writer: string) => unknown
   /** Returns 1 if only the dependent change took effect, and 0 if neither did. */
   readonly effect: (shop: Shop) => number
+  /** The result if the deciding store has the rescue. */
+  readonly rescued: 0 | 1
 }
 
 const cases: Record<string, Case> = {
@@ -33,6 +35,7 @@ const cases: Record<string, Case> = {
     dependent: ({ cards }) => cards.at('card').votes.increment(),
     rescue: server => server.cards.change(cards => cards.create('card')),
     effect: shop => shop.cards.value.get('card')?.votes ?? 0,
+    rescued: 1,
   },
   'spending rights that both gave': {
     rejected: ({ seats }) => seats.increment(5),
@@ -43,10 +46,11 @@ const cases: Record<string, Case> = {
         seats.transfer(writer, 3)
       }),
     effect: shop => 3 - shop.seats.value.value,
+    rescued: 0,
   },
 }
 
-describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, effect }) => {
+describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, effect, rescued }) => {
   function edit(ann: Shop) {
     ann.transaction('eventual', fields => {
       fields.forbidden.increment()
@@ -88,7 +92,7 @@ describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, ef
         line.heal()
         verdicts.add(await verdict(w, receipt, [server, ann]))
       })()
-    expect([...verdicts]).toEqual([1, 0])
+    expect([...verdicts]).toEqual([...new Set([rescued, 0])])
   })
 
   test(
@@ -108,7 +112,30 @@ describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, ef
       line.heal()
       await w.pass(3000)
       channel.heal('author')
-      expect(await verdict(w, receipt, [server, first, author])).toBe(1)
+      expect(await verdict(w, receipt, [server, first, author])).toBe(rescued)
     }),
   )
 })
+
+test(
+  'spending counts the transfers that its author had seen, also if a rejected increment covered it',
+  story(true, async w => {
+    const server = await w.serve(schema, { rules })
+    const line = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    const writer = ann.total.change(total => total.increment()).operation!.split('/')[0]!
+    cases['spending rights that both gave']!.rescue(server, writer)
+    await w.pass(1000)
+    line.cut()
+    ann.transaction('eventual', ({ forbidden, seats }) => {
+      forbidden.increment()
+      seats.increment(5)
+    })
+    const receipts = [2, 2, 1].map(count => ann.seats.change(seats => seats.decrement(count)))
+    line.heal()
+    await w.pass(2000)
+    const verdicts = []
+    for (const receipt of receipts) verdicts.push(await w.reached(receipt))
+    expect([verdicts, server.seats.value.value]).toEqual([['ok', 'failed', 'ok'], 0])
+  }),
+)
