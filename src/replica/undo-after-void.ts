@@ -27,14 +27,14 @@ const noneRestored: Restored = { find: dot => dot, note: () => undefined }
  *
  * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every type.
  *
- * @param isAffected True if the change refers to a rejected one, or needed a rebase.
+ * @param removesVoid True if the change removes dots of a rejected one.
  */
 export function undoRevealsVoid(
   type: AnyCrdt,
   change: Delta<AnyCrdt>,
   was: Around,
   now: Around,
-  isAffected: boolean,
+  removesVoid: boolean,
 ): boolean {
   const author = authoredDots(change.seen).ids[0] as ReplicaId
   const states = [...was, ...now].map(({ state }) => state)
@@ -53,7 +53,9 @@ export function undoRevealsVoid(
         hashOf(field, madeDelta) === hashOf(field, rebasedDelta) ||
         sameInAllVersions(field, asMade.state, asRebased.state)
       // An undo without effect proves nothing: a concurrent deletion may hide what the author's history restores.
-      reveals = !isSame || (isAffected && sameInAllVersions(field, asMade.state, nowAfter))
+      const hidesVoid = (): boolean =>
+        removesVoid || (sameInAllVersions(field, wasAfter, nowAfter) && !sameInAllVersions(field, wasBefore, nowBefore))
+      reveals = !isSame || (sameInAllVersions(field, asMade.state, nowAfter) && hidesVoid())
     })
     return part
   })

@@ -15,7 +15,7 @@ import { replay, type Search, search, seedsFrom, summaryOf } from './model/searc
 const only = process.env.MELDKIT_OUTBOX_SEED
 const schedules = byDepth(40, 150, 5000)
 /** Each has found a fault that has no short story, mostly with tabs and a server that loses changes. */
-const hardSeeds = [44, 84, 95, 116, 160, 222, 347, 410, 449, 6351]
+const hardSeeds = [44, 84, 95, 116, 160, 222, 347, 410, 449, 6351, 20123, 20168, 20177]
 
 const occurrences = [
   ...topologies,

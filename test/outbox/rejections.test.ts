@@ -3,7 +3,9 @@
 import { addWinsSet, eventual, pnCounter, session, text } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import * as entry from '../../src/node/outbox/entry'
+import { replacing } from './model/mutants'
 import { story, transports, variants } from './stories'
 
 describe.each(variants)('%s', (_, of, schema, hasRoles) => {
@@ -217,5 +219,24 @@ test(
     expect(await w.reached(eve.likes.change(likes => likes.increment()))).toBe('ok')
     await w.pass(1000)
     expect([server.note.value, eve.note.value]).toEqual(['', ''])
+  }),
+)
+
+test(
+  'a blank does not reveal text that was sent ahead of it, which no rule has seen',
+  story(true, async w => {
+    const schema = { note: eventual(text()), likes: eventual(pnCounter()) }
+    const rules = rulesOf(schema, { likes: () => 'No', note: ({ after }) => !after.includes('bad') || 'No' })
+    const server = await w.serve(schema, { rules })
+    const eve = await w.open(schema, { peers: [w.at.line()] })
+    await w.wait(eve.synced())
+    onTestFinished(replacing(entry, 'encodeEntries', real => (type, all) => real(type, all.toReversed(), false))())
+    eve.transaction('eventual', ({ note, likes }) => {
+      note.insert(0, 'x')
+      likes.increment()
+    })
+    eve.note.change(note => note.insert(1, 'bad'))
+    await w.pass(1000)
+    expect([server.note.value, w.rejections.length]).toEqual(['', 1])
   }),
 )

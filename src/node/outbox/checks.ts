@@ -2,7 +2,7 @@
  * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
  */
 
-import { contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import { hlcTick, type Stamp } from '../../core/clock/hlc'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf, mapReplicas } from '../../core/clock/replica-map'
@@ -13,14 +13,15 @@ import { type Delta, makeDelta, type Replica } from '../../replica/replica'
 import { blankDelta, emptyChange, hasCustomBlank, restampDelta } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
+import { insertsNextTo, meetsWaiting } from '../../types/settle/waiting'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { limitError } from './incoming'
-import type { Ledger } from './ledger'
-import { missingAnywhere, missingIn } from './ledger'
+
+import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Judging } from './settings'
 
 type Version = Replica<AnyCrdt>
@@ -47,14 +48,14 @@ export function problemOf(
 
 /** Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair. */
 export function missingCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>): Rejection | undefined {
-  if (contextsDisjoint(delta.ahead, missingAnywhere(ledger))) return undefined
+  if (!hasDots(missingAnywhere(ledger))) return undefined
   const fields = fieldsAcross(type, delta.state).filter(field => {
+    const missing = subtractContexts(missingIn(ledger, field.name), delta.seen)
+    if (insertsNextTo(field.type, field.parts[0], missing)) return true
+    if (contextsDisjoint(delta.ahead, missing)) return false
     const writer = hashWriter(0)
     field.type.write(writer, field.parts[0])
-    return !contextsDisjoint(
-      subtractContexts(writer.ahead(), joinContexts(delta.seen, ledger.voids)),
-      missingIn(ledger, field.name),
-    )
+    return !contextsDisjoint(subtractContexts(writer.ahead(), ledger.voids), missing)
   })
   const data = fields.map(({ name }) => name)
   return data.length === 0 ? undefined : { reason: 'It depends on a change that the server has lost.', data }
@@ -83,7 +84,9 @@ export function safeBlank(
   // A built-in blank shows something only if content was waiting for its dots. Comparing costs as much as the fields.
   const isSafe =
     after.state === before.state ||
-    (contextsDisjoint(before.ahead, blank.seen) && !hasCustomBlank(type)) ||
+    (contextsDisjoint(before.ahead, blank.seen) &&
+      !meetsWaiting(type, blank.state, before.state) &&
+      !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))
   const delta = isSafe ? blank : emptyChange(type, change)
   const { fieldBytesMax, storeBytesMax, writersMax } = settings.limits

@@ -98,9 +98,9 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta))
   const isKept = settled?.isVoid === false
   const dots = dotsOf(made.delta)
-  const isAffected = made !== settled || !contextsDisjoint(made.delta.ahead, voids)
+  const removesVoid = !contextsDisjoint(made.delta.ahead, voids)
   const reveals =
-    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], isAffected)
+    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], removesVoid)
   return {
     was: after,
     now: next,

@@ -121,7 +121,21 @@ class Oracle {
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
+    else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
+  }
+
+  /** The exception "Pending edits of the lost content are rejected", for an insertion whose neighbor stays lost. */
+  private isNextToLost({ effects }: Change): boolean {
+    const { facts, history } = this
+    return effects.some(({ field, adds, order }) => {
+      const neighbors = order.filter((_, at) => [order[at - 1], order[at + 1]].some(next => adds.includes(next!)))
+      const isLost = (token: string): boolean => {
+        const creator = history.creators.get(keyOf(field, token))
+        return !!creator && facts.lossesOf(creator).length > 0 && !this.end.get(field)?.get(token)
+      }
+      return facts.traitsOf(field).isOrdered && neighbors.some(token => !adds.includes(token) && isLost(token))
+    })
   }
 
   private checkToken(field: string, token: string, count: number): void {
