@@ -27,14 +27,14 @@ const noneRestored: Restored = { find: dot => dot, note: () => undefined }
  *
  * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every type.
  *
- * @param removesVoid True if the change removes dots of a rejected one.
+ * @param isAffected True if the change needed a rebase, or removes dots of a rejected one.
  */
 export function undoRevealsVoid(
   type: AnyCrdt,
   change: Delta<AnyCrdt>,
   was: Around,
   now: Around,
-  removesVoid: boolean,
+  isAffected: boolean,
 ): boolean {
   const author = authoredDots(change.seen).ids[0] as ReplicaId
   const states = [...was, ...now].map(({ state }) => state)
@@ -54,7 +54,7 @@ export function undoRevealsVoid(
         sameInAllVersions(field, asMade.state, asRebased.state)
       // An undo without effect proves nothing: a concurrent deletion may hide what the author's history restores.
       const hidesVoid = (): boolean =>
-        removesVoid || (sameInAllVersions(field, wasAfter, nowAfter) && !sameInAllVersions(field, wasBefore, nowBefore))
+        isAffected || (sameInAllVersions(field, wasAfter, nowAfter) && !sameInAllVersions(field, wasBefore, nowBefore))
       reveals = !isSame || (sameInAllVersions(field, asMade.state, nowAfter) && hidesVoid())
     })
     return part

@@ -11,7 +11,7 @@ import { seedsFrom } from './model/search'
 
 const only = process.env.MELDKIT_CONTENTION_SEED
 /** Each has found a fault between tabs. */
-const hardSeeds = [121, 733, 1126, 1267, 2197, 2609, 2704, 4062]
+const hardSeeds = [121, 733, 959, 1126, 1267, 2197, 2609, 2704, 4062]
 
 test('no story goes wrong', { timeout: byDepth(60_000, 600_000, 3_600_000) }, async () => {
   const findings: string[] = []

@@ -1,6 +1,6 @@
 // Faults that the model found, as short stories that do not depend on its seeds.
 
-import { eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
+import { eventual, lwwRegister, orMap, pnCounter, struct, withInitial } from 'meldkit'
 import { expect, test } from 'vitest'
 import { story, variants } from './stories'
 
@@ -108,5 +108,22 @@ test(
     line.heal()
     await w.pass(5000)
     expect([server.total.value, bob.total.value, w.rejections]).toEqual([1, 1, []])
+  }),
+)
+
+test(
+  'a client repairs an empty server although a hidden field has initial content',
+  story(true, async w => {
+    const seeded = { likes: eventual(pnCounter()), secret: eventual(withInitial(pnCounter(), 5)) }
+    const authorize = () => ({ read: ['likes'], write: ['likes'] })
+    const first = await w.serve(seeded, { authorize })
+    const eve = await w.open(seeded, { peers: [w.at.line()] })
+    first.secret.change(secret => secret.increment())
+    first.likes.change(likes => likes.increment())
+    await w.pass(1000)
+    w.crash(first)
+    const second = await w.serve(seeded, { authorize })
+    expect(await w.reached(eve.likes.change(likes => likes.increment()))).toBe('ok')
+    expect([second.likes.value, second.secret.value]).toEqual([2, 5])
   }),
 )

@@ -145,8 +145,9 @@ export function receiveRepair(judging: Judging, repair: Repair): void {
       : haveSameVerdicts({ seen: delta.seen, ledger }, { seen: held.replica.seen, ledger: held.ledger })
         ? withAllowedGains(judging, held, offer, gains)
         : refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
-  // Initial content is checked only if all of it was taken.
-  const checked = refusals.length === 0 ? delta : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
+  // Initial content is checked only if all of it was taken. The sender has just the dots of that in its hidden fields.
+  const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
+  const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
   if (next !== held) refuseForged(type, held.replica, next.replica, checked)
   const all = [...refusals, ...hiddenRefusals(type, held, offer, repair.lacks)]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })

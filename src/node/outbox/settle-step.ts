@@ -98,9 +98,10 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta))
   const isKept = settled?.isVoid === false
   const dots = dotsOf(made.delta)
-  const removesVoid = !contextsDisjoint(made.delta.ahead, voids)
+  const isRebased = settled?.delta.stamp === made.delta.stamp && settled.delta.state !== made.delta.state
+  const isAffected = isRebased || !contextsDisjoint(made.delta.ahead, voids)
   const reveals =
-    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], removesVoid)
+    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], isAffected)
   return {
     was: after,
     now: next,
