@@ -20,6 +20,8 @@ import { type Delta, makeDelta } from './replica'
 import { restampedState } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 
+export { insertsNextTo, meetsWaiting } from '../types/settle/waiting'
+
 /**
  * Returns what stays of a rejected change: its dots, and the sequence elements that it inserted, as tombstones.
  *

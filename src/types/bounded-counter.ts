@@ -151,17 +151,12 @@ function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow
   return b.at > a.at ? b : a
 }
 
-/** Writes the writer's next row, with the rows on which it rests. Spending names all givers, in case an own increment is rejected. */
+/** Writes the writer's next row, with those of its givers. It needs them even with enough own increments, in case one is rejected. */
 function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterRow) => BoundedCounterRow): void {
   const { writer } = scope
   const state = scope.peek()
-  const old = getOf(state, writer) ?? noRow
-  const next = write(old)
-  const spends = balanceOf(next) < balanceOf(old)
-  const row: BoundedCounterRow = { at: scope.take(), granted: next.granted, used: next.used, given: next.given }
-  scope.emit(
-    withBacking(setOf(state, writer, row), ({ given }, id) => id === writer || (spends && !!getOf(given, writer))),
-  )
+  const row: BoundedCounterRow = { ...write(getOf(state, writer) ?? noRow), at: scope.take() }
+  scope.emit(withBacking(setOf(state, writer, row), ({ given }, id) => id === writer || getOf(given, writer)))
 }
 
 /**
@@ -170,7 +165,7 @@ function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterR
  */
 export function withBacking(
   state: BoundedCounterState,
-  isWanted: (row: BoundedCounterRow, id: ReplicaId) => boolean,
+  isWanted: (row: BoundedCounterRow, id: ReplicaId) => unknown,
 ): BoundedCounterState {
   const wanted = new Set<ReplicaId>()
   const want = (row: BoundedCounterRow, id: ReplicaId): void => {
@@ -193,7 +188,7 @@ export function rightsHeld(scope: Scope<BoundedCounterState>): number {
 }
 
 /** The rights of a replica without what others gave it. */
-export function balanceOf(row: BoundedCounterRow): number {
+function balanceOf(row: BoundedCounterRow): number {
   return row.given.values.reduce((left, amount) => left - amount, row.granted - row.used)
 }
 

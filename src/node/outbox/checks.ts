@@ -10,10 +10,16 @@ import { hashWriter } from '../../core/codec/hash-writer'
 import { latestStamp, type Mark } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta, type Replica } from '../../replica/replica'
-import { blankDelta, emptyChange, hasCustomBlank, restampDelta } from '../../replica/settle'
+import {
+  blankDelta,
+  emptyChange,
+  hasCustomBlank,
+  insertsNextTo,
+  meetsWaiting,
+  restampDelta,
+} from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
-import { insertsNextTo, meetsWaiting } from '../../types/settle/waiting'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'

@@ -5,7 +5,7 @@
 import { hasSeen } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { everyReplica, getOf, mapDifferentReplicas, mapReplicas, setOf } from '../../core/clock/replica-map'
-import { type BoundedCounterState, balanceOf, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
+import { type BoundedCounterState, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
 import type { AnyCrdt } from '../contract'
 import { type CounterRow, type CounterState, makeRow, noRow } from '../counter-rows'
 import { hasRowsLike, type Rebasing } from './structure'
@@ -94,8 +94,6 @@ export function rebaseBounded(
   const seen = mapReplicas(delta, (known, writer) =>
     writer !== id && totals(was, writer) === totals(now, writer) ? known : getOf(state, writer),
   )
-  const lacksRights = [state, ...(balanceOf(row) < balanceOf(old) ? [seen] : [])].some(
-    rows => (rightsOf(rows).get(id) ?? 0) < 0,
-  )
+  const lacksRights = [state, seen].some(rows => (rightsOf(rows).get(id) ?? 0) < 0)
   return lacksRights ? undefined : withBacking(state, (_, writer) => getOf(delta, writer) !== undefined)
 }
