@@ -26,7 +26,6 @@ import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { limitError } from './incoming'
-
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Judging } from './settings'
 

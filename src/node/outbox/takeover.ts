@@ -13,7 +13,6 @@ import { replaced, rewritten } from '../replicated/disk'
 import { editionOf } from '../replicated/edition'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
-
 import { addIrreversible, confirmedOf, followerOf, keepReasons, markDirty, type OfNode, setFollower } from './context'
 import { dotsOf } from './entry'
 import { hasDots, missingAnywhere } from './ledger'

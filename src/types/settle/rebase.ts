@@ -1,3 +1,10 @@
+/**
+ * Corrects the delta of a change that was made after a rejected one. This file picks the rule for each building block.
+ *
+ * `was` has the rejected changes and `now` has their blanks. Both may also have changes of other replicas that the
+ * delta's author had not seen. Those stay concurrent to it.
+ */
+
 import { isOdd, lengths } from '../causal-length-set'
 import type { AnyCrdt, State } from '../contract'
 import type { RebaseOf } from '../rejectable'
