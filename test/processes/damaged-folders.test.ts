@@ -1,5 +1,6 @@
 // LevelDB folders with flipped bits, and older copies of them: no acknowledged change is taken back.
 
+import { ChildProcess } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -82,6 +83,57 @@ test.each([
     else expect(found).toEqual(whole)
   }
   expect(reported).toBeGreaterThan(15)
+})
+
+/** Returns a folder with one uncompressed table, in which `damage` has changed a byte. */
+async function withDamagedTable(name: string, damage: (table: Buffer) => void): Promise<string> {
+  const folder = join(root, name)
+  // The second session turns the log of the first into a table.
+  for (const keys of ['abc', 'd']) {
+    const session = await sessionOf(levelStorage(new ClassicLevel(folder, { compression: false })))
+    await session.write([...keys].map(key => ({ key, value: Buffer.from(`value of ${key}`) })))
+    await session.close()
+  }
+  const table = readFileSync(fileIn(folder, /\.ldb$/))
+  damage(table)
+  writeFileSync(fileIn(folder, /\.ldb$/), table)
+  return folder
+}
+
+test.each([
+  ['a key that is too short', (table: Buffer) => table.set([1, (table[2] as number) + 8], 1)],
+  ['keys that are out of order', (table: Buffer) => table.write('z', 3)],
+])('a table with %s is reported, and does not abort the process', async (name, damage) => {
+  const folder = await withDamagedTable(name, damage)
+  await expect(sessionOf(classicLevelStorage(folder))).rejects.toMatchObject({
+    code: 'damaged',
+    message: expect.stringMatching(/table \d+\.ldb has an unreadable block/),
+  })
+  const rebuilt = await sessionOf(classicLevelStorage(folder, { whenDamaged: 'rebuild' }))
+  expect([...rebuilt.records.keys()]).toEqual([lostWrites])
+  await rebuilt.close()
+})
+
+test('a damaged value in a table leaves the other records readable', async () => {
+  const folder = await withDamagedTable('value', table => table.write('x', table.indexOf('value of b')))
+  const session = await sessionOf(classicLevelStorage(folder))
+  expect([[...session.records.keys()], session.damaged]).toEqual([['a', 'c', 'd'], ['b']])
+  await session.close()
+})
+
+test('an intact folder opens without a child process, and a locked one is not moved aside', async () => {
+  const folder = await written('intact')
+  await contentOf(folder)
+  const started = vi.spyOn(ChildProcess.prototype as unknown as { spawn(): void }, 'spawn')
+  const session = await sessionOf(classicLevelStorage(folder))
+  flipBit(fileIn(folder, /\.ldb$/))
+  await expect(sessionOf(classicLevelStorage(folder, { whenDamaged: 'rebuild' }))).rejects.toMatchObject({
+    code: 'locked',
+  })
+  expect(started).not.toHaveBeenCalled()
+  await session.close()
+  await contentOf(folder)
+  expect(started).toHaveBeenCalledOnce()
 })
 
 test('a truncated log is reported until a store has seen that', async () => {

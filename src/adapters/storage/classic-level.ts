@@ -7,6 +7,7 @@ import { ClassicLevel } from 'classic-level'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
 import { audited, markLost } from './classic-level-audit'
+import { checkTables, databaseFile } from './classic-level-tables'
 
 /** Options of `classicLevelStorage`. */
 export interface ClassicLevelOptions {
@@ -46,8 +47,9 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
   const { whenLocked = 'fail', retryMs = 500, whenDamaged = 'fail' } = options
 
   async function attempt(mayRebuild = whenDamaged === 'rebuild'): Promise<StorageSession | 'locked'> {
-    const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
     try {
+      await checkTables(ClassicLevel, folder)
+      const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
       return await openWhileThere(audited(level, folder), folder, label)
     } catch (cause) {
       if (isLocked(cause)) return 'locked'
@@ -105,14 +107,14 @@ async function openWhileThere(level: LevelLike, folder: string, label: string): 
 async function setAside(folder: string): Promise<void> {
   // First, so that the empty database is known to lack writes even after a crash.
   await markLost(folder)
-  const names = (await readdir(folder)).filter(name => /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.\w+)$/.test(name))
+  const names = (await readdir(folder)).filter(name => databaseFile.test(name))
   const aside = await mkdtemp(join(folder, 'damaged-'))
   for (const name of names) await rename(join(folder, name), join(aside, name))
 }
 
-/** A damaged `CURRENT` names a manifest that does not exist. */
+/** A damaged `CURRENT` names a manifest that does not exist, and a damaged table a place beyond its end. */
 const isDamaged = (error: unknown): boolean =>
-  /Corruption:|(MANIFEST|\.ldb|\.sst)[^/]*: No such file/.test(textOf(error))
+  /Corruption:|(MANIFEST|\.ldb|\.sst)[^/]*: (No such file|Invalid argument)/.test(textOf(error))
 
 const isLocked = (error: unknown): boolean =>
   error instanceof Error && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'
