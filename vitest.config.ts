@@ -72,7 +72,8 @@ const plugins = [plainExports(here('./src/'))]
 const apart = (name: string) => ({
   extends: true as const,
   plugins,
-  test: { name, include: [`test/${name}/**/*.test.ts`] },
+  // Loading src/ anew for each file would take a sixth of the time.
+  test: { name, include: [`test/${name}/**/*.test.ts`], isolate: false },
 })
 
 const usual = {
@@ -116,8 +117,9 @@ export default defineConfig({
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
     maxWorkers: own === 'editors' ? 1 : '100%',
     sequence: { sequencer: Grouped },
-    // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time.
-    execArgv: ['--max-semi-space-size=64'],
+    // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time. Each core has a worker, so
+    // helper threads of the garbage collector would only wait for each other.
+    execArgv: ['--max-semi-space-size=64', '--single-threaded-gc'],
     // The runs of .ci/run share their compiled modules.
     experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
     setupFiles: ['test/setup.ts'],
