@@ -208,10 +208,11 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
     const dots = dotsOf(entry.delta)
     // After a void, a restart must show the neighbor how each entry was settled.
     const isReturned = ((link.count > 0 && link.next !== undefined) || !hasVoids) && contextLeq(dots, link.received)
+    const isPending = !isDecided(type, seen, ledger, entry.delta)
     // Only the authority knows whether it still has a change in a field that this store may no longer read.
-    const isKnown = isDecided(type, seen, ledger, entry.delta) && !namesHeld(type, entry.delta.state).some(isHidden)
-    if (isReturned || isKnown) skipped = joinContexts(skipped, dots)
-    else if (mustWait(entry.delta)) break
+    if (isReturned || !(isPending || namesHeld(type, entry.delta.state).some(isHidden)))
+      skipped = joinContexts(skipped, dots)
+    else if (isPending && mustWait(entry.delta)) break
     else entries.push(entry)
     upTo++
   }
