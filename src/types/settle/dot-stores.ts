@@ -18,7 +18,7 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
   // In `presence`, each writer's slot is a register of its own.
   if (type.hasSlots)
     return joinDeltas(type, delta, removeLive(returned.filter(({ id }) => delta.some(entry => entry.id === id))))
-  if (!replacesAll(delta, was, now)) return delta
+  if (!replacesAll(type, delta, was, now)) return delta
   const replacing = joinDeltas(type, delta, removeLive(returned))
   return type.isRegister || !accumulates(type, delta, replacing, was, now, own) ? replacing : delta
 }
@@ -50,13 +50,15 @@ export function withoutVoid(delta: Store, was: Store, now: Store): Store {
 /**
  * Returns true if a delta removes every entry that its author could see.
  *
- * An entry that it leaves may be concurrent. Then the entries of rejected changes tell, since the author saw those.
+ * An entry that it leaves may be concurrent. Then the entries of rejected changes tell. In a register one is enough, since
+ * others may come from another tab.
  */
-function replacesAll(delta: Store, was: Store, now: Store): boolean {
+function replacesAll(type: AnyCrdt, delta: Store, was: Store, now: Store): boolean {
   const removed = delta.filter(entry => !isLive(entry))
   if (without(liveEntries(was), removed).length === 0) return true
   const rejected = onlyIn(was, now)
-  return rejected.length > 0 && without(rejected, removed).length === 0
+  const left = without(rejected, removed).length
+  return left < rejected.length && (left === 0 || type.isRegister === true)
 }
 
 /** Returns the entries that are live in `store` and not in `other`. */
