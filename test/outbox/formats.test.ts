@@ -143,13 +143,20 @@ describe('messages', () => {
 describe('entries', () => {
   const histories = fc.constantFrom(...fixtures).chain(({ type: field, edits, apply }) => {
     const type = struct({ field })
-    const step = fc.tuple(edits, fc.constantFrom(0, 0, 0, 1), fc.option(dots, { nil: undefined }), flag, flag)
+    const step = fc.tuple(
+      edits,
+      fc.constantFrom(0, 0, 0, 1),
+      fc.option(dots, { nil: undefined }),
+      flag,
+      flag,
+      fc.option(dots, { nil: undefined }),
+    )
     return fc.array(step, { minLength: 1, maxLength: 6 }).map(steps => {
       const writers = [replica(type, 'ann'), replica(type, 'ben')]
-      const entries = steps.flatMap(([op, by, undoes, isVoid, isVetoed], now): Entry[] => {
+      const entries = steps.flatMap(([op, by, undoes, isVoid, isVetoed, saw], now): Entry[] => {
         const [next, delta] = change(type, writers[by]!, edit => void apply(edit.field, op), { now })
         writers[by] = next
-        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed }]
+        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed, saw }]
       })
       const plain = (all: readonly Entry[]) => all.map(entry => ({ ...entry, delta: encode(type, entry.delta) }))
       return { type, entries, plain }

@@ -1,8 +1,19 @@
 // Faults that the model found, as short stories that do not depend on its seeds.
 
-import { eventual, lwwRegister, orMap, pnCounter, struct, withInitial } from 'meldkit'
-import { expect, test } from 'vitest'
-import { story, variants } from './stories'
+import {
+  addWinsSet,
+  eventual,
+  lwwRegister,
+  mvRegister,
+  orMap,
+  pnCounter,
+  resettableCounter,
+  struct,
+  withInitial,
+} from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { type Story, story, variants } from './stories'
 
 const [, of, schema] = variants[0]!
 
@@ -125,5 +136,121 @@ test(
     const second = await w.serve(seeded, { authorize })
     expect(await w.reached(eve.likes.change(likes => likes.increment()))).toBe('ok')
     expect([second.likes.value, second.secret.value]).toEqual([2, 5])
+  }),
+)
+
+test(
+  'a tab does not wait for the author of a decided change in a hidden field',
+  story(true, async w => {
+    await w.serve(schema, { authorize: () => ({ read: [], write: [] }) })
+    const [tabs, lines] = [w.channel(), [w.at.line(), w.at.line()]]
+    for (const line of lines) line.cut()
+    const [first, second] = await Promise.all(lines.map(line => w.open(schema, { peers: [tabs, line] })))
+    const receipts = []
+    for (const tab of [first!, second!, first!]) {
+      receipts.push(tab.note.change(note => note.insert(0, 'a')))
+      await w.pass(100)
+    }
+    for (const line of lines) line.heal()
+    await w.pass(5000)
+    expect([first!.status().server.pending, second!.status().server.pending]).toEqual([0, 0])
+    for (const receipt of receipts) expect(await w.reached(receipt)).toBe('failed')
+  }),
+)
+
+describe('a rejected change of another tab, which the author had not seen,', () => {
+  const shared = {
+    forbidden: eventual(pnCounter()),
+    title: eventual(mvRegister<string>()),
+    score: eventual(resettableCounter()),
+    cards: eventual(orMap(addWinsSet<string>())),
+  }
+  const rules = rulesOf(shared, { forbidden: () => 'No' })
+  const rejected = recipe => fields => {
+    fields.forbidden.increment()
+    recipe(fields)
+  }
+
+  /** Both tabs make their transactions before they meet. The first one then submits all of them. */
+  async function settled(w: Story, ofFirst: readonly ((edit) => unknown)[], ofSecond: typeof ofFirst) {
+    const server = await w.serve(shared, { rules })
+    const [tabs, line] = [w.channel(), w.at.line()]
+    line.cut()
+    const first = await w.open(shared, { peers: [tabs, line] })
+    for (const recipe of ofFirst) first.transaction('eventual', fields => void recipe(fields))
+    const second = await w.open(shared, { peers: [tabs] })
+    for (const recipe of ofSecond) second.transaction('eventual', fields => void recipe(fields))
+    await w.pass(1000)
+    line.heal()
+    await w.pass(5000)
+    expect([first.value, second.value]).toEqual([server.value, server.value])
+    return server.value
+  }
+
+  test(
+    'does not widen a reset',
+    story(true, async w => {
+      const reset = ({ score }) => score.reset()
+      const add = (by: number) => fields => fields.score.increment(by)
+      expect((await settled(w, [add(5), rejected(reset)], [add(1), reset])).score).toBe(5)
+    }),
+  )
+
+  test(
+    'does not widen a reset that follows an own rejected one',
+    story(true, async w => {
+      const reset = ({ score }) => score.reset()
+      const add = (by: number) => fields => fields.score.increment(by)
+      const ofSecond = [add(10), rejected(reset), add(1), reset, add(100)]
+      expect((await settled(w, [add(5), rejected(reset)], ofSecond)).score).toBe(105)
+    }),
+  )
+
+  test(
+    'does not widen the deletion of a row',
+    story(true, async w => {
+      const remove = ({ cards }) => cards.delete('card')
+      const add = (tag: string) => fields => fields.cards.at('card').add(tag)
+      const { cards } = await settled(w, [add('kept'), rejected(remove)], [add('gone'), remove])
+      expect([...(cards.get('card') ?? [])]).toEqual(['kept'])
+    }),
+  )
+
+  test(
+    'does not keep a write from replacing what an own rejected write had replaced',
+    story(true, async w => {
+      const write = (title: string) => fields => fields.title.set(title)
+      const { title } = await settled(w, [rejected(write('x'))], [write('old'), rejected(write('y')), write('new')])
+      expect(title).toEqual(['new'])
+    }),
+  )
+})
+
+test(
+  'a client restores the other fields after the server has lost a change and then rejected it',
+  story(true, async w => {
+    let isReader = false
+    const authorize = (_, { name }) => ({ write: name === 'bob' && isReader ? ['score'] : true })
+    const [disk, line] = [w.disk(), w.at.line()]
+    const killed = await w.serve(schema, { disk, authorize })
+    const bobsLine = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    const bob = await w.open(schema, { replica: 'bob', peers: [bobsLine] })
+    await w.reached(ann.tags.change(tags => tags.add('kept')))
+    await w.pass(1000)
+    const receipt = bob.total.change(total => total.increment())
+    // Bob must not learn that it was accepted.
+    killed.total.subscribe(total => total === 1 && bobsLine.cut())
+    expect(await w.until(() => ann.total.value === 1)).toBe(true)
+    line.cut()
+    w.crash(killed)
+    isReader = true
+    const server = await w.serve(schema, { authorize })
+    bobsLine.heal()
+    expect(await w.reached(receipt)).toBe('failed')
+    line.heal()
+    await w.pass(10_000)
+    expect([[...server.tags.value], server.total.value]).toEqual([['kept'], 0])
+    expect([ann.value, bob.value]).toEqual([server.value, server.value])
   }),
 )

@@ -2,15 +2,16 @@
  * Reads and changes the outbox state in the step context.
  */
 
-import { type CausalContext, joinContexts } from '../../core/clock/causal-context'
-import type { Replica } from '../../replica/replica'
+import { type CausalContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { getOf } from '../../core/clock/replica-map'
+import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
-import type { Entry } from './entry'
+import { commonDots } from './ledger'
 import type { Body, OutboxMessage, Reason } from './messages'
 import { pageEntries, withEntry } from './pages'
 import {
@@ -101,9 +102,9 @@ export function addIrreversible(context: StepContext, of: DataClass, dots: Causa
 }
 
 export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
-  const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset } = followerOf(context, of)
+  const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted } = followerOf(context, of)
   setClass(context, of, {
-    follower: Object.assign({ shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset }, parts),
+    follower: Object.assign({ shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted }, parts),
   })
 }
 
@@ -160,13 +161,20 @@ export function raiseContacted(context: StepContext, contacted: Contacted): bool
 export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(#\d+)?$/, '')
 
 /** Appends a local change to the outbox. `shown` has it already. */
-export function addChange(context: StepContext, settings: ClassSettings, shown: Replica<AnyCrdt>, entry: Entry): void {
+export function addChange(
+  context: StepContext,
+  settings: ClassSettings,
+  shown: Replica<AnyCrdt>,
+  delta: Delta<AnyCrdt>,
+  undoes: CausalContext | undefined,
+): void {
   const { of, type } = settings
-  const { outbox: before, isExact, durable, unverified, doubtful, reset } = followerOf(context, of)
+  const { outbox: before, noted } = followerOf(context, of)
+  // A new writer has listed nothing yet.
+  const saw = getOf(noted, shown.id) ? subtractContexts(before.dots, noted) : before.dots
+  const entry = { delta, undoes: undoes && commonDots(undoes, before.dots), isVoid: false, saw }
   const outbox = withEntry(type, before, entry, (context.outbox.upstream === undefined ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
-  setClass(context, of, {
-    follower: { shown, outbox, hasPending: true, isExact, durable, unverified, doubtful, reset },
-  })
+  setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })
   markDirty(context, settings)
 }

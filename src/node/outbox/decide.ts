@@ -26,6 +26,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { timeSpan } from '../steady-clock'
 import { deltaOfBrief, withWritersHash } from '../sync/brief'
+import { namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
 import { permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
@@ -36,6 +37,7 @@ import { hasDots, missingAnywhere } from './ledger'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
 import { isDecided } from './pending'
+import { guarded } from './receive'
 import { fillEntries } from './repair'
 import type { Judging, OutboxSettings } from './settings'
 import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
@@ -301,7 +303,8 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const blank = { delta, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
-  if (!isKnown) made.reasons.push({ dots, reason, data, sender: from })
+  const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
+  if (!isKnown) made.reasons.push({ dots, reason, data, sender: from, ...(written && { written }) })
   addSettled(made, pass, [blank], delta, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))
   return undefined
 }
@@ -340,12 +343,17 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
   addAwaited(context, settings, from, of, delta === undefined ? known : joinContexts(known, dotsOf(delta)))
 }
 
-/** Publishes the holds that a write has saved, and returns the steps that decide about the entries behind them. */
-export function releaseHolds(context: StepContext, settings: OutboxSettings, of: DataClass, saved: CausalContext) {
+/** Publishes the holds that a write has saved, and decides about the entries behind them. */
+export function releaseHolds(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  saved: CausalContext,
+): void {
   publishVoids(context, of, saved)
-  return [...context.outbox.contacts]
-    .filter(([, contact]) => contact[of].parked !== undefined)
-    .map(([from]) => ({ from, resume: (): void => resume({ context, settings, from, of }) }))
+  for (const [from, contact] of context.outbox.contacts)
+    if (contact[of].parked !== undefined)
+      guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => resume({ context, settings, from, of }))
 }
 
 function resume(judging: Judging): void {

@@ -26,6 +26,8 @@ export interface Entry {
   readonly isVoid: boolean
   /** True if it depends on a rejected change in this store's version. That asks the authority for a void. */
   readonly isVetoed?: boolean
+  /** The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries. */
+  readonly saw?: CausalContext | undefined
 }
 
 /** One class of an export. */
@@ -45,6 +47,7 @@ const undoesFlag = 2
 /** The entry is the next change of the previous entry's writer, so it has no header of its own. */
 const followsFlag = 4
 const isVetoedFlag = 8
+const sawFlag = 16
 /** The longest change that takes the short form, in dots. Longer ones gain nothing by it. */
 const shortDotsMax = 256
 
@@ -57,7 +60,7 @@ function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
 }
 
 /**
- * Encodes entries. Each has flags, the dots that it undoes, and a blob: `encode` of its delta, or for a writer's next change the growth of
+ * Encodes entries. Each has flags, the dots that it undoes and those that it saw, and a blob: `encode` of its delta, or for a writer's next change the growth of
  * its counter and stamp, its hash and its state. The hash is explicit, because a rebase or another schema would compute a different one.
  *
  * @param mayShorten false where the reader may not know the schema, which the short form does not name.
@@ -67,15 +70,17 @@ export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShort
     let last: Last
     // Consecutive short forms share one buffer. Allocating one for each would double the time.
     let shorts = byteWriter([], new Uint8Array(32 * entries.length))
-    to.head.list(entries, ({ delta, undoes, isVoid, isVetoed }) => {
+    to.head.list(entries, ({ delta, undoes, isVoid, isVetoed, saw }) => {
       const longer = mayShorten && last ? withNext(type, shorts, last, delta) : undefined
       to.head.uint(
         (isVoid ? isVoidFlag : 0) |
           (isVetoed ? isVetoedFlag : 0) |
+          (saw ? sawFlag : 0) |
           (undoes ? undoesFlag : 0) |
           (longer ? followsFlag : 0),
       )
       if (undoes) writeContext(to.head, undoes)
+      if (saw) writeContext(to.head, saw)
       if (longer) to.head.uint(longer.offset() - shorts.offset())
       else {
         to.blobs(shorts.copy())
@@ -118,13 +123,20 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
     return from.head.list((): Entry => {
       const flags = from.head.uint()
       const undoes = flags & undoesFlag ? readContext(from.head) : undefined
+      const saw = flags & sawFlag ? readContext(from.head) : undefined
       const blob = from.blob()
       const before = flags & followsFlag ? (last ?? from.head.refuse('a previous change', flags)) : undefined
       const delta = before
         ? lend(blob, 0, blob.length, limits, [before.id], reader => readNext(type, reader, before, blob.length))
         : decode(type, blob, limits)
       last = lastOf(delta)
-      return { delta, undoes, isVoid: (flags & isVoidFlag) !== 0, isVetoed: (flags & isVetoedFlag) !== 0 }
+      return {
+        delta,
+        undoes,
+        isVoid: (flags & isVoidFlag) !== 0,
+        isVetoed: (flags & isVetoedFlag) !== 0,
+        saw,
+      }
     })
   })
 }

@@ -19,7 +19,9 @@ import { hasDots } from './ledger'
 import type { Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
+import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
+import { answerFollow } from './source'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
@@ -85,15 +87,18 @@ function withChange(
   return after
 }
 
-/** Asks the neighbors for their entries again, once the confirmed state that those depend on has arrived. */
-export function resumeNeighbors(context: StepContext): void {
-  for (const [name, contact] of context.outbox.contacts)
-    for (const of of classes) {
-      const { needs } = contact[of]
-      if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) continue
-      setLink(context, name, of, { needs: undefined })
-      post(context, name, { kind: 'resend', of, isSplit: true })
-    }
+/** Answers a neighbor's `follow` once this store can, and asks for its entries again once their confirmed state has arrived. */
+export function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
+  const { upstream } = context.outbox
+  const { asked } = contactOf(context, name)
+  if (asked !== undefined && name !== upstream && (upstream === undefined || isFollowing(context)))
+    answerFollow(context, settings, name, asked)
+  for (const of of classes) {
+    const { needs } = contactOf(context, name)[of]
+    if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) continue
+    setLink(context, name, of, { needs: undefined })
+    post(context, name, { kind: 'resend', of, isSplit: true })
+  }
 }
 
 /** Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority. */

@@ -29,7 +29,7 @@ import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
 import { checkpoint, guarded, type Message, type Plain, receive, showJoined } from './receive'
 import { loadOutbox } from './records'
-import { announce, arrange, firstRole, isFollowing } from './roles'
+import { announce, arrange, firstRole } from './roles'
 import type { OutboxCode, OutboxSettings } from './settings'
 import { startFollower, trimOutbox } from './shown'
 import { checkStall, watchStall } from './stall'
@@ -144,9 +144,7 @@ function saved(context: StepContext, settings: OutboxSettings, plain: Plain, tok
     for (const of of classes) trimOutbox(context, settings[of])
   for (const of of before.role === 'authority' ? classes : []) {
     const holds = subtractContexts(before[of].holds, context.outbox[of].holds)
-    if (!hasDots(holds)) continue
-    for (const { from, resume } of settings.deciding().releaseHolds(context, settings, of, holds))
-      guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, resume)
+    if (hasDots(holds)) settings.deciding().releaseHolds(context, settings, of, holds)
   }
 }
 
@@ -176,8 +174,10 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
       settings.settling().finishReset(context, settings, of, upstream)
       announce(context, settings)
     }
+  // A neighbor can only wait after a message, which has loaded this code.
   if (contacts.size > (upstream !== undefined && contactOf(context, upstream).hello?.role === 'authority' ? 1 : 0))
-    serveNeighbors(context, settings)
+    for (const [name, { asked, eventual, causal }] of context.outbox.contacts)
+      if (asked || eventual.needs || causal.needs) settings.serving().resumeNeighbor(context, settings, name)
   // Half the time, because the authority gathers again before it broadcasts.
   const gatherMs = settings.batchMs / 2
   // A single change leaves at once. Those that follow it closely gather.
@@ -208,14 +208,3 @@ function isIdle(now: OutboxState, before: OutboxState): boolean {
 
 const durableOf = (node: Pick<NodeState, 'outbox' | 'eventual' | 'causal'>, of: (typeof classes)[number]) =>
   node.outbox[of].follower?.durable ?? node[of].disk.saved
-
-/** Both steps answer earlier messages, so their code is loaded. */
-function serveNeighbors(context: StepContext, settings: OutboxSettings): void {
-  const { upstream, contacts } = context.outbox
-  const isReady = upstream === undefined || isFollowing(context)
-  for (const [name, { asked, eventual, causal }] of contacts) {
-    if (asked !== undefined && isReady && name !== upstream)
-      settings.serving().answerFollow(context, settings, name, asked)
-    if (eventual.needs !== undefined || causal.needs !== undefined) settings.serving().resumeNeighbors(context)
-  }
-}

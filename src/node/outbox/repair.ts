@@ -8,6 +8,7 @@
 import {
   type CausalContext,
   contextLeq,
+  contextsDisjoint,
   emptyContext,
   joinContexts,
   sameContexts,
@@ -139,12 +140,13 @@ export function receiveRepair(judging: Judging, repair: Repair): void {
   // A server that could not restore its retired writers would count them twice.
   const isRetired = !isSameEdition && editionOf(held.replica.seen) !== ''
   const refusal = permissionProblem(judging, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
+  const disputed = disputedFields(judging, held, offer)
   const [next, refusals] =
     refusal !== undefined
       ? refuseAll(isRetired ? held : withOwnMissing(judging, held, offer), refusal)
-      : haveSameVerdicts({ seen: delta.seen, ledger }, { seen: held.replica.seen, ledger: held.ledger })
-        ? withAllowedGains(judging, held, offer, gains)
-        : refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
+      : disputed === undefined
+        ? refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
+        : withAllowedGains(judging, held, offer, gains, disputed)
   // Initial content is checked only if all of it was taken. The sender has just the dots of that in its hidden fields.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
@@ -153,6 +155,21 @@ export function receiveRepair(judging: Judging, repair: Repair): void {
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
   adopt(judging, held, next, delta, repair.unverified)
+}
+
+/** Returns the fields of the changes that an offer has as accepted, and this authority has voided. Undefined stands for all. */
+function disputedFields(
+  { context, of }: Judging,
+  { replica, ledger }: Held,
+  offer: Offer,
+): readonly string[] | undefined {
+  const dots = commonDots(subtractContexts(ledger.voids, offer.ledger.voids), offer.delta.seen)
+  const known = context.outbox[of].reasons.filter(reason => reason.written && !contextsDisjoint(reason.dots, dots))
+  const voids = known.reduce((all, reason) => joinContexts(all, reason.dots), offer.ledger.voids)
+  const theirs = { seen: offer.delta.seen, ledger: { ...offer.ledger, voids } }
+  return haveSameVerdicts(theirs, { seen: replica.seen, ledger })
+    ? known.flatMap(({ written = [] }) => written)
+    : undefined
 }
 
 /** Returns the dots that stay missing in the fields that the sender may no longer read. Its ledger will not show them. */
@@ -191,6 +208,7 @@ function withAllowedGains(
   held: Held,
   offer: Offer,
   gains: readonly Gain[],
+  disputed: readonly string[],
 ): readonly [Held, Reason[]] {
   const { type } = judging.settings[judging.of]
   const check = (some: readonly Gain[]) => {
@@ -204,12 +222,13 @@ function withAllowedGains(
     const part = { ...offer.delta, state }
     return { next, problem: problemOf(judging, held.replica, next.replica, part, false) }
   }
-  const whole = check(gains)
-  if (whole.problem === undefined) return [whole.next, []]
+  const isDisputed = ({ name }: Gain): boolean => disputed.includes(name)
+  const whole = gains.some(isDisputed) ? undefined : check(gains)
+  if (whole && whole.problem === undefined) return [whole.next, []]
   const allowed: Gain[] = []
   const refusals: Reason[] = []
   for (const gain of gains) {
-    const { problem } = check([...allowed, gain])
+    const problem = isDisputed(gain) ? { reason: otherVerdicts } : check([...allowed, gain]).problem
     if (problem === undefined) allowed.push(gain)
     else refusals.push({ dots: emptyContext(), reason: problem.reason, data: [gain.name] })
   }

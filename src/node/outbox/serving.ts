@@ -5,13 +5,12 @@
 import { endFollower, hasOutgrown, setRole } from './change-role'
 import { refusesEarlier, updateDirect } from './direct-peers'
 import { receiveChunk } from './incoming'
-import { resumeNeighbors } from './neighbors'
+import { resumeNeighbor } from './neighbors'
 import { connectAgain, receiveAsAuthority, receiveAsNeighbor } from './receive-served'
 import type { Serving } from './settings'
-import { answerFollow, openMutual, publishVoids, reportSaved } from './source'
+import { openMutual, publishVoids, reportSaved } from './source'
 
 export const serving: Serving = {
-  answerFollow,
   receiveAsAuthority,
   receiveAsNeighbor,
   openMutual,
@@ -24,5 +23,5 @@ export const serving: Serving = {
   hasOutgrown,
   updateDirect,
   refusesEarlier,
-  resumeNeighbors,
+  resumeNeighbor,
 }

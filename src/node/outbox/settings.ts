@@ -13,7 +13,7 @@ import type { Replicated } from '../replicated/peers'
 import type { MessageOf } from '../sync/sync-message'
 import type { OfNode } from './context'
 import type { Ledger } from './ledger'
-import type { Body, BodyOf, Follow, Repair, Role, Submit } from './messages'
+import type { Body, BodyOf, Repair, Role, Submit } from './messages'
 import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
 import type { Contact, OutboxOptions } from './state'
@@ -58,7 +58,6 @@ type Step<More extends unknown[], Result = void> = (
 type Verdicts = BodyOf<'answer'>['verdicts']
 
 export interface Serving {
-  readonly answerFollow: Step<[from: string, asked: Follow]>
   readonly receiveAsAuthority: Step<[from: string, body: Body]>
   readonly receiveAsNeighbor: Step<[from: string, body: Body]>
   readonly receiveChunk: Step<[from: string, chunk: BodyOf<'chunk'>], Body | undefined>
@@ -71,14 +70,14 @@ export interface Serving {
   endFollower(context: StepContext, settings: ClassSettings): void
   reportSaved(context: StepContext): void
   refusesEarlier(context: StepContext, from: string, message: ClassMessage): boolean
-  resumeNeighbors(context: StepContext): void
+  readonly resumeNeighbor: Step<[name: string]>
 }
 
 export interface Deciding {
   receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
   receiveSubmit(judging: Judging, submit: Submit): void
   receiveRepair(judging: Judging, repair: Repair): void
-  readonly releaseHolds: Step<[of: DataClass, saved: CausalContext], readonly { from: string; resume(): void }[]>
+  readonly releaseHolds: Step<[of: DataClass, saved: CausalContext]>
 }
 
 export interface Settling {

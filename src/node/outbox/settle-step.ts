@@ -17,14 +17,13 @@ import { blankDelta, rebaseDelta } from '../../replica/settle'
 import { undoRevealsVoid } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
+import { startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, type Entry } from './entry'
 
-/** Two versions that start from the same confirmed state. */
-export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> {
-  /** With each entry as it was made. */
-  readonly was: Delta<AnyCrdt>
-  /** With the blank or the rebased form of each entry. */
+export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends Versions {
   readonly now: Version
+  /** Undefined while both versions are the same. */
+  readonly trail: Trail | undefined
   readonly voids: CausalContext
   /** The changes of this pass whose undo would bring back a void change. */
   readonly irreversible: CausalContext
@@ -37,7 +36,7 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   voids: CausalContext,
   hasUndo: boolean,
 ): Pass<Version> {
-  return { was: base, now: base, voids, irreversible: emptyContext(), hasUndo }
+  return { was: base, now: base, trail: undefined, voids, irreversible: emptyContext(), hasUndo }
 }
 
 /** Returns true if an undo history may have some of the entries. */
@@ -48,11 +47,15 @@ const restoresVoid = 'It restores what a rejected change had written.'
 export const needsVoid = 'It depends on a change that was rejected.'
 
 /** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
-export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, entry: Entry): Entry | string {
+export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
+  const { voids, irreversible } = pass
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   if (entry.isVetoed) return needsVoid
-  const delta = was === now ? entry.delta : rebaseDelta(type, entry.delta, was, now, { voids })
+  const versions = pass.trail && versionsFor(type, pass.trail, pass, entry)
+  const delta = pass.trail
+    ? versions && rebaseDelta(type, entry.delta, versions.was, versions.now, { voids })
+    : entry.delta
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
@@ -64,9 +67,10 @@ export function rebased(type: AnyCrdt, { was, now, voids, irreversible }: Pass, 
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const form = rebased(type, pass, entry)
   if (typeof form !== 'string' || form === undoesVoid) return form
+  const { was, now } = (pass.trail && versionsFor(type, pass.trail, pass, entry)) ?? pass
   return {
     ...entry,
-    delta: rebaseDelta(type, entry.delta, pass.was, pass.now, { isForced: true }) ?? entry.delta,
+    delta: rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta,
     isVetoed: true,
   }
 }
@@ -77,8 +81,8 @@ export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
 }
 
-export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
-  return { delta: blankDelta(type, delta), undoes: undefined, isVoid: true }
+export function blanked(type: AnyCrdt, { delta, saw }: Entry): Entry {
+  return { delta: blankDelta(type, delta), undoes: undefined, isVoid: true, saw }
 }
 
 /**
@@ -87,7 +91,7 @@ export function blanked(type: AnyCrdt, { delta }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, voids, irreversible, hasUndo }: Pass<Version>,
+  { was, now, trail, voids, irreversible, hasUndo }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
   next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
@@ -105,6 +109,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   return {
     was: after,
     now: next,
+    trail: isSame ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: reveals ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,

@@ -38,11 +38,13 @@ export function startFollower(
 ): void {
   const { of } = settings
   const shown = context[of].sync.replica
-  const durable = emptyContext()
-  const follower = { shown, outbox, hasPending: false, isExact: !hasDots(outbox.dots), durable, unverified, doubtful }
-  setClass(context, of, { follower: { ...follower, reset: undefined } })
+  const [durable, noted] = [emptyContext(), emptyContext()]
+  const isExact = !hasDots(outbox.dots)
+  setClass(context, of, {
+    follower: { shown, outbox, hasPending: false, isExact, durable, unverified, doubtful, reset: undefined, noted },
+  })
   setReplica(context, settings, replicaOf(replicaId(context.self, 1), shown, shown.log))
-  if (hasDots(outbox.dots)) rebuildShown(context, settings)
+  if (!isExact) rebuildShown(context, settings)
 }
 
 /**
@@ -82,9 +84,9 @@ export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>
 /** Records what the authority has saved, and drops the entries that are decided and saved. */
 export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
   const { of } = settings
-  const { outbox, reset, ...follower } = followerOf(context, of)
-  const durable = joinContexts(follower.durable, saved)
-  if (contextsDisjoint(durable, outbox.dots) && durable === follower.durable) return
+  const { outbox, reset, durable: before } = followerOf(context, of)
+  const durable = joinContexts(before, saved)
+  if (contextsDisjoint(durable, outbox.dots) && durable === before) return
   const done = reset
     ? emptyContext()
     : subtractContexts(commonDots(outbox.dots, durable), pendingDots(context, settings))

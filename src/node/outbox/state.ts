@@ -88,6 +88,8 @@ export interface Follower {
   /** Dots that an authority has neither taken nor voided. Their receipts are `unknown`, unless a reason says more. */
   readonly doubtful: CausalContext
   readonly reset: Reset | undefined
+  /** The dots of the outbox after the last own change. */
+  readonly noted: CausalContext
 }
 
 /** While a follower fetches confirmed state again, the old one stays in use. */

@@ -19,7 +19,6 @@ import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
 import { addChange, confirmedOf, markDirty, setFollower, shownOf } from '../outbox/context'
-import { commonDots } from '../outbox/ledger'
 import { outboxSaved, writeOutbox } from '../outbox/records'
 import type { StepContext } from '../part'
 import { schemasOf } from '../schema/state'
@@ -254,13 +253,8 @@ export function changeClass(
     context.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
     return
   }
-  if (next !== before && follower !== undefined) {
-    addChange(context, settings, next, {
-      delta,
-      undoes: undoes && commonDots(undoes, follower.outbox.dots),
-      isVoid: false,
-    })
-  } else if (next !== before) keepOwn(context, settings, next, delta)
+  if (next !== before && follower !== undefined) addChange(context, settings, next, delta, undoes)
+  else if (next !== before) keepOwn(context, settings, next, delta)
   context.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
 }
 

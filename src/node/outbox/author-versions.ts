@@ -1,0 +1,120 @@
+/**
+ * Finds the versions that an entry is rebased with. Tabs make entries concurrently, so an entry can follow a void that its author never
+ * saw. A reset would then take over what that void had removed. Such an author gets versions with only the entries that it saw.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  rangeContext,
+} from '../../core/clock/causal-context'
+import { counterMax } from '../../core/clock/dot'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import {
+  countReplicas,
+  emptyReplicaMap,
+  getOf,
+  mapReplicas,
+  type ReplicaMap,
+  setOf,
+} from '../../core/clock/replica-map'
+import { emptyLog, type Log, logItems, logPush } from '../../core/collections/log'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { dotsOf, type Entry } from './entry'
+
+/** Two versions that start from the same confirmed state. */
+export interface Versions {
+  /** With each entry as it was made. */
+  readonly was: Delta<AnyCrdt>
+  /** With the blank or the rebased form of each entry. */
+  readonly now: Delta<AnyCrdt>
+}
+
+/** An entry as it was made, and in its settled form unless it is dropped. */
+type Step = readonly [made: Delta<AnyCrdt>, settled: Delta<AnyCrdt> | undefined]
+
+interface OwnVersions extends Versions {
+  /** How many steps of each writer they have. */
+  readonly counts: ReplicaMap<number>
+}
+
+/** What a pass has done since its two versions began to differ. */
+export interface Trail {
+  readonly base: Delta<AnyCrdt>
+  readonly steps: ReplicaMap<Log<Step>>
+  /** For each writer, the range from the first to the last step whose two forms differ. */
+  readonly changed: CausalContext
+  /** The dots that each author is known to have seen. */
+  readonly seenBy: ReplicaMap<CausalContext>
+  readonly versions: ReplicaMap<OwnVersions>
+}
+
+/** Each author with its own versions merges the entries once more. */
+const ownVersionsMax = 8
+
+export function startTrail(base: Delta<AnyCrdt>): Trail {
+  const none = emptyReplicaMap<never>()
+  return { base, steps: none, changed: emptyContext(), seenBy: none, versions: none }
+}
+
+const writerOf = ({ delta }: Entry): ReplicaId => dotsOf(delta).ids[0] as ReplicaId
+
+function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
+  const id = writerOf(entry)
+  // Whoever has a change also has the earlier ones of its writer.
+  const gained = mapReplicas(entry.saw ?? changed, runs => [1, runs.at(-1) as number])
+  return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
+}
+
+/** Returns `shared` if the author saw all changed steps, and undefined if too many authors have seen only some. */
+export function versionsFor(
+  type: AnyCrdt,
+  trail: Trail,
+  shared: Versions,
+  entry: Entry,
+): Versions | OwnVersions | undefined {
+  const seen = seenByAuthor(trail, entry)
+  if (contextLeq(trail.changed, seen)) return shared
+  if (contextsDisjoint(trail.changed, seen)) return { was: trail.base, now: trail.base }
+  const own = getOf(trail.versions, writerOf(entry))
+  if (own === undefined && countReplicas(trail.versions) >= ownVersionsMax) return undefined
+  let { was, now, counts } = own ?? { was: trail.base, now: trail.base, counts: emptyReplicaMap<number>() }
+  for (const id of seen.ids) {
+    let count = getOf(counts, id) ?? 0
+    for (const [made, settled] of logItems(getOf(trail.steps, id) ?? emptyLog<Step>(), count)) {
+      if (!contextLeq(dotsOf(made), seen)) break
+      was = merge(type, was, made)
+      now = settled === undefined ? now : merge(type, now, settled)
+      counts = setOf(counts, id, ++count)
+    }
+  }
+  return { was, now, counts }
+}
+
+export function withStep(
+  type: AnyCrdt,
+  trail: Trail,
+  shared: Versions,
+  made: Entry,
+  settled: Entry | undefined,
+): Trail {
+  const id = writerOf(made)
+  const own = versionsFor(type, trail, shared, made)
+  const first = (getOf(trail.changed, id) ?? getOf(made.delta.seen, id))?.[0] as number
+  return {
+    base: trail.base,
+    steps: setOf(trail.steps, id, logPush(getOf(trail.steps, id) ?? emptyLog<Step>(), [made.delta, settled?.delta])),
+    changed:
+      made.delta === settled?.delta
+        ? trail.changed
+        : joinContexts(trail.changed, rangeContext(id, first, highestOf(made.delta.seen, id))),
+    seenBy: setOf(trail.seenBy, id, seenByAuthor(trail, made)),
+    versions: own !== undefined && 'counts' in own ? setOf(trail.versions, id, own) : trail.versions,
+  }
+}
