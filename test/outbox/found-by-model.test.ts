@@ -13,7 +13,7 @@ import {
 } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { type Story, story, variants } from './stories'
+import { type AnyEdit, type Story, story, variants } from './stories'
 
 const [, of, schema] = variants[0]!
 
@@ -166,13 +166,16 @@ describe('a rejected change of another tab, which the author had not seen,', () 
     cards: eventual(orMap(addWinsSet<string>())),
   }
   const rules = rulesOf(shared, { forbidden: () => 'No' })
-  const rejected = recipe => fields => {
-    fields.forbidden.increment()
-    recipe(fields)
-  }
+  type Recipe = (fields: AnyEdit) => unknown
+  const rejected =
+    (recipe: Recipe): Recipe =>
+    fields => {
+      fields.forbidden.increment()
+      recipe(fields)
+    }
 
   /** Both tabs make their transactions before they meet. The first one then submits all of them. */
-  async function settled(w: Story, ofFirst: readonly ((edit) => unknown)[], ofSecond: typeof ofFirst) {
+  async function settled(w: Story, ofFirst: readonly Recipe[], ofSecond: readonly Recipe[]) {
     const server = await w.serve(shared, { rules })
     const [tabs, line] = [w.channel(), w.at.line()]
     line.cut()
@@ -190,8 +193,11 @@ describe('a rejected change of another tab, which the author had not seen,', () 
   test(
     'does not widen a reset',
     story(true, async w => {
-      const reset = ({ score }) => score.reset()
-      const add = (by: number) => fields => fields.score.increment(by)
+      const reset: Recipe = ({ score }) => score.reset()
+      const add =
+        (by: number): Recipe =>
+        fields =>
+          fields.score.increment(by)
       expect((await settled(w, [add(5), rejected(reset)], [add(1), reset])).score).toBe(5)
     }),
   )
@@ -199,8 +205,11 @@ describe('a rejected change of another tab, which the author had not seen,', () 
   test(
     'does not widen a reset that follows an own rejected one',
     story(true, async w => {
-      const reset = ({ score }) => score.reset()
-      const add = (by: number) => fields => fields.score.increment(by)
+      const reset: Recipe = ({ score }) => score.reset()
+      const add =
+        (by: number): Recipe =>
+        fields =>
+          fields.score.increment(by)
       const ofSecond = [add(10), rejected(reset), add(1), reset, add(100)]
       expect((await settled(w, [add(5), rejected(reset)], ofSecond)).score).toBe(105)
     }),
@@ -209,8 +218,11 @@ describe('a rejected change of another tab, which the author had not seen,', () 
   test(
     'does not widen the deletion of a row',
     story(true, async w => {
-      const remove = ({ cards }) => cards.delete('card')
-      const add = (tag: string) => fields => fields.cards.at('card').add(tag)
+      const remove: Recipe = ({ cards }) => cards.delete('card')
+      const add =
+        (tag: string): Recipe =>
+        fields =>
+          fields.cards.at('card').add(tag)
       const { cards } = await settled(w, [add('kept'), rejected(remove)], [add('gone'), remove])
       expect([...(cards.get('card') ?? [])]).toEqual(['kept'])
     }),
@@ -219,7 +231,10 @@ describe('a rejected change of another tab, which the author had not seen,', () 
   test(
     'does not keep a write from replacing what an own rejected write had replaced',
     story(true, async w => {
-      const write = (title: string) => fields => fields.title.set(title)
+      const write =
+        (title: string): Recipe =>
+        fields =>
+          fields.title.set(title)
       const { title } = await settled(w, [rejected(write('x'))], [write('old'), rejected(write('y')), write('new')])
       expect(title).toEqual(['new'])
     }),
@@ -230,7 +245,9 @@ test(
   'a client restores the other fields after the server has lost a change and then rejected it',
   story(true, async w => {
     let isReader = false
-    const authorize = (_, { name }) => ({ write: name === 'bob' && isReader ? ['score'] : true })
+    const authorize = (_: unknown, { name }: { name: string }) => ({
+      write: name === 'bob' && isReader ? ['score'] : true,
+    })
     const [disk, line] = [w.disk(), w.at.line()]
     const killed = await w.serve(schema, { disk, authorize })
     const bobsLine = w.at.line()

@@ -17,6 +17,10 @@ import { expect } from 'vitest'
 import type { Address } from './world/network'
 import { inWorld, type OpenOptions, type World } from './world/world'
 
+/** The mutators of any field or transaction. */
+// biome-ignore lint/suspicious/noExplicitAny: one story runs on many types
+export type AnyEdit = any
+
 export interface Story extends World {
   /** The address of the server. */
   readonly at: Address

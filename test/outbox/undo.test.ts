@@ -20,10 +20,10 @@ import {
 import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { type Story, story } from './stories'
+import { type AnyEdit, type Story, story } from './stories'
 
 const row = () => struct({ title: lwwRegister(''), votes: pnCounter(), note: text() })
-function fill(edit, word: string) {
+function fill(edit: AnyEdit, word: string) {
   edit.title.set(word)
   edit.votes.increment(word.length)
   edit.note.insert(0, word)
@@ -33,7 +33,7 @@ const json = (value: unknown) =>
 
 let nodes: string[] = []
 
-type Edit = (edit) => unknown
+type Edit = (edit: AnyEdit) => unknown
 /** A type, its accepted edit, the rejected one, and the allowed one that is undone. */
 type Case = readonly [name: string, type: unknown, old: Edit, rejected: Edit, later: Edit]
 

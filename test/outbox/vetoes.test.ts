@@ -2,9 +2,9 @@
 // All stores must reach the same verdict.
 
 import { boundedCounter, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
-import { rulesOf, type Store } from 'meldkit/store'
+import { type Receipt, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { type Story, story } from './stories'
+import { type AnyEdit, type Story, story } from './stories'
 
 const schema = {
   forbidden: eventual(pnCounter()),
@@ -16,8 +16,8 @@ const rules = rulesOf(schema, { forbidden: () => 'No' })
 type Shop = Store<typeof schema>
 
 interface Case {
-  readonly rejected: (edit) => unknown
-  readonly dependent: (edit) => unknown
+  readonly rejected: (edit: AnyEdit) => unknown
+  readonly dependent: (edit: AnyEdit) => unknown
   /** Makes the dependent change possible without the rejected one. */
   readonly rescue: (server: Shop, writer: string) => unknown
   /** Returns 1 if only the dependent change took effect, and 0 if neither did. */
@@ -65,7 +65,7 @@ describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, ef
   }
 
   /** Returns 1 if the dependent change counts, after checking that it is whole and reported correctly. */
-  async function verdict(w: Story, receipt, shops: Shop[]): Promise<number> {
+  async function verdict(w: Story, receipt: Receipt, shops: Shop[]): Promise<number> {
     await w.pass(3000)
     const count = Number((await w.reached(receipt)) === 'ok')
     expect(shops.map(shop => [shop.total.value, effect(shop)])).toEqual(shops.map(() => [10 + count, count]))
@@ -77,7 +77,7 @@ describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, ef
     const verdicts = new Set<number>()
     for (let ms = 40; ms <= 70; ms += 5)
       await story(true, async w => {
-        const server = await w.serve(schema, { rules, ...(!hasDisk && { disk: undefined }) })
+        const server = await w.serve(schema, { rules, ...(!hasDisk && { disk: undefined as never }) })
         const line = w.at.line()
         line.latencyMs = 20
         const ann = await w.open(schema, { peers: [line] })

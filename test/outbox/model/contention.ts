@@ -9,6 +9,7 @@ import {
   list,
   lwwRegister,
   movableList,
+  type OperationId,
   orMap,
   pnCounter,
   resettableCounter,
@@ -16,9 +17,10 @@ import {
   text,
   tree,
 } from 'meldkit'
-import { undoOf } from 'meldkit/edit'
-import { rulesOf } from 'meldkit/store'
+import { type UndoHandle, undoOf } from 'meldkit/edit'
+import { type Rejection, rulesOf } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
+import type { AnyEdit } from '../stories'
 import { inWorld, type World } from '../world/world'
 
 const row = () => struct({ title: lwwRegister(''), votes: pnCounter(), note: text() })
@@ -35,14 +37,14 @@ interface Draw {
   readonly writers: readonly string[]
 }
 
-function editRow(edit, { below, content }: Draw): void {
+function editRow(edit: AnyEdit, { below, content }: Draw): void {
   const choice = below(3)
   if (choice === 0) edit.title.set(content.word)
   else if (choice === 1) edit.votes.increment(content.amount)
   else edit.note.insert(0, content.word)
 }
 
-function editMap(edit, value, draw: Draw): void {
+function editMap(edit: AnyEdit, value: Map<string, unknown>, draw: Draw): void {
   const [key, choice] = [`key ${draw.below(2)}`, draw.below(4)]
   if (choice === 0) edit.delete(key)
   else {
@@ -51,7 +53,7 @@ function editMap(edit, value, draw: Draw): void {
   }
 }
 
-function editList(edit, { length }, draw: Draw): void {
+function editList(edit: AnyEdit, { length }: unknown[], draw: Draw): void {
   const choice = length === 0 ? 0 : draw.below(length > 1 ? 5 : 4)
   if (choice === 0) editRow(edit.insert(draw.below(length + 1)), draw)
   else if (choice === 1 && edit.move) edit.move(draw.below(length), draw.below(length))
@@ -59,9 +61,14 @@ function editList(edit, { length }, draw: Draw): void {
   else edit.delete(draw.below(length))
 }
 
-const nodesIn = (nodes): { id: string }[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
+interface Node {
+  readonly id: string
+  readonly children: Node[]
+}
 
-function editTree(edit, { roots }, draw: Draw): void {
+const nodesIn = (nodes: Node[]): Node[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
+
+function editTree(edit: AnyEdit, { roots }: { roots: Node[] }, draw: Draw): void {
   const nodes = nodesIn(roots)
   const node = nodes[draw.below(nodes.length + 1)]
   const choice = draw.below(5)
@@ -72,7 +79,7 @@ function editTree(edit, { roots }, draw: Draw): void {
   else edit.move(node.id, others[draw.below(others.length + 1)]?.id ?? null)
 }
 
-function editRights(edit, _, { below, content, writers }: Draw): void {
+function editRights(edit: AnyEdit, _: unknown, { below, content, writers }: Draw): void {
   const [choice, to] = [below(4), writers[below(writers.length + 1)]]
   if (choice === 0) edit.increment(content.amount + 1)
   else if (choice === 1 || to === undefined) edit.decrement(1)
@@ -91,9 +98,9 @@ const contended = {
   boundedCounter: [boundedCounter(), editRights],
   resettableCounter: [
     resettableCounter(),
-    (edit, _, draw) => (draw.below(3) ? edit.increment(draw.content.amount) : edit.reset()),
+    (edit: AnyEdit, _: unknown, draw: Draw) => (draw.below(3) ? edit.increment(draw.content.amount) : edit.reset()),
   ],
-  register: [lwwRegister(''), (edit, _, draw) => edit.set(draw.content.word)],
+  register: [lwwRegister(''), (edit: AnyEdit, _: unknown, draw: Draw) => edit.set(draw.content.word)],
 } as const
 
 const json = (value: unknown): string =>
@@ -126,40 +133,47 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
       ...{ replica: 'server', members: ['server'], peers: [at], disk: serverDisk },
       ...{ authorize: () => ({ write: true }), rules: rulesOf(schema, { forbidden: () => 'No' }) },
     })
+  let server = await serve()
   const [ann, bob] = [0, 1].map(() => ({ disk: w.disk(), channel: w.channel() }))
   const tabs = [ann, ann, ann, bob].map((device, i) => {
     const line = i === 2 ? undefined : Object.assign(at.line(), { latencyMs: pick([1, 20, 60]) })
-    return { ...device!, name: `tab ${i}`, line, store: undefined, history: undefined }
+    return {
+      ...device!,
+      name: `tab ${i}`,
+      line,
+      store: undefined as never as typeof server,
+      history: undefined as UndoHandle<'field'> | undefined,
+    }
   })
   type Tab = (typeof tabs)[number]
-  const reported = new Set<string>()
+  const reported = new Set<string | undefined>()
   async function start(tab: Tab) {
     const { name, disk, channel, line } = tab
-    function onRejected({ change, reason }) {
+    function onRejected({ change, reason }: Rejection) {
       reported.add(change?.operation)
       log(`${w.now()} ms, ${name}: onRejected ${change?.operation}: ${reason}`)
     }
     tab.store = await w.open(schema, { name, tab: name, disk, onRejected, peers: line ? [channel, line] : [channel] })
     tab.history = kind === 'boundedCounter' ? undefined : undoOf(tab.store, ['field'], { groupMs: 0 })
   }
-  let server = await serve()
   for (const tab of tabs) await start(tab)
   await w.pass(500)
 
-  const changes: { operation: string; isBad: boolean; isPlain: boolean }[] = []
-  const undos: string[] = []
+  const changes: { operation: OperationId; isBad: boolean; isPlain: boolean }[] = []
+  const undos: OperationId[] = []
   const writers: string[] = []
   function change({ store, name }: Tab) {
     const [number, isBad, isPlain] = [changes.length, below(4) === 0, below(6) === 0]
     const { value } = store.field
-    const { operation } = store.transaction(of, edit => {
+    const receipt = store.transaction(of as never, (edit: AnyEdit) => {
       edit.bits.increment(2 ** number)
       edit.numbers.add(number)
       if (isBad) edit.forbidden.increment()
-      if (!isPlain) editField(edit.field, value, { below, content: isBad ? bad : good, writers })
+      if (!isPlain) editField(edit.field, value as never, { below, content: isBad ? bad : good, writers })
     })
+    const operation = receipt.operation!
     changes.push({ operation, isBad, isPlain })
-    const [writer] = operation.split('/')
+    const writer = operation.split('/')[0]!
     if (!writers.includes(writer)) writers.push(writer)
     log(`${name}: #${number} ${operation}${isBad ? ', forbidden' : ''} leaves ${json(store.field.value)}`)
   }
@@ -183,8 +197,8 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
     const [tab, choice] = [pick(tabs), below(24)]
     if (choice < 8) for (let left = 1 + below(3); left > 0 && changes.length < changesMax; left--) change(tab)
     else if (choice < 10) {
-      const direction = pick(['undo', 'undo', 'redo'])
-      undos.push(...(tab.history?.[direction]().receipts.map(({ operation }) => operation) ?? []))
+      const direction = pick(['undo', 'undo', 'redo'] as const)
+      undos.push(...(tab.history?.[direction]().receipts.map(({ operation }) => operation!) ?? []))
       log(`${tab.name}: ${direction} leaves ${json(tab.store.field.value)}`)
     } else if (choice < 16) await w.pass(pick([1, 5, 10, 20, 40, 100, 400]))
     else {
@@ -219,7 +233,7 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
     if (json(store.value) !== shown) findings.push(`${name} has ${json(store.value)}, and the server ${shown}`)
   if (/BAD|(^|:)-?\d{6}/.test(json(server.field.value)))
     findings.push(`a rejected change shows in ${json(server.field.value)}`)
-  const isAccepted = async (operation: string) =>
+  const isAccepted = async (operation: OperationId) =>
     (await w.wait(server.receipt(operation).reached('accepted', { deadline: '1s' }))).kind === 'ok'
   for (const [number, { operation, isBad, isPlain }] of changes.entries()) {
     const signs = [
