@@ -2,7 +2,7 @@
  * Tracks the first sync: a store has caught up once it has all that its first peer had on connecting.
  */
 
-import { type CausalContext, countDots, emptyContext, subtractContexts } from '../core/clock/causal-context'
+import { type CausalContext, contextLeq, countDots, emptyContext, subtractContexts } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { awaitsServer } from '../node/outbox/queries'
@@ -65,7 +65,8 @@ class StoreFirstSync implements FirstSyncWatch {
     const { last } = this
     const read = this.stream()
     if (read !== undefined) return { from: read, missing: 0, isDone: true }
-    const from = last.from ?? this.firstHeard(state)
+    // A follower moves on to its next upstream.
+    const from = (awaitsServer(state) ? this.firstHeard(state) : (last.from ?? this.firstHeard(state))) ?? last.from
     if (from === undefined) return last
     this.wanted ??= new FewMap()
     let missing = 0
@@ -73,9 +74,13 @@ class StoreFirstSync implements FirstSyncWatch {
       const { peers, replica } = state[of].sync
       const { seen } = replica
       const before = this.wanted.get(of)
-      const had = before?.had ?? peers.get(from)?.seen ?? emptyContext()
+      const peer = peers.get(from)
+      // A peer that has restarted may have lost writes, which would never arrive.
+      const isKept = before && (peer?.heardMs === undefined || contextLeq(before.had, peer.seen))
+      const had = isKept ? before.had : (peer?.seen ?? emptyContext())
       // There are many looks for each message that arrives.
-      const now = before?.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
+      const now =
+        isKept && before.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
       this.wanted.set(of, now)
       missing += now.missing
     }

@@ -271,3 +271,31 @@ test(
     expect([ann.value, bob.value]).toEqual([server.value, server.value])
   }),
 )
+
+test(
+  'a first sync ends although the server loses a change that it had announced',
+  story(true, async w => {
+    const disk = w.disk()
+    const killed = await w.serve(schema, { disk })
+    await w.reached(
+      killed.tags.change(tags => tags.add('saved')),
+      'all',
+    )
+    disk.delayMs = 5000
+    // So much data takes several messages.
+    killed.cells.change(cells => {
+      for (let i = 0; i < 3000; i++) cells.set(`${i} ${Math.sqrt(i)}`.repeat(20), i)
+    })
+    const line = Object.assign(w.at.line(), { latencyMs: 20 })
+    const ann = await w.open(schema, { peers: [line] })
+    const stop = ann.subscribeStatus(({ firstSync }) => firstSync.missing > 0 && line.cut())
+    expect(await w.until(() => ann.status().firstSync.missing > 0)).toBe(true)
+    stop()
+    w.crash(killed)
+    disk.delayMs = 2
+    await w.serve(schema, { disk })
+    line.heal()
+    expect((await w.wait(ann.synced({ deadline: '10s' }))).kind).toBe('ok')
+    expect([[...ann.tags.value], ann.cells.value.size]).toEqual([['saved'], 0])
+  }),
+)
