@@ -319,7 +319,7 @@ describe('levels', () => {
     open.mockClear()
     timers.fire()
     waiting.cancel()
-    while (open.mock.calls.length === 0) await new Promise(resolve => setImmediate(resolve))
+    await vi.waitFor(() => expect(open).toHaveBeenCalled(), { timeout: 30_000 })
     await Promise.allSettled(open.mock.results.map(({ value }) => value))
     await new Promise(resolve => setImmediate(resolve))
     expect(timers.count()).toBe(0)

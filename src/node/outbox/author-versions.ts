@@ -67,7 +67,7 @@ const writerOf = ({ delta }: Entry): ReplicaId => dotsOf(delta).ids[0] as Replic
 
 function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
   const id = writerOf(entry)
-  // Whoever has a change also has the earlier ones of its writer.
+  // A store receives the changes of a writer in order, so the highest dot stands for all earlier ones.
   const gained = mapReplicas(entry.saw ?? changed, runs => [1, runs.at(-1) as number])
   return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
 }

@@ -46,16 +46,17 @@ const undoesVoid = 'It reverts a change that was rejected.'
 const restoresVoid = 'It restores what a rejected change had written.'
 export const needsVoid = 'It depends on a change that was rejected.'
 
+const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions | undefined =>
+  pass.trail === undefined ? pass : versionsFor(type, pass.trail, pass, entry)
+
 /** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
 export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const { voids, irreversible } = pass
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   if (entry.isVetoed) return needsVoid
-  const versions = pass.trail && versionsFor(type, pass.trail, pass, entry)
-  const delta = pass.trail
-    ? versions && rebaseDelta(type, entry.delta, versions.was, versions.now, { voids })
-    : entry.delta
+  const versions = authorsVersions(type, pass, entry)
+  const delta = versions && rebaseDelta(type, entry.delta, versions.was, versions.now, { voids })
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
@@ -67,7 +68,7 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const form = rebased(type, pass, entry)
   if (typeof form !== 'string' || form === undoesVoid) return form
-  const { was, now } = (pass.trail && versionsFor(type, pass.trail, pass, entry)) ?? pass
+  const { was, now } = authorsVersions(type, pass, entry) ?? pass
   return {
     ...entry,
     delta: rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta,

@@ -133,7 +133,6 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
       ...{ replica: 'server', members: ['server'], peers: [at], disk: serverDisk },
       ...{ authorize: () => ({ write: true }), rules: rulesOf(schema, { forbidden: () => 'No' }) },
     })
-  let server = await serve()
   const [ann, bob] = [0, 1].map(() => ({ disk: w.disk(), channel: w.channel() }))
   const tabs = [ann, ann, ann, bob].map((device, i) => {
     const line = i === 2 ? undefined : Object.assign(at.line(), { latencyMs: pick([1, 20, 60]) })
@@ -141,7 +140,7 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
       ...device!,
       name: `tab ${i}`,
       line,
-      store: undefined as never as typeof server,
+      store: undefined as never as Awaited<ReturnType<typeof serve>>,
       history: undefined as UndoHandle<'field'> | undefined,
     }
   })
@@ -156,6 +155,7 @@ async function contend(w: World, seed: number, log: (line: string) => void): Pro
     tab.store = await w.open(schema, { name, tab: name, disk, onRejected, peers: line ? [channel, line] : [channel] })
     tab.history = kind === 'boundedCounter' ? undefined : undoOf(tab.store, ['field'], { groupMs: 0 })
   }
+  let server = await serve()
   for (const tab of tabs) await start(tab)
   await w.pass(500)
 
