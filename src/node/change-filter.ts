@@ -51,8 +51,9 @@ export interface FilteredChange extends IncomingChange {
 
 /** Values by field, each made when it is looked at: most rules need none. */
 export function shownBy(fields: readonly string[], look: (field: string) => unknown): IncomingChange['value'] {
-  const getters = fields.map(field => [field, { enumerable: true, get: () => look(field) }] as const)
-  return Object.defineProperties({}, Object.fromEntries(getters))
+  const values = {}
+  for (const field of fields) Object.defineProperty(values, field, { enumerable: true, get: () => look(field) })
+  return values
 }
 
 /**

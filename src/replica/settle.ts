@@ -8,7 +8,7 @@ import { memoByIdentity } from '../core/base/memo'
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
 import { authoredDots, initialPrefix, isInitialWriter } from '../core/clock/initial-writer'
 import type { ReplicaId } from '../core/clock/replica-id'
-import { firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
+import { countReplicas, firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { blankOf } from '../types/settle/blank'
@@ -78,10 +78,8 @@ export function rebaseDelta<T extends AnyCrdt>(
 ): Delta<T> | undefined {
   if (was.state === now.state) return change
   const delta = usable(type, change)
-  const isDropped = (id: ReplicaId): boolean => !!getOf(was.seen, id) && !getOf(now.seen, id) && !getOf(delta.seen, id)
-  const seeds = seedsOf(type).filter(seed => isDropped(writerOf(seed)) && !seed.isUntouched(delta.state))
-  const unknown = seedWriters(was.seen).filter(id => isDropped(id) && !seedsOf(type).some(s => writerOf(s) === id))
-  if (unknown.length > 0 && withoutFieldsOf(type, delta.state, unknown) !== delta.state) return undefined
+  const seeds = droppedSeeds(type, delta, was, now)
+  if (seeds === undefined) return undefined
   const withSeeds = (version: Delta<T>): Delta<T> =>
     seeds.reduce((all, seed) => merge(type, all, seed.delta as Delta<T>), version)
   const id = authorOf(delta)
@@ -93,6 +91,20 @@ export function rebaseDelta<T extends AnyCrdt>(
   const state = rebase(type, delta.state, usable(type, was).state, withSeeds(usable(type, now)).state)
   if (state === undefined) return undefined
   return withSeeds(state === delta.state ? change : withState(type, delta, state))
+}
+
+/** Returns the seeds that a change needs, and that only rejected changes had brought. Returns undefined if `type` lacks one of them. */
+function droppedSeeds(
+  type: AnyCrdt,
+  delta: Delta<AnyCrdt>,
+  was: Delta<AnyCrdt>,
+  now: Delta<AnyCrdt>,
+): readonly Seed[] | undefined {
+  if (was.seen === now.seen) return []
+  const isDropped = (id: ReplicaId): boolean => !!getOf(was.seen, id) && !getOf(now.seen, id) && !getOf(delta.seen, id)
+  const unknown = seedWriters(was.seen).filter(id => isDropped(id) && !seedsOf(type).some(s => writerOf(s) === id))
+  if (unknown.length > 0 && withoutFieldsOf(type, delta.state, unknown) !== delta.state) return undefined
+  return seedsOf(type).filter(seed => isDropped(writerOf(seed)) && !seed.isUntouched(delta.state))
 }
 
 /** Lowers the stamp of a change to `stamp`, and so every stamp in its state that exceeds `limit`. */
@@ -111,8 +123,9 @@ function withState<T extends AnyCrdt>(type: T, { seen, chains, stamp }: Delta<T>
   return makeDelta<T>(true, seen, subtractContexts(writer.ahead(), seen), chains, stamp, state as State<T>)
 }
 
-function authorOf({ seen }: Delta<AnyCrdt>): ReplicaId {
-  return authoredDots(seen).ids[0] as ReplicaId
+/** Returns the writer of one change. */
+export function authorOf({ seen }: Delta<AnyCrdt>): ReplicaId {
+  return (countReplicas(seen) === 1 ? seen : authoredDots(seen)).ids[0] as ReplicaId
 }
 
 function seedsOf(type: AnyCrdt): readonly Seed[] {

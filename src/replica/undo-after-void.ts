@@ -1,21 +1,15 @@
-/**
- * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected edit.
- *
- * Load this file lazily: it imports the undo code of all types.
- */
-
-import { authoredDots } from '../core/clock/initial-writer'
-import type { ReplicaId } from '../core/clock/replica-id'
 import { hashWriter } from '../core/codec/hash-writer'
 import { type CarriedField, compareFields } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { showsSame } from '../types/looks-same'
 import { attempt } from '../types/record-fields'
+import { hasSameKeys, onlyAdds } from '../types/settle/harmless-undo'
 import { mapParts } from '../types/settle/structure'
 import { hiddenIn } from '../types/view-source'
 import { changeInScope } from './change'
 import { type Delta, emptyDeltaLog, replicaOf } from './replica'
+import { authorOf } from './settle'
 
 /** The versions of a record around one change. */
 type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]
@@ -36,12 +30,12 @@ export function undoRevealsVoid(
   now: Around,
   isAffected: boolean,
 ): boolean {
-  const author = authoredDots(change.seen).ids[0] as ReplicaId
   const states = [...was, ...now].map(({ state }) => state)
   let reveals = false
   mapParts(type, change.state, states, (field, part, [wasBefore, wasAfter, nowBefore, nowAfter]) => {
-    if (reveals || wasBefore === nowBefore) return part
-    const replica = replicaOf<AnyCrdt>(author, { ...now[1], state: nowAfter }, emptyDeltaLog())
+    if (reveals || wasBefore === nowBefore || onlyAdds(field, part)) return part
+    if (!isAffected && hasSameKeys(field, part, wasBefore, nowBefore)) return part
+    const replica = replicaOf<AnyCrdt>(authorOf(change), { ...now[1], state: nowAfter }, emptyDeltaLog())
     const undo = (before: unknown, after: unknown) =>
       changeInScope(field, replica, scope => facetsOf(field).inverse(scope, before, after, noneRestored), {})
     // A type without facets has no undo.

@@ -176,7 +176,7 @@ const count = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
 // A set of counters of one replica as runs: a flat array `[from, to, from, to, …]`, both ends included.
 //
 // Canonical form: runs ascend, are disjoint and never adjacent, so equal sets are equal arrays. Ranges and not single
-// numbers bound the memory that reordered deltas cost. Every operation is one linear pass over the runs, never over
+// numbers bound the memory that reordered deltas cost. Every operation passes over the runs, never over
 // the counters inside, so a hostile range of 2^50 dots costs what a range of one costs.
 
 /** Inclusive ranges of counters as `[from, to, from, to, …]`. They ascend and do not touch. Counters start at 1. */
@@ -233,11 +233,10 @@ export function hasRange(runs: Runs, from: number, to: number): boolean {
   return at < runs.length && from >= (runs[at] as number)
 }
 
-/** Whether two sets share no counter. */
+/** Returns true if two sets share no counter. O(log runs of `b`) for each run of `a`. */
 function disjointRuns(a: Runs, b: Runs): boolean {
-  let j = 0
   for (let i = 0; i < a.length; i += 2) {
-    while (j < b.length && (b[j + 1] as number) < (a[i] as number)) j += 2
+    const j = runReaching(b, a[i] as number)
     if (j < b.length && (b[j] as number) <= (a[i + 1] as number)) return false
   }
   return true

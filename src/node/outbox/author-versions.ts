@@ -13,7 +13,6 @@ import {
   rangeContext,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
 import {
   countReplicas,
   emptyReplicaMap,
@@ -25,6 +24,7 @@ import {
 import { emptyLog, type Log, logItems, logPush } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
+import { authorOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { dotsOf, type Entry } from './entry'
 
@@ -63,10 +63,8 @@ export function startTrail(base: Delta<AnyCrdt>): Trail {
   return { base, steps: none, changed: emptyContext(), seenBy: none, versions: none }
 }
 
-const writerOf = ({ delta }: Entry): ReplicaId => dotsOf(delta).ids[0] as ReplicaId
-
 function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
-  const id = writerOf(entry)
+  const id = authorOf(entry.delta)
   // A store receives the changes of a writer in order, so the highest dot stands for all earlier ones.
   const gained = mapReplicas(entry.saw ?? changed, runs => [1, runs.at(-1) as number])
   return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
@@ -82,7 +80,7 @@ export function versionsFor(
   const seen = seenByAuthor(trail, entry)
   if (contextLeq(trail.changed, seen)) return shared
   if (contextsDisjoint(trail.changed, seen)) return { was: trail.base, now: trail.base }
-  const own = getOf(trail.versions, writerOf(entry))
+  const own = getOf(trail.versions, authorOf(entry.delta))
   if (own === undefined && countReplicas(trail.versions) >= ownVersionsMax) return undefined
   let { was, now, counts } = own ?? { was: trail.base, now: trail.base, counts: emptyReplicaMap<number>() }
   for (const id of seen.ids) {
@@ -104,7 +102,7 @@ export function withStep(
   made: Entry,
   settled: Entry | undefined,
 ): Trail {
-  const id = writerOf(made)
+  const id = authorOf(made.delta)
   const own = versionsFor(type, trail, shared, made)
   const first = (getOf(trail.changed, id) ?? getOf(made.delta.seen, id))?.[0] as number
   return {

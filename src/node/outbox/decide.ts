@@ -19,6 +19,7 @@ import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'
+import { authorOf } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
@@ -39,6 +40,7 @@ import { joinOf } from './pages'
 import { isDecided } from './pending'
 import { guarded } from './receive'
 import { fillEntries } from './repair'
+import { runLengths } from './run-lengths'
 import type { Judging, OutboxSettings } from './settings'
 import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
 import { addAwaited, publishVoids } from './source'
@@ -161,7 +163,7 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
   const { replica } = context[of].sync
   const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
   const made: Decisions = {
-    pass: startPass(replica, ledger.voids, hasUndo),
+    pass: startPass(replica, ledger.voids, entries, hasUndo),
     ready: [],
     replica,
     parked: [],
@@ -171,7 +173,7 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     hasLowered: false,
   }
   let stop: 'unsettled' | 'missing' | Reason | undefined
-  const voids: number[] = []
+  const runs = runLengths(type, entries)
   let at = 0
   while (at < entries.length && stop === undefined) {
     const entry = entries[at] as Entry
@@ -181,10 +183,11 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     else if (contextsDisjoint(dots, made.pass.now.seen)) {
       const [count, problem] = entry.isVoid
         ? [0, { reason: needsVoid, data: [] }]
-        : acceptRun(judging, made, entries.slice(at, at + runLength(voids, at)))
+        : acceptRun(judging, made, entries.slice(at, runs.endOf(at)))
+      runs.accepted(at, at + count)
       at += count
       if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
-      if (problem !== undefined && stop === undefined) voids.push(at++)
+      if (problem !== undefined && stop === undefined) runs.voided(at++)
     } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
       merge(type, made.pass.now, entry.delta)
       made.known = joinContexts(made.known, dots)
@@ -206,20 +209,6 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     post(context, from, { kind: 'drop', of, reason: stop })
   } else if (stop !== undefined) askAgain(judging)
   else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
-}
-
-/**
- * Returns how many entries to check as one, from the position `at` on. A run that fails wastes the rebasing of its later entries.
- *
- * @param voids the positions of the voids so far.
- */
-function runLength(voids: readonly number[], at: number): number {
-  const [last = -1, second = -1, third] = [voids.at(-1), voids.at(-2), voids.at(-3)]
-  // A loop that makes one forbidden change in each pass will probably go on doing so.
-  const expected = third !== undefined && last - second === second - third ? 2 * last - second : -1
-  if (expected >= at) return Math.max(1, expected - at)
-  // A run that passes half of the time needs the fewest checks. After a long gap, the runs double.
-  return Math.max(1, Math.ceil((0.7 * Math.max(0, last)) / Math.max(1, voids.length)), at - last - 1)
 }
 
 /** An entry in its rebased form, and the versions after it. */
@@ -300,7 +289,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
   const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
-  const blank = { delta, undoes: undefined, isVoid: true }
+  const blank = { delta, undoes: undefined, isVoid: true, saw: entry.saw }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
   const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
@@ -315,7 +304,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
  */
 function mayVoid(judging: Judging, { delta }: Entry): boolean {
   const { context, from } = judging
-  const { name } = replicaIdParts(dotsOf(delta).ids[0] as Version['id'])
+  const { name } = replicaIdParts(authorOf(delta))
   const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
   return isAuthor || permissionProblem(judging, []) === undefined
 }

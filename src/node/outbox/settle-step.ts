@@ -13,7 +13,7 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { makeDelta } from '../../replica/replica'
-import { blankDelta, rebaseDelta } from '../../replica/settle'
+import { authorOf, blankDelta, rebaseDelta } from '../../replica/settle'
 import { undoRevealsVoid } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
@@ -22,8 +22,10 @@ import { dotsOf, type Entry } from './entry'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends Versions {
   readonly now: Version
-  /** Undefined while both versions are the same. */
+  /** Undefined while both versions are the same, and without `hasWriters`. */
   readonly trail: Trail | undefined
+  /** False if all entries have one writer, who then saw every void. */
+  readonly hasWriters: boolean
   readonly voids: CausalContext
   /** The changes of this pass whose undo would bring back a void change. */
   readonly irreversible: CausalContext
@@ -31,16 +33,16 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends V
   readonly hasUndo: boolean
 }
 
+/** @param hasUndo by default true if an undo history may have some of the entries. */
 export function startPass<Version extends Delta<AnyCrdt>>(
   base: Version,
   voids: CausalContext,
-  hasUndo: boolean,
+  entries: readonly Entry[],
+  hasUndo = entries.some(({ undoes }) => undoes !== undefined),
 ): Pass<Version> {
-  return { was: base, now: base, trail: undefined, voids, irreversible: emptyContext(), hasUndo }
+  const hasWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
+  return { was: base, now: base, trail: undefined, hasWriters, voids, irreversible: emptyContext(), hasUndo }
 }
-
-/** Returns true if an undo history may have some of the entries. */
-export const isRecorded = (entries: readonly Entry[]): boolean => entries.some(({ undoes }) => undoes !== undefined)
 
 const undoesVoid = 'It reverts a change that was rejected.'
 const restoresVoid = 'It restores what a rejected change had written.'
@@ -92,7 +94,7 @@ export function blanked(type: AnyCrdt, { delta, saw }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, trail, voids, irreversible, hasUndo }: Pass<Version>,
+  { was, now, trail, hasWriters, voids, irreversible, hasUndo }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
   next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
@@ -110,7 +112,8 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   return {
     was: after,
     now: next,
-    trail: isSame ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
+    trail: isSame || !hasWriters ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
+    hasWriters,
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: reveals ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
@@ -144,7 +147,7 @@ export function settleAll(
   voids: CausalContext,
   entries: readonly Entry[],
 ): readonly Entry[] {
-  let pass = startPass(base, voids, isRecorded(entries))
+  let pass = startPass(base, voids, entries)
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
     const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry)

@@ -13,9 +13,10 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
-import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
+import { replicaIdParts } from '../../core/clock/replica-id'
 import type { Delta } from '../../replica/replica'
 import { replicaOf } from '../../replica/replica'
+import { authorOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
 import type { DataClass } from '../node-message'
@@ -40,7 +41,7 @@ import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, isRecorded, rebasedOrVetoed, startPass } from './settle-step'
+import { advanced, blanked, isIn, rebasedOrVetoed, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -66,7 +67,7 @@ export function settleOutbox(
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
-  let pass = startPass(start, ledger.voids, isRecorded(open))
+  let pass = startPass(start, ledger.voids, open)
   let outbox = emptyOutbox(endOf(before))
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
@@ -154,7 +155,7 @@ function report(
   before: Delta<AnyCrdt>,
 ): void {
   const { contacts, upstream } = context.outbox
-  const writer = dotsOf(delta).ids[0] as ReplicaId
+  const writer = authorOf(delta)
   if (contacts.has(replicaIdParts(writer).name)) return
   const peer =
     (upstream === undefined ? undefined : (contacts.get(upstream)?.hello?.path[0] ?? upstream)) ?? 'the server'
