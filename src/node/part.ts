@@ -99,7 +99,7 @@ export interface Transfers<State = unknown> {
   start(context: StepContext & State, key: string): void
 }
 
-type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
+export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
 
 /** A step in progress: the next state, and the effects so far. It is the only mutable thing of a node. */
 export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {

@@ -2,14 +2,14 @@
  * Reads and changes the outbox state in the step context.
  */
 
-import { type CausalContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { getOf } from '../../core/clock/replica-map'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import type { StepContext } from '../part'
+import type { Mutable, StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { commonDots } from './ledger'
 import type { Body, OutboxMessage, Reason } from './messages'
@@ -51,7 +51,7 @@ export const contactOf = (node: OfNode, name: string): Contact => node.outbox.co
 
 // Each change copies these three records. They are written out, because spreading them costs a fifth of the change.
 
-export function setOutbox(context: StepContext, parts: Partial<OutboxState>): void {
+export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): void {
   const {
     eventual,
     causal,
@@ -91,10 +91,11 @@ export function setOutbox(context: StepContext, parts: Partial<OutboxState>): vo
   )
 }
 
-export function setClass(context: StepContext, of: DataClass, parts: Partial<ClassOutbox>): void {
+export function setClass(context: StepContext, of: DataClass, parts?: Partial<ClassOutbox>): void {
   const { ledger, holds, reasons, repaired, irreversible, follower, disk } = context.outbox[of]
-  const next = Object.assign({ ledger, holds, reasons, repaired, irreversible, follower, disk }, parts)
-  setOutbox(context, of === 'causal' ? { causal: next } : { eventual: next })
+  setOutbox(context)
+  const copy: Mutable<OutboxState> = context.outbox
+  copy[of] = Object.assign({ ledger, holds, reasons, repaired, irreversible, follower, disk }, parts)
 }
 
 export function addIrreversible(context: StepContext, of: DataClass, dots: CausalContext): void {
@@ -103,9 +104,12 @@ export function addIrreversible(context: StepContext, of: DataClass, dots: Causa
 
 export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
   const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted } = followerOf(context, of)
-  setClass(context, of, {
-    follower: Object.assign({ shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted }, parts),
-  })
+  setClass(context, of)
+  const copy: Mutable<ClassOutbox> = context.outbox[of]
+  copy.follower = Object.assign(
+    { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted },
+    parts,
+  )
 }
 
 /** A server has thousands of contacts. Spreading would give each a hidden class of its own. */
@@ -170,9 +174,10 @@ export function addChange(
 ): void {
   const { of, type } = settings
   const { outbox: before, noted } = followerOf(context, of)
+  const { dots } = before
   // A new writer has listed nothing yet.
-  const saw = getOf(noted, shown.id) ? subtractContexts(before.dots, noted) : before.dots
-  const entry = { delta, undoes: undoes && commonDots(undoes, before.dots), isVoid: false, saw }
+  const saw = !getOf(noted, shown.id) ? dots : dots === noted ? emptyContext() : subtractContexts(dots, noted)
+  const entry = { delta, undoes: undoes && commonDots(undoes, dots), isVoid: false, saw }
   const outbox = withEntry(type, before, entry, (context.outbox.upstream === undefined ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })

@@ -90,11 +90,11 @@ export function withPage(outbox: Outbox, page: Page): Outbox {
 
 /** Joins at least one entry. */
 export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]): Delta<AnyCrdt> {
-  // By halves, because each merge copies the insertions that wait for their neighbors.
-  const join = (from: number, to: number): Delta<AnyCrdt> =>
-    to - from === 1
-      ? (entries[from] as Entry).delta
-      : merge(type, join(from, (from + to) >> 1), join((from + to) >> 1, to))
+  // By halves, because each merge copies the insertions that wait for their neighbors. Appending to a few entries is quicker.
+  const join = (from: number, to: number): Delta<AnyCrdt> => {
+    const middle = to - from > 16 ? (from + to) >> 1 : to - 1
+    return middle === from ? (entries[from] as Entry).delta : merge(type, join(from, middle), join(middle, to))
+  }
   return withAscendingStamps(join(0, entries.length))
 }
 
