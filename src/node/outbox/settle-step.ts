@@ -22,10 +22,10 @@ import { dotsOf, type Entry } from './entry'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends Versions {
   readonly now: Version
-  /** Undefined while both versions are the same, and without `hasWriters`. */
+  /** Undefined while both versions are the same, and without `hasSeveralWriters`. */
   readonly trail: Trail | undefined
   /** False if all entries have one writer, who then saw every void. */
-  readonly hasWriters: boolean
+  readonly hasSeveralWriters: boolean
   readonly voids: CausalContext
   /** The changes of this pass whose undo would bring back a void change. */
   readonly irreversible: CausalContext
@@ -40,8 +40,8 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   entries: readonly Entry[],
   hasUndo = entries.some(({ undoes }) => undoes !== undefined),
 ): Pass<Version> {
-  const hasWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
-  return { was: base, now: base, trail: undefined, hasWriters, voids, irreversible: emptyContext(), hasUndo }
+  const hasSeveralWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
+  return { was: base, now: base, trail: undefined, hasSeveralWriters, voids, irreversible: emptyContext(), hasUndo }
 }
 
 const undoesVoid = 'It reverts a change that was rejected.'
@@ -94,7 +94,7 @@ export function blanked(type: AnyCrdt, { delta, saw }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, trail, hasWriters, voids, irreversible, hasUndo }: Pass<Version>,
+  { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo }: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
   next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
@@ -112,8 +112,9 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   return {
     was: after,
     now: next,
-    trail: isSame || !hasWriters ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
-    hasWriters,
+    trail:
+      isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
+    hasSeveralWriters,
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: reveals ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
