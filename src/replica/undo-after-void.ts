@@ -1,3 +1,9 @@
+/**
+ * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected edit.
+ *
+ * Load this file lazily: it imports the undo code of all types.
+ */
+
 import { hashWriter } from '../core/codec/hash-writer'
 import { type CarriedField, compareFields } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
