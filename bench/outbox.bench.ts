@@ -1,6 +1,6 @@
 /**
  * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among 10,000 changes.
- * Client and server share one process and run once, cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
+ * Client and server share one process. Each job runs once, so only the first settling is cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
 import { addWinsSet, eventual, pnCounter, text } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
