@@ -1,7 +1,8 @@
 /**
  * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among 10,000 changes.
- * Client and server share one process. Each job runs once, so only the first settling is cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
+ * Client and server share one process. Each job gets a new one, so all times are cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
+import { spawnSync } from 'node:child_process'
 import { addWinsSet, eventual, pnCounter, text } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -90,8 +91,16 @@ async function rejections(count: number, name: string, edit: Edit, hasUndo = fal
   await Promise.all([client.close(), server.close()])
 }
 
-await keystrokes(100_000 * scale)
-await rejections(10_000 * scale, 'changes', singleChange)
-await rejections(10_000 * scale, 'transactions', transaction)
-await rejections(10_000 * scale, 'changes with an undo history', singleChange, true)
-await rejections(10_000 * scale, 'transactions with an undo history', transaction, true)
+const jobs = [
+  () => keystrokes(100_000 * scale),
+  () => rejections(10_000 * scale, 'changes', singleChange),
+  () => rejections(10_000 * scale, 'transactions', transaction),
+  () => rejections(10_000 * scale, 'changes with an undo history', singleChange, true),
+  () => rejections(10_000 * scale, 'transactions with an undo history', transaction, true),
+]
+const [, file = '', chosen] = process.argv
+if (chosen !== undefined) await jobs[Number(chosen)]?.()
+else
+  for (const at of jobs.keys())
+    if (spawnSync(process.execPath, [...process.execArgv, file, `${at}`], { stdio: 'inherit' }).status !== 0)
+      process.exitCode = 1
