@@ -44,6 +44,7 @@ import { runLengths } from './run-lengths'
 import type { Judging, OutboxSettings } from './settings'
 import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
 import { addAwaited, publishVoids } from './source'
+import type { Checked, Parked } from './state'
 
 /** Returns false for a submit that follows a void which its sender had not settled. */
 function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
@@ -125,9 +126,7 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   if (isNew) refuseForged(type, before, after, delta)
   const isAllowed =
     contextsDisjoint(dots, ledger.voids) &&
-    (isNew
-      ? withFittingStamps(judging, before, delta) === delta && problemOf(judging, before, after, delta) === undefined
-      : isDecided(type, before.seen, ledger, delta))
+    (isNew ? passes(judging, before, after, delta) : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     askAgain(judging)
     return
@@ -140,16 +139,19 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
 
 type Version = Replica<AnyCrdt>
 
+/** Returns true if new changes can be accepted as they are. */
+function passes(judging: Judging, before: Version, after: Version, delta: Delta<AnyCrdt>): boolean {
+  return withFittingStamps(judging, before, delta) === delta && problemOf(judging, before, after, delta) === undefined
+}
+
 /** The decisions about the entries of one message, before any of them takes effect. */
 interface Decisions {
   pass: Pass<Version>
   /** The changes that are merged now, and the replica with them. */
-  readonly ready: Pick<Entry, 'delta'>[]
+  readonly ready: Checked[]
   replica: Version
-  /** The entries from the first void on that is not saved yet, in their settled form. */
-  readonly parked: Entry[]
-  /** The same changes in fewer deltas. */
-  readonly runs: Pick<Entry, 'delta'>[]
+  /** The changes from the first void on that is not saved yet. */
+  readonly parked: Checked[]
   readonly reasons: Reason[]
   /** The dots that were decided earlier. */
   known: CausalContext
@@ -167,13 +169,12 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     ready: [],
     replica,
     parked: [],
-    runs: [],
     reasons: [],
     known: emptyContext(),
     hasLowered: false,
   }
   let stop: 'unsettled' | 'missing' | Reason | undefined
-  const runs = runLengths(type, entries)
+  const lengths = runLengths(type, entries)
   let at = 0
   while (at < entries.length && stop === undefined) {
     const entry = entries[at] as Entry
@@ -183,11 +184,11 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     else if (contextsDisjoint(dots, made.pass.now.seen)) {
       const [count, problem] = entry.isVoid
         ? [0, { reason: needsVoid, data: [] }]
-        : acceptRun(judging, made, entries.slice(at, runs.endOf(at)))
-      runs.accepted(at, at + count)
+        : acceptRun(judging, made, entries.slice(at, lengths.endOf(at)))
+      lengths.accepted(at, at + count)
       at += count
       if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
-      if (problem !== undefined && stop === undefined) runs.voided(at++)
+      if (problem !== undefined && stop === undefined) lengths.voided(at++)
     } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
       merge(type, made.pass.now, entry.delta)
       made.known = joinContexts(made.known, dots)
@@ -196,12 +197,8 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     else throw new DecodeError('malformed', 0, 'whole changes', 'a part of one')
   }
   commit(judging, made)
-  const isWaiting = made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].holds))
-  if (isWaiting) {
-    const parked =
-      made.parked.length === 0
-        ? { entries: entries.slice(at, at + 1) }
-        : { entries: made.parked, checked: { before: made.replica, after: made.pass.now, runs: made.runs } }
+  if (made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].holds))) {
+    const parked = { changes: made.parked, before: made.replica, after: made.pass.now }
     setLink(context, from, of, { isBlocked: true, parked, ...(stop && { resend: 'due' }) })
   } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, entries.slice(at))
   else if (typeof stop === 'object') {
@@ -258,23 +255,16 @@ function acceptRun(
     if (problem !== undefined && run.length === 1) return [count, problem]
     if (problem !== undefined) end = upTo
     else {
-      addSettled(made, pass, run, delta, false)
+      addSettled(made, pass, { delta, isVoid: false }, false)
       count = upTo
     }
   }
   return [count, undefined]
 }
 
-function addSettled(
-  made: Decisions,
-  pass: Pass<Version>,
-  entries: readonly Entry[],
-  delta: Delta<AnyCrdt>,
-  waits: boolean,
-): void {
+function addSettled(made: Decisions, pass: Pass<Version>, change: Checked, waits: boolean): void {
   const isReady = !waits && made.parked.length === 0
-  ;(isReady ? made.ready : made.runs).push({ delta })
-  if (!isReady) for (const entry of entries) made.parked.push(entry)
+  ;(isReady ? made.ready : made.parked).push(change)
   made.pass = pass
   if (isReady) made.replica = pass.now
 }
@@ -294,7 +284,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   refuseForged(type, now, pass.now, delta)
   const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
   if (!isKnown) made.reasons.push({ dots, reason, data, sender: from, ...(written && { written }) })
-  addSettled(made, pass, [blank], delta, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))
+  addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))
   return undefined
 }
 
@@ -332,7 +322,7 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
   addAwaited(context, settings, from, of, delta === undefined ? known : joinContexts(known, dotsOf(delta)))
 }
 
-/** Publishes the holds that a write has saved, and decides about the entries behind them. */
+/** Publishes the holds that a write has saved, and merges the entries behind them. */
 export function releaseHolds(
   context: StepContext,
   settings: OutboxSettings,
@@ -347,16 +337,36 @@ export function releaseHolds(
 
 function resume(judging: Judging): void {
   const { context, settings, from, of } = judging
-  const { parked } = contactOf(context, from)[of]
-  if (parked === undefined) return
+  const { parked, resend } = contactOf(context, from)[of]
+  const { holds } = context.outbox[of]
+  if (parked === undefined || parked.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), holds))) return
   setLink(context, from, of, { parked: undefined })
-  const { entries, checked } = parked
-  // The checks still hold if nothing has changed since.
-  if (checked?.before === context[of].sync.replica && !hasDots(context.outbox[of].holds)) {
-    const delta = joinOf(settings[of].type, checked.runs)
-    keepOwn(context, settings[of], checked.after, delta)
+  const { changes, after } = stillAllowed(judging, parked)
+  if (changes.length > 0) {
+    const delta = joinOf(settings[of].type, changes)
+    keepOwn(context, settings[of], after, delta)
     addAwaited(context, settings, from, of, dotsOf(delta))
-  } else decideEach(judging, entries)
-  const link = contactOf(context, from)[of]
-  if (link.parked === undefined && link.resend === 'due') askAgain(judging)
+  }
+  if (resend === 'due' || changes.length < parked.changes.length) askAgain(judging)
+}
+
+/** Returns the first parked changes that can still be merged, and the replica with them. The sender must submit the others again. */
+function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> {
+  const { context, settings, of } = judging
+  const { voids } = context.outbox[of].ledger
+  const isVoided = ({ delta, isVoid }: Checked): boolean => !isVoid && !contextsDisjoint(dotsOf(delta), voids)
+  let version = context[of].sync.replica
+  if (version === parked.before && !parked.changes.some(isVoided)) return parked
+  const changes: Checked[] = []
+  for (const change of parked.changes) {
+    if (isVoided(change) || !contextsDisjoint(dotsOf(change.delta), version.seen)) break
+    const { delta, after } = change.isVoid
+      ? safeBlank(judging, version, withFittingStamps(judging, version, change.delta))
+      : { delta: change.delta, after: merge(settings[of].type, version, change.delta) }
+    refuseForged(settings[of].type, version, after, delta)
+    if (!change.isVoid && !passes(judging, version, after, delta)) break
+    changes.push({ ...change, delta })
+    version = after
+  }
+  return { changes, after: version }
 }

@@ -174,16 +174,16 @@ export interface Link {
   readonly awaits: CausalContext
 }
 
-/** Entries that wait until the authority has saved a hold. */
-interface Parked {
-  readonly entries: readonly Entry[]
-  /** If they are checked: the replica without and with them, and their changes in fewer deltas. */
-  readonly checked?: {
-    readonly before: Replica<AnyCrdt>
-    readonly after: Replica<AnyCrdt>
-    readonly runs: readonly Pick<Entry, 'delta'>[]
-  }
+/** Entries that are checked, and wait until the authority has saved a hold. */
+export interface Parked {
+  /** Blanks, and the joins of the accepted entries between them. */
+  readonly changes: readonly Checked[]
+  /** The replica without and with them. */
+  readonly before: Replica<AnyCrdt>
+  readonly after: Replica<AnyCrdt>
 }
+
+export type Checked = Pick<Entry, 'delta' | 'isVoid'>
 
 export const newLink: Link = {
   next: undefined,
