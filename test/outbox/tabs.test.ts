@@ -38,6 +38,30 @@ describe.each(variants)('%s', (_, __, schema, hasRoles) => {
     }),
   )
 
+  test(
+    'the changes of 20 page views count, although each saw only one of two rejected changes',
+    story(hasRoles, async w => {
+      const server = await w.serve(schema, { rules })
+      const [line, tabs, disk] = [w.at.line(), w.channel(), w.disk()]
+      line.cut()
+      const one = await w.open(schema, { peers: [tabs, line] })
+      one.tags.change(tags => tags.add('bad'))
+      for (let view = 0; view < 20; view++) {
+        const alone = await w.open(schema, { disk, peers: [w.channel()] })
+        if (view === 0) alone.note.change(note => void note.insert(0, '#'))
+        alone.total.change(total => total.increment())
+        await w.close(alone)
+      }
+      const two = await w.open(schema, { disk, peers: [tabs] })
+      expect(await w.until(() => one.total.value === 20)).toBe(true)
+      await w.close(two)
+      line.heal()
+      await w.pass(30_000)
+      expect([server.total.value, one.total.value]).toEqual([20, 20])
+      expect(w.rejections.map(({ reason }) => reason)).toEqual(['No bad tags', 'No hashes'])
+    }),
+  )
+
   test.each(['note', 'steps'] as const)(
     'deleted elements of %s next to a rejected change stay deleted (case 10)',
     story(hasRoles, async (w, field: 'note' | 'steps') => {

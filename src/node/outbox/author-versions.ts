@@ -58,6 +58,11 @@ export interface Trail {
 /** Each author with its own versions merges the entries once more. */
 const ownVersionsMax = 8
 
+/** Returns true if an authority should leave the rest of a pass to the sender. */
+export function isCostly(trail: Trail | undefined): boolean {
+  return trail !== undefined && countReplicas(trail.versions) >= ownVersionsMax
+}
+
 export function startTrail(base: Delta<AnyCrdt>): Trail {
   const none = emptyReplicaMap<never>()
   return { base, steps: none, changed: emptyContext(), seenBy: none, versions: none }
@@ -70,18 +75,12 @@ function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
   return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
 }
 
-/** Returns `shared` if the author saw all changed steps, and undefined if too many authors have seen only some. */
-export function versionsFor(
-  type: AnyCrdt,
-  trail: Trail,
-  shared: Versions,
-  entry: Entry,
-): Versions | OwnVersions | undefined {
+/** Returns `shared` if the author saw all changed steps. */
+export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry: Entry): Versions | OwnVersions {
   const seen = seenByAuthor(trail, entry)
   if (contextLeq(trail.changed, seen)) return shared
   if (contextsDisjoint(trail.changed, seen)) return { was: trail.base, now: trail.base }
   const own = getOf(trail.versions, authorOf(entry.delta))
-  if (own === undefined && countReplicas(trail.versions) >= ownVersionsMax) return undefined
   let { was, now, counts } = own ?? { was: trail.base, now: trail.base, counts: emptyReplicaMap<number>() }
   for (const id of seen.ids) {
     let count = getOf(counts, id) ?? 0
@@ -113,6 +112,6 @@ export function withStep(
         ? trail.changed
         : joinContexts(trail.changed, rangeContext(id, first, highestOf(made.delta.seen, id))),
     seenBy: setOf(trail.seenBy, id, seenByAuthor(trail, made)),
-    versions: own !== undefined && 'counts' in own ? setOf(trail.versions, id, own) : trail.versions,
+    versions: 'counts' in own ? setOf(trail.versions, id, own) : trail.versions,
   }
 }

@@ -30,6 +30,7 @@ import { deltaOfBrief, withWritersHash } from '../sync/brief'
 import { namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
+import { isCostly } from './author-versions'
 import { permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import { contactOf, keepReasons, markDirty, ownerOf, post, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
@@ -180,7 +181,7 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     const entry = entries[at] as Entry
     const dots = dotsOf(entry.delta)
     if (countReplicas(dots) !== 1) throw new DecodeError('malformed', 0, 'a change of one writer', dots.ids.length)
-    if (!entry.isVoid && !contextsDisjoint(dots, ledger.voids)) stop = 'unsettled'
+    if (isCostly(made.pass.trail) || (!entry.isVoid && !contextsDisjoint(dots, ledger.voids))) stop = 'unsettled'
     else if (contextsDisjoint(dots, made.pass.now.seen)) {
       const [count, problem] = entry.isVoid
         ? [0, { reason: needsVoid, data: [] }]
@@ -223,7 +224,7 @@ function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): 
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isNew = countReplicas(dots) === 1 && contextsDisjoint(dots, pass.now.seen) && contextsDisjoint(dots, voids)
-    if (entry.isVoid || !isNew) break
+    if (entry.isVoid || !isNew || isCostly(pass.trail)) break
     const form = rebased(type, pass, entry)
     if (typeof form === 'string') return steps.length === 0 ? form : steps
     const delta = withFittingStamps(judging, pass.now, form.delta)

@@ -48,7 +48,7 @@ const undoesVoid = 'It reverts a change that was rejected.'
 const restoresVoid = 'It restores what a rejected change had written.'
 export const needsVoid = 'It depends on a change that was rejected.'
 
-const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions | undefined =>
+const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions =>
   pass.trail === undefined ? pass : versionsFor(type, pass.trail, pass, entry)
 
 /** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
@@ -57,8 +57,8 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   if (entry.isVetoed) return needsVoid
-  const versions = authorsVersions(type, pass, entry)
-  const delta = versions && rebaseDelta(type, entry.delta, versions.was, versions.now, { voids })
+  const { was, now } = authorsVersions(type, pass, entry)
+  const delta = rebaseDelta(type, entry.delta, was, now, { voids })
   if (delta === undefined) return needsVoid
   return delta === entry.delta ? entry : { ...entry, delta }
 }
@@ -70,7 +70,7 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const form = rebased(type, pass, entry)
   if (typeof form !== 'string' || form === undoesVoid) return form
-  const { was, now } = authorsVersions(type, pass, entry) ?? pass
+  const { was, now } = authorsVersions(type, pass, entry)
   return {
     ...entry,
     delta: rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta,
