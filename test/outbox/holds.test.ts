@@ -4,7 +4,7 @@ import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { story, variants } from './stories'
 
-describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   const tags = ({ after }: { after: ReadonlySet<string> }) => !after.has('bad') || 'No bad tags'
 
   test.each([
@@ -34,6 +34,43 @@ describe.each(variants)('%s', (_, __, schema, hasRoles) => {
       expect(outcomes).toEqual(receipts.map((_, at) => (at < 10 - rejected ? 'ok' : 'failed')))
       expect([server, client, other].map(({ total }) => total.value)).toEqual(Array(3).fill(amount + 10 - rejected))
       expect(w.rejections).toHaveLength(1 + rejected)
+    }),
+  )
+
+  test.each(['note', 'steps'] as const)(
+    'an insertion into %s next to a rejected one counts after a crash, although a client without that field returns first',
+    story(hasRoles, async (w, field: 'note' | 'steps') => {
+      const disk = w.disk()
+      const rules = rulesOf(schema, { tags })
+      const authorize = (_: unknown, { credentials }: { credentials?: unknown }) =>
+        credentials ? { read: ['tags'], write: ['tags'] } : { write: true }
+      const crashing = await w.serve(schema, { rules, disk, authorize })
+      const line = w.at.line()
+      const client = await w.open(schema, { peers: [line] })
+      await w.open(schema, { name: 'guest', credentials: 'guest', peers: [w.at.line()] })
+      await w.pass(500)
+      disk.delayMs = 3000
+      client.transaction(of, edit => {
+        edit.tags.add('bad')
+        edit[field].insert(0, '#')
+      })
+      const receipt = client[field].change(edit => void edit.insert(1, 'a'))
+      await w.pass(1000)
+      line.latencyMs = 4000
+      // The void is saved, but not what had waited for it.
+      expect(await w.until(() => crashing[field].value.length === 1)).toBe(true)
+      await w.pass(500)
+      line.cut()
+      line.latencyMs = 5
+      w.crash(crashing)
+      disk.delayMs = 2
+      const server = await w.serve(schema, { rules, disk, authorize })
+      expect(await w.until(() => w.warnings.length > 0)).toBe(true)
+      line.heal()
+      await w.pass(30_000)
+      expect([server, client].map(store => [...store[field].value].join(''))).toEqual(['a', 'a'])
+      expect(await w.reached(receipt)).toBe('ok')
+      expect(client.status().server.pending).toBe(0)
     }),
   )
 

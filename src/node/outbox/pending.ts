@@ -31,7 +31,7 @@ type Reading = OfNode & Pick<NodeState, 'schema'>
 export function isDecided(type: AnyCrdt, seen: CausalContext, ledger: Ledger, delta: Delta<AnyCrdt>): boolean {
   const dots = dotsOf(delta)
   if (!contextLeq(dots, seen)) return false
-  if (contextsDisjoint(dots, missingAnywhere(ledger)) || contextLeq(dots, ledger.voids)) return true
+  if (contextsDisjoint(dots, missingAnywhere(ledger))) return true
   return namesHeld(type, delta.state).every(field => contextsDisjoint(dots, missingIn(ledger, field)))
 }
 

@@ -32,14 +32,14 @@ import { editionOf } from '../replicated/edition'
 import { newsFor } from '../sync/apply-delta'
 import { type FieldParts, fieldsAcross, namesHeld, placeAlong } from '../sync/leaf-fields'
 import { haveSameVerdicts } from './agreement'
-import { missingCause, permissionProblem, problemOf, withFittingStamps } from './checks'
+import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import { contactOf, markDirty, ownerOf, post, setClass, setContact, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { restartMachine } from './follow'
 import { limitsFor, refuseForged } from './incoming'
 import { commonDots, emptyLedger, hasDots, type Ledger, ledgerOf, missingAnywhere, missingIn } from './ledger'
 import type { Reason, Repair } from './messages'
-import { isDecided } from './pending'
+import { isDecided, withoutDots } from './pending'
 import type { Judging, OutboxSettings } from './settings'
 import { closeSink, lacksFor, publishVoids } from './source'
 
@@ -246,10 +246,15 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
     const dots = dotsOf(delta)
     if (!contextLeq(dots, held.replica.seen) || (!isVoid && hasDots(commonDots(dots, held.ledger.voids)))) break
     if (isDecided(type, held.replica.seen, held.ledger, delta)) continue
-    const offer = { delta: withFittingStamps(judging, held.replica, delta), ledger: emptyLedger, lacks: noFields }
+    // Later insertions may hang on the tombstones of a lost blank, which needs no permission.
+    const isBlank = contextLeq(dots, held.ledger.voids)
+    const fitting = withFittingStamps(judging, held.replica, delta)
+    const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
     const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
     const problem = isVoid
-      ? { reason: otherVerdicts, data: [] }
+      ? isBlank
+        ? undefined
+        : { reason: otherVerdicts, data: [] }
       : (problemOf(judging, held.replica, next.replica, delta, false) ?? missingCause(type, held.ledger, delta))
     if (problem === undefined) held = next
     else {
@@ -261,6 +266,10 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   }
   note(context, 'missing fields filled')
   adopt(judging, before, held)
+}
+
+function blankFor(judging: Judging, { replica }: Held, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return safeBlank(judging, replicaOf(replica.id, withoutDots(replica, dotsOf(delta)), emptyDeltaLog()), delta).delta
 }
 
 /** Makes a repaired state the authority's. Only news without missing dots can travel by anti-entropy; otherwise all followers compare again. */
