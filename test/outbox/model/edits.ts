@@ -72,7 +72,17 @@ export class Editor {
     const { store, life } = running
     const fields = running.fields.filter(field => field.of === of)
     const before = fields.map(field => [handleOf(store, field.name).value, countsIn(running, field)] as const)
+    const { pending } = store.status().server
     const receipt = this.unlessRefused(() => running.undo[of]?.[direction]().receipts[0])
+    const own = this.history.changes.filter(change => change.life.user === life.user && change.of === of)
+    // One without a visible effect has no receipt.
+    if (receipt?.operation !== undefined || store.status().server.pending > pending) {
+      this.history.undos.push({
+        changes: own,
+        shown: new Map(fields.map(field => [field.name, countsIn(running, field)])),
+      })
+      if (receipt?.operation === undefined) this.history.log(`${life.by}: ${direction} without a visible effect`)
+    }
     if (receipt?.operation === undefined) return
     const effects = fields.flatMap((field, at) => {
       const [value, counts] = before[at]!
@@ -83,9 +93,7 @@ export class Editor {
     // The history does not say which step it reverts. A step of one change shares a field with its undo.
     const isGrouped = this.cluster.devices.get(life.user)!.undoGroupMs > 0
     const sharesField = (change: Change) => change.effects.some(({ field }) => effects.some(own => own.field === field))
-    const reverts = this.history.changes.filter(
-      change => change.life.user === life.user && change.of === of && (isGrouped || !effects[0] || sharesField(change)),
-    )
+    const reverts = own.filter(change => isGrouped || !effects[0] || sharesField(change))
     this.record(running, receipt, of, effects, reverts)
     this.history.count(direction)
   }

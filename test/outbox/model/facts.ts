@@ -82,6 +82,14 @@ export class Facts {
     return [...needed, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
   }
 
+  /** Returns true if an undo may have reverted the change while the removal of another store was hiding the token. */
+  mayBeUndoneUnseen(change: Change, field: string, token: string): boolean {
+    return (
+      this.changesThat('removes', field, token).some(({ life }) => life !== change.life) &&
+      this.history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
+    )
+  }
+
   /** Returns the users whose devices kept the change to the end. */
   holdersOf(change: Change): string[] {
     const { life, isSaved, shownBy } = change

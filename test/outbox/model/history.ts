@@ -1,6 +1,7 @@
 // What a run records for the oracle: the changes, what their authors were told, and the faults that may excuse a loss.
 
 import type { DataClass, Role } from './schedule'
+import type { Counts } from './tokens'
 
 /** One opening of a store in a tab or on the server. */
 export interface Life {
@@ -89,6 +90,8 @@ export interface Finding {
 export interface History {
   readonly changes: Change[]
   readonly losses: Loss[]
+  /** Each undo or redo that wrote something: what it may have reverted, and the tokens of each field afterwards. */
+  readonly undos: { readonly changes: readonly Change[]; readonly shown: ReadonlyMap<string, Counts> }[]
   readonly grants: Grant[]
   /** The elements that a token has been inside, by `keyOf`. */
   readonly parents: Map<string, Set<string>>
@@ -107,7 +110,7 @@ export const keyOf = (field: string, token: string): string => `${field} ${token
 
 export function newHistory(now: () => number): History {
   const history: History = {
-    ...{ changes: [], losses: [], grants: [], findings: [], trace: [] },
+    ...{ changes: [], losses: [], undos: [], grants: [], findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),

@@ -192,9 +192,9 @@ class Oracle {
       // The server may accept forbidden changes that cancel each other, since it checks them as one.
       const isPermitted = (remover: Change): boolean =>
         !facts.isNeverPermitted(remover, field) || adders.every(adder => adder.life.user === remover.life.user)
-      return facts
-        .changesThat('removes', field, token)
-        .some(change => this.isPossible(change) && isPermitted(change) && !isRestored(change))
+      const removers = facts.changesThat('removes', field, token)
+      if (adders.some(adder => facts.mayBeUndoneUnseen(adder, field, token))) return true
+      return removers.some(change => this.isPossible(change) && isPermitted(change) && !isRestored(change))
     }
     const mayLack = (parent: string): boolean => {
       const creator = history.creators.get(keyOf(field, parent))
@@ -232,6 +232,7 @@ class Oracle {
       other === creator || other === remover || (other.life === remover.life && other.number < remover.number)
     const mayOutlast = (other: Change): boolean => this.isPossible(other) && !isSeen(other)
     if (!this.isSure(remover) || this.addersOf(field, token).some(mayOutlast)) return false
+    if (facts.mayBeUndoneUnseen(remover, field, token)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
     if (!facts.traitsOf(field).keeps) return true
     const family = [token, ...facts.ancestorsOf(field, token)]
