@@ -132,3 +132,61 @@ describe.each(independent.map(edits => [edits[0], edits] as const))('an edit bes
     }),
   )
 })
+
+describe.each(['lwwRegister', 'mvRegister'] as const)('an undo in a %s between tabs', kind => {
+  const title = kind === 'lwwRegister' ? lwwRegister('') : mvRegister<string>()
+  const schema = {
+    tags: eventual(addWinsSet<string>()),
+    title: eventual(title as ReturnType<typeof mvRegister<string>>),
+  }
+  const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+
+  async function offlineTabs(w: Story) {
+    const server = await w.serve(schema, { rules })
+    const [line, tabs] = [w.at.line(), w.channel()]
+    line.cut()
+    const one = await w.open(schema, { name: 'one', peers: [tabs, line] })
+    const [two, three] = [
+      await w.open(schema, { peers: [tabs] }),
+      await w.open(schema, { name: 'three', peers: [tabs] }),
+    ]
+    await w.pass(500)
+    const forbid = () =>
+      one.transaction('eventual', ({ tags, title }) => {
+        tags.add('bad')
+        title.set('rejected')
+      })
+    return { server, line, two, three, forbid, history: undoOf(three, ['title']) }
+  }
+
+  test(
+    'does not restore a rejected value that another tab has replaced too',
+    story(true, async w => {
+      const { server, line, two, three, forbid, history } = await offlineTabs(w)
+      forbid()
+      await w.pass(500)
+      two.title.change(title => title.set('two'))
+      three.title.change(title => title.set('three'))
+      history.undo()
+      await w.pass(500)
+      line.heal()
+      await w.pass(10_000)
+      expect(JSON.stringify(server.title.value)).not.toContain('rejected')
+      expect(three.title.value).toEqual(server.title.value)
+    }),
+  )
+
+  test(
+    'counts if its tab never saw the rejected value',
+    story(true, async w => {
+      const { server, line, three, forbid, history } = await offlineTabs(w)
+      forbid()
+      three.title.change(title => title.set('three'))
+      const [receipt] = history.undo().receipts
+      await w.pass(500)
+      line.heal()
+      expect(await w.reached(receipt!)).toBe('ok')
+      expect(server.title.value).toEqual(kind === 'lwwRegister' ? '' : [])
+    }),
+  )
+})

@@ -107,8 +107,14 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   const dots = dotsOf(made.delta)
   const isRebased = settled?.delta.stamp === made.delta.stamp && settled.delta.state !== made.delta.state
   const isAffected = isRebased || !contextsDisjoint(made.delta.ahead, voids)
-  const reveals =
-    hasUndo && isKept && was !== now && undoRevealsVoid(type, made.delta, [was, after], [now, next], isAffected)
+  const reveals = (kept: Entry): boolean => {
+    // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
+    const own = trail === undefined ? { was, now } : versionsFor(type, trail, { was, now }, made)
+    if (own.was === own.now) return false
+    const ownAfter = own.was === was ? after : merge(type, own.was, made.delta)
+    const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
+    return undoRevealsVoid(type, made.delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
+  }
   return {
     was: after,
     now: next,
@@ -116,7 +122,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
       isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
     hasSeveralWriters,
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
-    irreversible: reveals ? joinContexts(irreversible, dots) : irreversible,
+    irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
   }
 }
