@@ -252,11 +252,9 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
     const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
     const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
     const problem = isVoid
-      ? isBlank
-        ? undefined
-        : { reason: otherVerdicts, data: [] }
+      ? { reason: otherVerdicts, data: [] }
       : (problemOf(judging, held.replica, next.replica, delta, false) ?? missingCause(type, held.ledger, delta))
-    if (problem === undefined) held = next
+    if (isBlank || problem === undefined) held = next
     else {
       if (held !== before) break
       setLink(context, from, of, { isBlocked: true, resend: 'asked' })

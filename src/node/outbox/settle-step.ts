@@ -94,11 +94,12 @@ export function blanked(type: AnyCrdt, { delta, saw }: Entry): Entry {
  */
 export function advanced<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
-  { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo }: Pass<Version>,
+  pass: Pass<Version>,
   made: Entry,
   settled: Entry | undefined,
-  next = settled === undefined ? now : (merge(type, now, settled.delta) as Version),
+  next = settled === undefined ? pass.now : (merge(type, pass.now, settled.delta) as Version),
 ): Pass<Version> {
+  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo } = pass
   const isSame = was === now && (made === settled || made.isVoid)
   const after = isSame
     ? next
@@ -109,7 +110,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   const isAffected = isRebased || !contextsDisjoint(made.delta.ahead, voids)
   const reveals = (kept: Entry): boolean => {
     // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
-    const own = trail === undefined ? { was, now } : versionsFor(type, trail, { was, now }, made)
+    const own = authorsVersions(type, pass, made)
     if (own.was === own.now) return false
     const ownAfter = own.was === was ? after : merge(type, own.was, made.delta)
     const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
