@@ -280,7 +280,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
   const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
-  const blank = { delta, undoes: undefined, isVoid: true, saw: entry.saw }
+  const blank = { delta, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
   const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
