@@ -62,7 +62,7 @@ export class Facts {
   }
 
   /**
-   * Returns the changes without which this one may be void: those that created or restored its rows, and what an undo reverts.
+   * Returns the changes without which this one may be void: "edits whose creation is void", and what an undo reverts.
    */
   causesOf(change: Change): Change[] {
     const { creators, changes } = this.history
@@ -77,11 +77,7 @@ export class Facts {
       const tokens = [...touches, ...(change.reverts ? [...adds, ...removes] : [])]
       return tokens
         .flatMap(token => [token, ...this.ancestorsOf(field, token)])
-        .flatMap(token => [
-          creators.get(keyOf(field, token)) ?? [],
-          this.changesThat('adds', field, token).filter(({ reverts }) => reverts),
-        ])
-        .flat()
+        .flatMap(token => creators.get(keyOf(field, token)) ?? [])
     })
     return [...needed, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
   }

@@ -192,9 +192,10 @@ class Oracle {
       // The server may accept forbidden changes that cancel each other, since it checks them as one.
       const isPermitted = (remover: Change): boolean =>
         !facts.isNeverPermitted(remover, field) || adders.every(adder => adder.life.user === remover.life.user)
-      const removers = facts.changesThat('removes', field, token)
       if (adders.some(adder => facts.mayBeUndoneUnseen(adder, field, token))) return true
-      return removers.some(change => this.isPossible(change) && isPermitted(change) && !isRestored(change))
+      return facts
+        .changesThat('removes', field, token)
+        .some(change => this.isPossible(change) && isPermitted(change) && !isRestored(change))
     }
     const mayLack = (parent: string): boolean => {
       const creator = history.creators.get(keyOf(field, parent))
