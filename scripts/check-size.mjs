@@ -1,6 +1,6 @@
 // `npm run check:size`: what a page downloads until its store is open, changed and synced. Bundles two small applications from dist/ for
 // production, runs them in Chromium against a server, and adds up the scripts that the browser requests, each minified and gzipped.
-// `--files` lists them.
+// The page's clock then runs for another minute, in which it must request nothing. `--files` lists the scripts.
 
 import { once } from 'node:events'
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -115,6 +115,7 @@ async function firstLoad({ type, add }, files) {
   store.field.change(edit => add(edit, 'a'))
   const received = new Promise(resolve => store.field.subscribe(value => [...value].includes('b') && resolve()))
   const page = await browser.newPage()
+  await page.clock.install()
   const failed = new Promise((_, reject) => {
     page.on('pageerror', reject)
     setTimeout(() => reject(new Error(`The page with ${type} has not synced within a minute.`)), 60_000).unref()
@@ -123,7 +124,15 @@ async function firstLoad({ type, add }, files) {
     const ran = page.goto(`http://127.0.0.1:${server.address().port}`).then(() => page.evaluate('run()'))
     const [shown] = await Promise.race([Promise.all([ran, received]), failed])
     if (shown !== 'ab') throw new Error(`The page with ${type} shows "${shown}" instead of "ab".`)
-    return loaded
+    const first = new Map(loaded)
+    // In steps, so that the server answers heartbeats. The request after each step gives those of the timers the time to arrive.
+    for (let second = 0; second < 60; second++) {
+      await page.clock.runFor(1000)
+      await page.evaluate(() => fetch('/').then(response => response.text()))
+    }
+    const later = [...loaded.keys()].filter(name => !first.has(name))
+    if (later.length > 0) throw new Error(`The page with ${type} requests ${later.join(', ')} in its first minute.`)
+    return first
   } finally {
     await page.close()
     await store.close()

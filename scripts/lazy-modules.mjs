@@ -9,17 +9,29 @@ import { reach, textOfAll } from './statements.mjs'
 /** A copy of these would differ from the original. */
 const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map|Set)\b))/
 
-/** Returns the text and the parameters of each lazy module, by its source. `published` are the statements that entry points need. */
-export function lazyModules(sources, { statements, declared, exportsOf }, open, published) {
+const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
+
+/**
+ * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it `loads` in turn.
+ * `published` are the statements that entry points need.
+ *
+ * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the published code and is
+ * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
+ */
+export function lazyModules({ statements, declared, exportsOf }, open, published) {
   // Published symbols, maps, sets and classes are passed too, if they need no other code.
   const isPassed = statement => hasIdentity.test(statement.text) && reach([statement]).size === 1
   const kernel = reach([open, ...[...published].filter(isPassed)])
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
-  const moduleOf = source => {
+  const modules = new Map()
+
+  /** `shared` are the statements that the importer has. */
+  function add(source, shared) {
+    if (modules.has(source)) throw new Error(`${source} is loaded by a lazy module, so no other code can load it.`)
     const exported = [...exportsOf.get(source)]
     const needed = reach(exported.map(([, local]) => declared.get(local)))
-    const own = statements.filter(statement => needed.has(statement) && !kernel.has(statement))
+    const own = statements.filter(statement => needed.has(statement) && !shared.has(statement))
     const used = new Set([...own.flatMap(({ uses }) => uses), ...exported.map(([, local]) => local)])
     for (const name of used) {
       const statement = declared.get(name)
@@ -30,12 +42,38 @@ export function lazyModules(sources, { statements, declared, exportsOf }, open, 
         )
     }
     for (const statement of own) taken.add(statement)
-    const parameters = [...used].filter(name => kernel.has(declared.get(name)))
+    const inner = importsOf(own).map(each => [each, add(each, new Set([...shared, ...own]))])
+    const loads = inner.flatMap(([each, { loads }]) => [each, ...loads])
+    for (const name of inner.flatMap(([, { parameters }]) => parameters)) used.add(name)
+    const parameters = [...used].filter(name => shared.has(declared.get(name)))
+    const loaderOf = each => `$load${loads.indexOf(each)}`
+    const body = textOfAll(own).replace(lazyImport, (_, each) =>
+      linkCall(`${loaderOf(each)}()`, modules.get(each), loaderOf),
+    )
     const result = exported.map(([name, local]) => `${name}: ${local}`).join(', ')
-    return {
-      parameters,
-      text: `function link(${parameters.join(', ')}) {${textOfAll(own)}\nreturn { ${result} };\n}\nexport { link };\n`,
-    }
+    const head = `function link(${[...parameters, ...loads.map(loaderOf)].join(', ')})`
+    modules.set(source, { parameters, loads, text: `${head} {${body}\nreturn { ${result} };\n}\nexport { link };\n` })
+    return modules.get(source)
   }
-  return new Map(sources.map(source => [source, moduleOf(source)]))
+
+  for (const source of importsOf(published).sort()) add(source, kernel)
+  return modules
+}
+
+const importsOf = statements => [
+  ...new Set([...statements].flatMap(({ text }) => Array.from(text.matchAll(lazyImport), ([, source]) => source))),
+]
+
+const linkCall = (loading, { parameters, loads }, loaderOf) =>
+  `${loading}.then(($) => $.link(${[...parameters, ...loads.map(loaderOf)].join(', ')}))`
+
+/** Makes each `import()` of a published statement call the function of that module. `pathOf` returns the specifier of a source. */
+export function linkImports(statement, modules, declared, pathOf) {
+  const importOf = source => `import("${pathOf(source)}")`
+  statement.text = statement.text.replace(lazyImport, (_, source) => {
+    const { parameters } = modules.get(source)
+    statement.uses.push(...parameters)
+    statement.needs.push(...parameters.map(name => declared.get(name)))
+    return linkCall(importOf(source), modules.get(source), each => `() => ${importOf(each)}`)
+  })
 }

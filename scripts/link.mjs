@@ -3,13 +3,12 @@
 
 import { posix } from 'node:path'
 import { command, distName, entries } from './entries.mjs'
-import { lazyModules } from './lazy-modules.mjs'
+import { lazyModules, linkImports } from './lazy-modules.mjs'
 import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
-  const { code, lazy } = await compile()
-  const program = parse(code)
+  const program = parse(await compile())
   const { statements, declared, exportsOf } = program
   const sources = Object.values(entries)
   for (const [name, local] of sources.flatMap(source => [...exportsOf.get(source)]))
@@ -19,8 +18,9 @@ export async function link() {
     statements.filter(({ source }) => source === command),
   ]
   const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
-  const later = lazyModules(lazy, program, open, reach(roots.flat()))
-  for (const statement of statements) linkImports(statement, later, declared)
+  const published = reach(roots.flat())
+  const later = lazyModules(program, open, published)
+  for (const statement of published) linkImports(statement, later, declared, source => `../${lazyPath(source)}`)
 
   const files = new Map()
   for (const [name, source] of Object.entries(entries))
@@ -49,16 +49,6 @@ function chunksOf(statements, roots) {
   }
   chunks.delete('')
   return chunks.values()
-}
-
-/** Makes each `import()` of a source call the function of that module. */
-function linkImports(statement, later, declared) {
-  statement.text = statement.text.replace(/\bimport\("(src\/[^"]*)"\)/g, (_, source) => {
-    const { parameters } = later.get(source)
-    statement.uses.push(...parameters)
-    statement.needs.push(...parameters.map(name => declared.get(name)))
-    return `import("../${lazyPath(source)}").then(($) => $.link(${parameters.join(', ')}))`
-  })
 }
 
 /** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */

@@ -7,7 +7,7 @@ import { build } from 'tsup'
 import { root } from './ensure-install.mjs'
 import { command, entries } from './entries.mjs'
 
-/** Returns all code in one scope, in which no name hides another, and the sources that are loaded with `import()`. */
+/** Returns all code in one scope, in which no name hides another. `lazy` are the known targets of `import()`. */
 export async function compile(lazy = []) {
   const found = new Set(lazy)
   const keepLazy = ({ onResolve, resolve }) =>
@@ -24,9 +24,7 @@ export async function compile(lazy = []) {
   const all = join(outDir, 'sources.js')
   writeFileSync(all, [...sources].map(source => `export * as '${source}' from '../../${source}'`).join('\n'))
   await build({ entry: { all }, outDir, esbuildPlugins: [{ name: 'keep-lazy', setup: keepLazy }] })
-  return found.size > lazy.length
-    ? compile([...found].sort())
-    : { code: readFileSync(join(outDir, 'all.js'), 'utf8'), lazy }
+  return found.size > lazy.length ? compile([...found].sort()) : readFileSync(join(outDir, 'all.js'), 'utf8')
 }
 
 /**

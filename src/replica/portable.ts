@@ -6,6 +6,7 @@ import { once } from '../core/base/memo'
 import type { Limits } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
+import { allTypes } from '../types/versions/all-types'
 import { translatorOf } from '../types/versions/translator'
 import { schemasWith } from '../types/versions/version-reader'
 import { usable } from './copies'
@@ -41,7 +42,7 @@ export interface PortableCodec<T extends AnyCrdt> {
 export function portableCodec<T extends AnyCrdt>(type: T, earlier: readonly AnyCrdt[] = []): PortableCodec<T> {
   const schemas = schemasWith(
     [],
-    once(() => translatorOf([type, ...earlier])),
+    once(() => translatorOf(allTypes, [type, ...earlier])),
   )
   return {
     encode: delta => encode(namedForm(type), usable(type, delta)),

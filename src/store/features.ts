@@ -14,7 +14,7 @@ export const features = {
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
   // Loaded by the step of a node
-  translator: /* @__PURE__ */ lazy('other schema versions', () => import('../types/versions/translator')),
+  translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
   ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),
   fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),
   broadcast: /* @__PURE__ */ lazy('serving clients', () => import('../node/sync/broadcast')),

@@ -6,13 +6,17 @@
  */
 import type { Clock } from './platform'
 
-/** A module behind an `import()`. */
-export interface Lazy<Module> {
-  /** @throws NotLoadedError */
-  readonly get: () => Module
+/** Code that may have to be loaded. */
+export interface Loadable {
   readonly isLoaded: () => boolean
   /** After a failure the next call tries again. */
   readonly load: () => Promise<void>
+}
+
+/** A module behind an `import()`. */
+export interface Lazy<Module> extends Loadable {
+  /** @throws NotLoadedError */
+  readonly get: () => Module
 }
 
 /** Thrown by `get`. It never reaches an application. */

@@ -23,7 +23,7 @@ import { type OwnedContext, type StoreContext, storeContext } from './context'
 import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
-import type { Lazy } from './lazy'
+import type { Lazy, Loadable } from './lazy'
 import { outboxOptions } from './make-node'
 import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
@@ -38,7 +38,7 @@ import type { StoreStatus } from './status'
 import type { ChangedValues, Store, StoreVerbs } from './store'
 import { type Supervisor, type SupervisorHost, supervisor } from './supervisor'
 import { storeOf, type VerbParts } from './verbs'
-import { prefetchTranslator, versionsOf } from './versions'
+import { everyType, versionsOf } from './versions'
 import { type Waiters, waiters } from './waiters'
 import { watchers } from './watchers'
 
@@ -105,7 +105,6 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
     await parts.close().catch(onError)
     throw error
   })
-  if (options.peers?.length || options.engine) parts.cancelPrefetch = prefetchTranslator(parts.clock)
   const store = storeOf(parts)
   const { context, supervisor } = parts
   return { store: observed?.observedStore(store, schema, options) ?? store, context, supervisor }
@@ -124,14 +123,14 @@ function codeForPeers({ peers, authorize }: StoreOptions): readonly Lazy<unknown
 }
 
 /** The code that a store needs from its start. */
-function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Lazy<unknown>[] {
+function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Loadable[] {
   const { engine, observer, authorize, canApply } = options
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
-    ...(isDownloaded() ? [] : [features.translator, ...codeForPeers(options)]),
+    ...(isDownloaded() ? [] : [everyType, ...codeForPeers(options)]),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
-    ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [features.translator] : []),
+    ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [everyType] : []),
     ...(agreed.length > 0 ? [features.recovery] : []),
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
@@ -155,7 +154,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   readonly supervisor: Supervisor
   readonly context: OwnedContext
   read: VerbParts['read'] = undefined
-  cancelPrefetch: (() => void) | undefined = undefined
+  imports: VerbParts['imports'] = undefined
   private readonly caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */
   private reported: Report | undefined = undefined
@@ -251,7 +250,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   close(): Promise<void> {
     const { context, engines, supervisor } = this
     context.close()
-    this.cancelPrefetch?.()
+    this.imports?.stop()
     const end = () => Promise.all([supervisor.end(), engines.relay?.end()])
     this.closing ??= (this.isDrained() ? end() : this.drain().then(end))
       .finally(() => context.waiters.end('The store was closed.'))

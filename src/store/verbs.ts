@@ -24,8 +24,8 @@ import type { ExportOptions } from './exported'
 import { exported, imported } from './exported'
 import { features } from './features'
 import type { FirstSync } from './first-sync'
-import type { Lazy } from './lazy'
-import { NotLoadedError, withCode } from './lazy'
+import type { Lazy, Suspended } from './lazy'
+import { NotLoadedError, suspended, withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
 import type { Plan } from './plan'
 import { shownFields } from './plan'
@@ -48,6 +48,8 @@ export interface VerbParts {
   readonly onError: (error: unknown) => void
   /** Reads the value of the store, once somebody has asked for it. */
   read: (() => { readonly [name: string]: never }) | undefined
+  /** The imports that wait for code, once there was one. */
+  imports: Suspended | undefined
 }
 
 /** The context behind each store, by its `status`, which copies and proxies of the store share. */
@@ -136,13 +138,15 @@ const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
 }
 
 /** A page may have to download the code for unknown fields first. Then the import follows, and its errors go to `onError`. */
-function importWithCode({ context, limits, onError }: VerbParts, bytes: Uint8Array, how: 'join' | 'offer'): void {
+function importWithCode(parts: VerbParts, bytes: Uint8Array, how: 'join' | 'offer'): void {
+  const { context, limits, onError } = parts
   try {
     imported(context, bytes, limits, how)
   } catch (error) {
     if (!(error instanceof NotLoadedError)) throw error
     const copy = new Uint8Array(bytes)
-    withCode(() => imported(context, copy, limits, how)).catch(onError)
+    parts.imports ??= suspended(context.clock, onError)
+    parts.imports.add(error, () => importWithCode(parts, copy, how))
   }
 }
 

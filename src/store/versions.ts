@@ -7,8 +7,8 @@ import type { DescribedField, Description } from '../node/schema/description'
 import { layoutOf } from '../types/layout'
 import type { Translator } from '../types/versions/version-reader'
 import { features } from './features'
+import type { Loadable } from './lazy'
 import type { LocalField, Plan } from './plan'
-import type { Clock } from './platform'
 
 /** What all stores with one plan share. */
 interface Versions {
@@ -30,16 +30,13 @@ export const versionsOf: (plan: Plan) => Versions = /* @__PURE__ */ memoByIdenti
     translator: () =>
       (translator ??= features.translator
         .get()
-        .translatorOf([...plan.fields.map(({ type }) => type), ...plan.earlier])),
+        .lazyTranslator([...plan.fields.map(({ type }) => type), ...plan.earlier])),
     usedTranslator: () => translator,
   }
 })
 
-const prefetchMs = 10_000
-
-/** Loads the translator soon: after the next release, this build's chunks may be gone from the server. Returns a cancel function. */
-export function prefetchTranslator(clock: Clock): (() => void) | undefined {
-  if (features.translator.isLoaded()) return undefined
-  // A failure is reported when the code is needed.
-  return clock.after(prefetchMs, () => features.translator.load().catch(() => {}), false)
+/** The translator with all built-in types, for a store that cannot wait for code. */
+export const everyType: Loadable = {
+  isLoaded: () => features.translator.isLoaded() && features.translator.get().hasAllTypes(),
+  load: () => features.translator.load().then(() => features.translator.get().loadAllTypes()),
 }

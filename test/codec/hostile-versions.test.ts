@@ -31,7 +31,8 @@ import { versionPairs } from '../../src/lab/laws/version-pairs'
 import { layoutOfAll, parseDescription } from '../../src/node/schema/description'
 import { layoutOf, outlineOf, recordDepthMax } from '../../src/types/layout'
 import { namedForm } from '../../src/types/named-fields'
-import { commonLeaves, containers, rebuild } from '../../src/types/versions/catalog'
+import { allTypes } from '../../src/types/versions/all-types'
+import { commonLeaf, commonShapes, containerTags, rebuild } from '../../src/types/versions/catalog'
 import { knownLayouts } from '../../src/types/versions/identities'
 import { translatorOf } from '../../src/types/versions/translator'
 import { schemasWith } from '../../src/types/versions/version-reader'
@@ -40,7 +41,7 @@ import { byDepth } from '../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const numRuns = byDepth(2000, 3000, 200_000)
-const rebuilt = (outline: string) => rebuild(outline, shape => commonLeaves().get(shape))
+const rebuilt = (outline: string) => rebuild(allTypes, outline, shape => commonLeaf(allTypes, shape))
 
 test('the catalog has every exported type and lattice', () => {
   const sources = readdirSync('src/types', { recursive: true, encoding: 'utf8' })
@@ -65,7 +66,8 @@ test('the catalog has every exported type and lattice', () => {
       })
     })
     .map(outlineOf)
-  expect(found).toEqual(expect.arrayContaining([...commonLeaves().keys()]))
+  expect(found).toEqual(expect.arrayContaining([...commonShapes]))
+  expect(commonShapes.map(shape => outlineOf(rebuilt(shape)!))).toEqual(commonShapes)
   expect(found.filter(outline => rebuilt(outline) === undefined)).toEqual([])
 })
 
@@ -111,9 +113,9 @@ const words = fc
   .map(all => all.join(''))
 const outlines = fc
   .tuple(
-    fc.array(fc.constantFrom(...Object.keys(containers), 'constructor'), { maxLength: 3 }),
+    fc.array(fc.constantFrom(...containerTags.map(tag => `${tag}1`), 'constructor'), { maxLength: 3 }),
     fc.oneof(
-      fc.constantFrom(...commonLeaves().keys()),
+      fc.constantFrom(...commonShapes),
       fc.constant('openStruct1'),
       words,
       words.map(text => `richText[${text}]1`),
@@ -155,7 +157,7 @@ test('any description is refused, or reads any bytes without another error', () 
       const description = parseDescription(JSON.stringify(json))
       if (description === undefined) return
       const layouts = [layoutOfAll(description)]
-      const translator = translatorOf([Own])
+      const translator = translatorOf(allTypes, [Own])
       const schemas = schemasWith(layouts, () => translator)
       schemas().writerType()
       for (const identity of knownLayouts(layouts).keys())
@@ -178,7 +180,7 @@ const Empty = struct({})
 /** Returns functions that read both forms of a value into a record without fields. */
 function readers(type: AnyCrdt, value: unknown, limits: MemoryLimits = {}): (() => Delta<typeof Empty>)[] {
   const [made] = reconcile(type, replica(type, 'a'), value)
-  const translator = translatorOf([])
+  const translator = translatorOf(allTypes, [])
   const schemas = schemasWith([layoutOf(type)], () => translator)
   return [type, namedForm(type)].map(form => () => decode(Empty, encode(form, made), { ...limits, schemas }))
 }

@@ -25,6 +25,7 @@ import { decodeRecord, encodeRecord, quorumCodec } from '../../src/guarantees/qu
 import { conflictIn, valueIn, withChange, withDatum } from '../../src/guarantees/strong/field-data'
 import { layoutEntry, namesMax, type RegisterValue } from '../../src/guarantees/strong/register-value'
 import { readBlobs, withBlobs } from '../../src/node/wire/blobs'
+import { allTypes } from '../../src/types/versions/all-types'
 import { translatorOf } from '../../src/types/versions/translator'
 import { diceFrom, seed } from '../check/support/dice'
 import { withVersions } from './support'
@@ -256,7 +257,7 @@ describe('formats', () => {
 
   test('a damaged layout is a conflict', () => {
     const data = withChange({ name: 'x', type: Old }, {}, (x: Edit<typeof Old>) => x.at('1').stars.increment())
-    const [text, dice, translator] = [data[layoutEntry('x')] as string, diceFrom(seed), translatorOf([New])]
+    const [text, dice, translator] = [data[layoutEntry('x')] as string, diceFrom(seed), translatorOf(allTypes, [New])]
     const check = (layout: string) =>
       conflictIn([{ name: 'x', type: New }], { ...data, [layoutEntry('x')]: layout }, { translator: () => translator })
     expect(check(text)).toBeUndefined()

@@ -1,6 +1,20 @@
 // Which code a store loads when, and what it does while that is slow or fails.
 
-import { addWinsSet, bounded, causal, eventual, lwwMap, quorum, register, session, strong, weak } from 'meldkit'
+import {
+  addWinsSet,
+  bounded,
+  causal,
+  eventual,
+  list,
+  lwwMap,
+  orMap,
+  pnCounter,
+  quorum,
+  register,
+  session,
+  strong,
+  weak,
+} from 'meldkit'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
@@ -13,7 +27,9 @@ import { features } from '../../src/store/features'
 import type { Lazy } from '../../src/store/lazy'
 import { lazy } from '../../src/store/lazy'
 import type { StoreOptions } from '../../src/store/options'
+import { sequenceCode } from '../../src/store/sequence-code'
 import type { Store } from '../../src/store/store'
+import { typeCode } from '../../src/store/type-code'
 import { inVirtualTime } from '../support/virtual-time'
 import { ownTime, pause, until } from './support'
 
@@ -24,7 +40,7 @@ function unloaded(gate: () => unknown = () => {}): string[] {
   onTestFinished(() => void vi.unstubAllGlobals())
   const { eventual: _, causal: __, ...others } = runtimes
   const all = [
-    ...Object.entries<Lazy<object>>(features),
+    ...Object.entries<Lazy<object>>({ ...features, ...typeCode, ...sequenceCode }),
     ...Object.entries(others).map(([name, { code }]) => [name, code] as const),
   ]
   for (const [name, code] of all) {
@@ -201,26 +217,101 @@ test('a malformed message of a part that must be loaded first ends its connectio
   expect([loads, refused[0]]).toEqual([['weak'], expect.stringContaining('input was refused')])
 })
 
-test.each(['peer', 'storage', 'import'])('an unknown field from a %s loads the translator', async source => {
-  const [loads, on, storage] = [unloaded(), hubOf(), memoryStorage()]
-  const now = await opened({ ...cart(), prices: eventual(lwwMap<number>()) }, { ...on('ann'), storage })
-  now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
-  if (source !== 'peer') await now.close()
-  const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
-  if (source === 'import') old.import(now.export())
+test.each(['peer', 'storage', 'import'])(
+  'an unknown field from a %s loads the translator and its type',
+  async source => {
+    const [loads, on, storage] = [unloaded(), hubOf(), memoryStorage()]
+    const now = await opened({ ...cart(), prices: eventual(lwwMap<number>()) }, { ...on('ann'), storage })
+    now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
+    if (source !== 'peer') await now.close()
+    const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
+    if (source === 'import') old.import(now.export())
+    await until(() => old.cart.value.has('tea'))
+    expect(loads).toEqual([...(source === 'peer' ? ['serving'] : []), 'translator', 'lwwMap'])
+  },
+)
+
+test('an unknown field loads its containers, and a sequence loads the code that all sequences share', async () => {
+  const now = await opened({ ...cart(), scores: eventual(orMap(pnCounter())), steps: eventual(list<string>()) })
+  now.transaction('eventual', edit => [
+    edit.cart.add('tea'),
+    edit.scores.at('ann').increment(),
+    edit.steps.insert(0, 'go'),
+  ])
+  const loads = unloaded()
+  const old = await opened(cart())
+  old.import(now.export())
   await until(() => old.cart.value.has('tea'))
-  expect(loads).toEqual([...(source === 'peer' ? ['serving'] : []), 'translator'])
+  expect(loads).toEqual(['translator', 'pnCounter', 'orMap', 'text', 'list'])
+})
+
+test('outside browsers, open loads all types, so an import never waits', async () => {
+  const now = await opened({ ...cart(), steps: eventual(list<string>()) })
+  now.transaction('eventual', edit => [edit.cart.add('tea'), edit.steps.insert(0, 'go')])
+  unloaded()
+  vi.unstubAllGlobals()
+  const old = await opened(cart())
+  old.import(now.export())
+  expect([...old.cart.value]).toEqual(['tea'])
+})
+
+test.each(['peer', 'import'])(
+  'data from a %s waits while its type cannot be loaded, and local changes are saved',
+  async source => {
+    const { clock, pass, count } = ownTime()
+    const [on, storage, errors] = [hubOf({ clock }), memoryStorage(), [] as string[]]
+    const schema = { ...cart(), prices: eventual(lwwMap<number>()) }
+    const now = await opened(schema, source === 'peer' ? on('ann') : { clock })
+    now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
+    let isOnline = false
+    const loads = unloaded(() => isOnline || loads.at(-1) !== 'lwwMap' || offline())
+    const old = await opened(cart(), { ...on('bob'), storage, onError: error => errors.push(String(error)) })
+    if (source === 'import') old.import(now.export())
+    await pass(1000)
+    const receipt = old.cart.change(cart => cart.add('jam'))
+    await pass(8000)
+    expect([receipt.state().isSaved, [...old.cart.value]]).toEqual([true, ['jam']])
+    expect(errors).toEqual([expect.stringContaining('cannot load the code for lwwMap')])
+    isOnline = true
+    await pass(30_000)
+    expect([...old.cart.value].sort()).toEqual(['jam', 'tea'])
+    expect(now.cart.value.has('jam')).toBe(source === 'peer')
+    await Promise.all([now.close(), old.close()])
+    expect(count()).toBe(0)
+    expect((await opened(schema, { storage })).prices.value.get('tea')).toBe(3)
+  },
+)
+
+test('closing a store ends the retries of an import that waits for code', async () => {
+  const { clock, pass, count } = ownTime()
+  const now = await opened({ prices: eventual(lwwMap<number>()) })
+  now.prices.change(prices => prices.set('tea', 3))
+  unloaded(offline)
+  const errors: unknown[] = []
+  const old = await opened(cart(), { clock, onError: error => errors.push(error) })
+  old.import(now.export())
+  await pass(1000)
+  await old.close()
+  expect([errors.length, count()]).toEqual([1, 0])
+})
+
+test('a storage with a type that cannot be loaded does not open, and keeps its data', async () => {
+  const [storage, schema] = [memoryStorage(), { ...cart(), prices: eventual(lwwMap<number>()) }]
+  const now = await opened(schema, { storage })
+  now.prices.change(prices => prices.set('tea', 3))
+  await now.close()
+  const loads = unloaded(() => loads.at(-1) !== 'lwwMap' || offline())
+  await expect(open(cart(), { storage })).rejects.toThrow('cannot load the code for lwwMap')
+  expect((await opened(schema, { storage })).prices.value.get('tea')).toBe(3)
 })
 
 test(
-  'a page with peers loads the translator ahead of need',
+  'a page with peers loads nothing ahead of need',
   inVirtualTime(async ({ clock, pass, wait }) => {
     const loads = unloaded()
     const store = await open(cart(), { ...hubOf()('ann'), clock })
-    await pass(9000)
+    await pass(600_000)
     expect(loads).toEqual([])
-    await pass(2000)
-    expect(loads).toEqual(['translator'])
     await wait(store.close())
   }),
 )

@@ -15,7 +15,8 @@ import type { TreeEdit } from '../../types/sequences/tree/tree-edit'
 import type { NodeId } from '../../types/sequences/tree/tree-moves'
 import type { TreeView } from '../../types/sequences/tree/tree-view'
 import { openStruct, struct } from '../../types/struct'
-import { commonLeaves, rebuild } from '../../types/versions/catalog'
+import { allTypes } from '../../types/versions/all-types'
+import { commonLeaf, rebuild } from '../../types/versions/catalog'
 import { translatorOf } from '../../types/versions/translator'
 import { schemasWith } from '../../types/versions/version-reader'
 
@@ -96,7 +97,7 @@ export const versionPairs: (field: AnyCrdt) => readonly VersionPair[] = /* @__PU
         const shared = { before: lwwRegister(0), later: lwwRegister(0) }
         const [wide, narrow] = [position.around(struct({ ...shared, field })), position.around(struct(shared))]
         const program = (type: AnyCrdt, other: AnyCrdt): Program => {
-          const translator = translatorOf([type, ...customTypesIn(field)])
+          const translator = translatorOf(allTypes, [type, ...customTypesIn(field)])
           return { type, schemas: schemasWith([layoutOf(other)], () => translator) }
         }
         return { position, wide: program(wide, narrow), narrow: program(narrow, wide) }
@@ -105,7 +106,7 @@ export const versionPairs: (field: AnyCrdt) => readonly VersionPair[] = /* @__PU
 
 /** A program is given only the types that it cannot rebuild from an outline. */
 function customTypesIn(type: AnyCrdt): readonly AnyCrdt[] {
-  return rebuild(outlineOf(type), shape => commonLeaves().get(shape)) === undefined
+  return rebuild(allTypes, outlineOf(type), shape => commonLeaf(allTypes, shape)) === undefined
     ? [type]
     : type.children.flatMap(([, child]) => customTypesIn(child))
 }

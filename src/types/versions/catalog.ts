@@ -1,70 +1,69 @@
 /**
- * Rebuilds built-in types from their outlines. It imports all of them, so a store loads it only when needed.
+ * Rebuilds built-in types from their outlines. It imports none of them, so a page downloads only the types that it meets.
  */
 
-import { once } from '../../core/base/memo'
 import { type Json, valuesEqual } from '../../core/codec/value'
-import { addWinsSet } from '../add-wins-set'
-import { boundedCounter } from '../bounded-counter'
-import { causalLengthSet } from '../causal-length-set'
-import { type AnyCausalCrdt, type AnyCrdt, emitClear } from '../contract'
-import { disableWinsFlag } from '../disable-wins-flag'
-import { enableWinsFlag } from '../enable-wins-flag'
-import { gCounter } from '../g-counter'
-import { growOnlySet } from '../grow-only-set'
+import { type AnyCrdt, emitClear } from '../contract'
+import type * as lattices from '../lattice'
 import type { Lattice } from '../lattice'
-import {
-  latticeRegister,
-  lexicographicLattice,
-  maxLattice,
-  minLattice,
-  productLattice,
-  recordLattice,
-  unionLattice,
-} from '../lattice'
-import { isFieldName } from '../layout'
-import { lwwMap } from '../lww-map'
-import { lwwRegister } from '../lww-register'
-import { maxRegister } from '../max-register'
-import { minRegister } from '../min-register'
-import { mvMap } from '../mv-map'
-import { mvRegister } from '../mv-register'
-import { orMap } from '../or-map'
-import { pnCounter } from '../pn-counter'
-import { presence } from '../presence'
-import { register } from '../register'
-import { removeWinsSet } from '../remove-wins-set'
-import { resettableCounter } from '../resettable-counter'
-import { list } from '../sequences/list/list'
-import { movableList } from '../sequences/list/movable-list'
-import { richDocument } from '../sequences/rich-text/rich-document'
-import { richText } from '../sequences/rich-text/rich-text'
-import { text } from '../sequences/text/text'
-import { tree } from '../sequences/tree/tree'
+import { isFieldName, recordOutline } from '../layout'
 import { shapeOf } from '../shape'
 import { openStruct } from '../struct'
 
-type Container = (child: AnyCausalCrdt) => AnyCrdt
+/** The types that can be made without an argument. */
+const plainTags = [
+  ...(['addWinsSet', 'removeWinsSet', 'growOnlySet', 'causalLengthSet', 'enableWinsFlag', 'disableWinsFlag'] as const),
+  ...(['pnCounter', 'gCounter', 'resettableCounter', 'boundedCounter', 'lwwMap', 'mvMap', 'presence'] as const),
+  ...(['mvRegister', 'maxRegister', 'minRegister', 'text', 'richDocument', 'list', 'movableList', 'tree'] as const),
+] as const
 
-/** The types that hold elements of another type, by the start of their outline. */
-export const containers: { readonly [name: string]: Container } = {
-  orMap1: orMap,
-  list1: list,
-  movableList1: movableList,
-  tree1: tree,
+/** The types that need a default value. */
+const registerTags = ['lwwRegister', 'register'] as const
+
+/** The types that hold elements of another type. */
+export const containerTags = ['orMap', 'list', 'movableList', 'tree'] as const
+
+/** The types whose module only has to export a function with the name of the tag. */
+type MakerTag = (typeof plainTags | typeof registerTags | typeof containerTags)[number] | 'richText'
+
+/** The exports that the catalog uses of each type's module, by the type's tag. */
+export type TypeModules = { readonly [Tag in MakerTag]: { readonly [Name in Tag]: unknown } } & {
+  readonly latticeRegister: Lattices
 }
 
-/** The types that an outline can end in, without those whose name has arguments of the application. */
-export const commonLeaves: () => ReadonlyMap<string, AnyCrdt> = /* @__PURE__ */ once(() => {
-  const types: readonly AnyCrdt[] = [
-    ...[addWinsSet(), removeWinsSet(), growOnlySet(), causalLengthSet(), enableWinsFlag(), disableWinsFlag()],
-    ...[pnCounter(), gCounter(), resettableCounter(), boundedCounter(), lwwMap(), mvMap(), presence()],
-    ...[withoutDefault(lwwRegister(null)), withoutDefault(register(null)), mvRegister(), maxRegister(), minRegister()],
-    ...[latticeRegister(maxLattice), latticeRegister(minLattice), latticeRegister(unionLattice())],
-    ...[text(), richText(), richDocument(), list(), movableList(), tree(), openStruct({})],
-  ]
-  return new Map(types.map(type => [shapeOf(type), type]))
-})
+type Lattices = Pick<
+  typeof lattices,
+  'latticeRegister' | `${'max' | 'min' | 'union' | 'record' | 'product' | 'lexicographic'}Lattice`
+>
+
+/** Returns the module of a built-in type. It may throw while that code is not loaded. */
+export type TypeCode = <Tag extends keyof TypeModules>(tag: Tag) => TypeModules[Tag]
+
+/** The shapes that an outline can end in, without those that have arguments of the application. */
+export const commonShapes: readonly string[] = [
+  ...[...plainTags, ...registerTags].map(tag => `${tag}1`),
+  ...['max', 'min', 'union'].map(lattice => `latticeRegister:${lattice}1`),
+  'richText[bold,code,italic,link,strike,underline]1',
+  recordOutline,
+]
+
+/** Makes the type of one of `commonShapes`. Returns undefined for other shapes. */
+export function commonLeaf(code: TypeCode, shape: string): AnyCrdt | undefined {
+  if (!commonShapes.includes(shape)) return undefined
+  const [plain, register] = [tagOf(plainTags, shape), tagOf(registerTags, shape)]
+  if (plain !== undefined) return make(code, plain)
+  if (register !== undefined) return withoutDefault(make(code, register, null))
+  if (shape.startsWith('richText')) return make(code, 'richText')
+  return withArguments(code, shape) ?? openStruct({})
+}
+
+function tagOf<Tag extends string>(tags: readonly Tag[], name: string): Tag | undefined {
+  return tags.find(tag => `${tag}1` === name)
+}
+
+function make(code: TypeCode, tag: MakerTag, ...given: readonly unknown[]): AnyCrdt {
+  return (Reflect.get(code(tag), tag) as (...given: readonly unknown[]) => AnyCrdt)(...given)
+}
 
 const unset: unique symbol = /* @__PURE__ */ Symbol('unset')
 
@@ -93,39 +92,41 @@ const nestingMax = 8
 
 /** Returns the type of an outline; undefined if there is none. `leafOf` is asked first for the innermost type. */
 export function rebuild(
+  code: TypeCode,
   outline: string,
   leafOf: (shape: string) => AnyCrdt | undefined,
   depth = 0,
 ): AnyCrdt | undefined {
   if (outline.length > outlineMax || depth > nestingMax) return undefined
   const [, name = '', inner = ''] = /^(\w+)\((.*)\)$/s.exec(outline) ?? []
-  if (!Object.hasOwn(containers, name)) return leafOf(outline) ?? withArguments(outline)
-  const child = rebuild(inner, leafOf, depth + 1)
-  const fits = child !== undefined && (child.kind === 'causal' || name === 'list1')
-  return fits ? containers[name]?.(child as AnyCausalCrdt) : undefined
+  const container = tagOf(containerTags, name)
+  if (container === undefined) return leafOf(outline) ?? withArguments(code, outline)
+  const child = rebuild(code, inner, leafOf, depth + 1)
+  const fits = child !== undefined && (child.kind === 'causal' || container === 'list')
+  return fits ? make(code, container, child) : undefined
 }
 
-function withArguments(shape: string): AnyCrdt | undefined {
+function withArguments(code: TypeCode, shape: string): AnyCrdt | undefined {
   const [, marks, lattice] = /^(?:richText\[(.*)\]|latticeRegister:(.*))1$/s.exec(shape) ?? []
-  const of = lattice === undefined ? undefined : latticeOf(lattice.match(/\w+/g) ?? [])
-  const type = marks === undefined ? of && latticeRegister(of) : richTextOf(marks)
+  const of = lattice === undefined ? undefined : latticeOf(code('latticeRegister'), lattice.match(/\w+/g) ?? [])
+  const type = marks === undefined ? of && code('latticeRegister').latticeRegister(of) : richTextOf(code, marks)
   return type !== undefined && shapeOf(type) === shape ? type : undefined
 }
 
-function richTextOf(marks: string): AnyCrdt | undefined {
+function richTextOf(code: TypeCode, marks: string): AnyCrdt | undefined {
   const names = marks === '' ? [] : marks.split(',')
   const rules = names.map(name => [name.replace(/\*$/, ''), { overlaps: name.endsWith('*') }] as const)
-  return rules.every(([name]) => isFieldName(name)) ? richText(Object.fromEntries(rules)) : undefined
+  return rules.every(([name]) => isFieldName(name)) ? make(code, 'richText', Object.fromEntries(rules)) : undefined
 }
 
 /** Takes the words of one lattice, in prefix order, from the start of the list. */
-function latticeOf(words: string[]): Lattice<Json> | undefined {
+function latticeOf(code: Lattices, words: string[]): Lattice<Json> | undefined {
   const word = words.shift()
-  if (word === 'max' || word === 'min') return word === 'max' ? maxLattice : minLattice
-  if (word === 'union') return unionLattice()
+  if (word === 'max' || word === 'min') return word === 'max' ? code.maxLattice : code.minLattice
+  if (word === 'union') return code.unionLattice()
   if (word !== 'record' && word !== 'product' && word !== 'lexicographic') return undefined
-  const first = latticeOf(words)
-  if (word === 'record') return first && recordLattice(first)
-  const second = latticeOf(words)
-  return first && second && (word === 'product' ? productLattice : lexicographicLattice)(first, second)
+  const first = latticeOf(code, words)
+  if (word === 'record') return first && code.recordLattice(first)
+  const second = latticeOf(code, words)
+  return first && second && (word === 'product' ? code.productLattice : code.lexicographicLattice)(first, second)
 }

@@ -10,7 +10,7 @@ import { hashKey } from '../../core/collections/key'
 import type { AnyCrdt } from '../contract'
 import type { Layout } from '../layout'
 import { layoutOf, recordOutline } from '../layout'
-import { commonLeaves, containers } from './catalog'
+import { commonShapes, containerTags } from './catalog'
 
 /** Layouts by identity. */
 type Table = ReadonlyMap<number, Layout>
@@ -37,8 +37,8 @@ export const knownLayouts: (layouts: readonly Layout[]) => Table = /* @__PURE__ 
 /** Indexes the built-in types without a `struct`, in up to three containers. */
 export const commonLayouts: () => Table = /* @__PURE__ */ once(() => {
   const around = (layouts: readonly Layout[]): readonly Layout[] =>
-    Object.keys(containers).flatMap(name => layouts.map(([inner, ...rest]): Layout => [`${name}(${inner})`, ...rest]))
-  const leaves = [...commonLeaves().values()].map(layoutOf)
+    containerTags.flatMap(tag => layouts.map(([inner, ...rest]): Layout => [`${tag}1(${inner})`, ...rest]))
+  const leaves = commonShapes.map((shape): Layout => (shape === recordOutline ? [shape, [], true] : [shape]))
   return indexOf([...leaves, ...around([...leaves, ...around([...leaves, ...around(leaves)])])])
 })
 

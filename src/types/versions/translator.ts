@@ -14,7 +14,7 @@ import { shapeOf } from '../shape'
 import type { StructState } from '../struct'
 import { declaredField, openStruct, readOpen, refuseUnknown, struct } from '../struct'
 import { carriedSize } from './carried-size'
-import { commonLeaves, rebuild } from './catalog'
+import { commonLeaf, rebuild, type TypeCode } from './catalog'
 import { commonLayouts, knownLayouts, narrowerLayouts } from './identities'
 import type { Translator } from './version-reader'
 import { refuseType } from './version-reader'
@@ -23,30 +23,36 @@ import { refuseType } from './version-reader'
 const carriersMax = 1024
 
 /** @param types those of this program and of its earlier versions. They supply custom types, and layouts that were never recorded. */
-export function translatorOf(types: readonly AnyCrdt[]): Translator {
+export function translatorOf(code: TypeCode, types: readonly AnyCrdt[]): Translator {
   const withInner = (type: AnyCrdt): readonly AnyCrdt[] => [
     type,
     ...type.children.flatMap(([, child]) => withInner(child)),
   ]
   const declared = new Map(types.flatMap(withInner).map(type => [shapeOf(type), type]))
   const declaredLayouts = types.map(layoutOf)
-  const leafOf = (shape: string): AnyCrdt | undefined => commonLeaves().get(shape) ?? declared.get(shape)
+  const leaves = new Map<string, AnyCrdt>()
   const carriers = new Map<string, AnyCrdt>()
+
+  function leafOf(shape: string): AnyCrdt | undefined {
+    const common = leaves.get(shape) ?? commonLeaf(code, shape)
+    if (common !== undefined) leaves.set(shape, common)
+    return common ?? declared.get(shape)
+  }
 
   function carrierOf(outline: string): AnyCrdt | undefined {
     const known = carriers.get(outline)
     if (known !== undefined || (carriers.size >= carriersMax && !/^\w+(\(\w+\))?$/.test(outline))) return known
-    const made = rebuild(outline, leafOf)
+    const made = rebuild(code, outline, leafOf)
     if (made === undefined || outlineOf(made) !== outline) return undefined
     carriers.set(outline, made)
     return made
   }
 
   const typeOf = memoByIdentity(([outline, fields, isOpen]: Layout): AnyCrdt | undefined => {
-    if (fields === undefined) return rebuild(outline, leafOf)
+    if (fields === undefined) return rebuild(code, outline, leafOf)
     const children = fields.map(([name, layout]) => [name, typeOf(layout)]).filter(([, type]) => type !== undefined)
     if (isOpen !== true && children.length < fields.length) return undefined
-    return rebuild(outline, () => (isOpen === true ? openStruct : struct)(Object.fromEntries(children)))
+    return rebuild(code, outline, () => (isOpen === true ? openStruct : struct)(Object.fromEntries(children)))
   })
 
   /** Open records nest without a layout, so each reader's depth is counted. */

@@ -101,7 +101,7 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
   return state
 }
 
-/** What a program knows about the types of its other versions. */
+/** What a program knows about the types of its other versions. In a page, a method throws while the code of a type is not loaded. */
 export interface Translator {
   /** Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is not known. */
   carrierOf(outline: string): AnyCrdt | undefined
