@@ -46,6 +46,7 @@ function isBuilt() {
     'scripts/statements.mjs',
     'scripts/lazy-modules.mjs',
     'scripts/link.mjs',
+    'scripts/short-messages.mjs',
     'scripts/build.mjs',
     'scripts/entries.mjs',
     'scripts/common-js.cjs',

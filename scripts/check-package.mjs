@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { checkBuiltMessages, checkBuiltTypes } from './check-built-code.mjs'
 import { checkBuiltModel } from './check-built-model.mjs'
 import { typeErrorsOf } from './check-hover-examples.mjs'
 import { checkNames } from './check-names.mjs'
@@ -46,6 +47,9 @@ for (const file of readdirSync(join(installed, 'dist', 'lazy')))
 
 await checkBuiltModel()
 console.log('The outbox model passes on dist/.')
+await checkBuiltTypes()
+await checkBuiltMessages(folder)
+console.log('dist/ forwards all types as unknown fields, and only production bundles have short messages.')
 
 const { linksOf } = await importTs('test/support/markdown.ts')
 const pages = readdirSync(installed, { recursive: true }).filter(path => path.endsWith('.md'))

@@ -26,6 +26,7 @@ import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 
+window.fail = () => open({ close: eventual(${type}()) }).catch(error => error.message)
 window.run = async () => {
   const store = await open({ field: eventual(${type}()) }, { storage: indexedDbStorage('app'), peers: [webSocket('ws://' + location.host)] })
   store.field.change(edit => (${add})(edit, 'b'))
@@ -124,6 +125,8 @@ async function firstLoad({ type, add }, files) {
     const ran = page.goto(`http://127.0.0.1:${server.address().port}`).then(() => page.evaluate('run()'))
     const [shown] = await Promise.race([Promise.all([ran, received]), failed])
     if (shown !== 'ab') throw new Error(`The page with ${type} shows "${shown}" instead of "ab".`)
+    const message = await page.evaluate('fail()')
+    if (!message.endsWith('errors.md#argument')) throw new Error(`The page with ${type} has a full message: ${message}`)
     const first = new Map(loaded)
     // In steps, so that the server answers heartbeats. The request after each step gives those of the timers the time to arrive.
     for (let second = 0; second < 60; second++) {

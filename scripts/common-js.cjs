@@ -25,7 +25,10 @@ function load(file, fs, path) {
   if (loaded.has(file)) return loaded.get(file)
   const exported = {}
   loaded.set(file, exported)
-  const requireFrom = id => (id.startsWith('.') ? load(path.join(path.dirname(file), id), fs, path) : here.require(id))
+  const requireFrom = id => {
+    if (id === '#messages') return load(path.join(__dirname, 'messages-full.js'), fs, path)
+    return id.startsWith('.') ? load(path.join(path.dirname(file), id), fs, path) : here.require(id)
+  }
   const code = `${asCommonJs(fs.readFileSync(file, 'utf8'))}\n//# sourceURL=${file}`
   new Function('exports', 'require', code)(exported, requireFrom)
   return exported

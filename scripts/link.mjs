@@ -4,6 +4,7 @@
 import { posix } from 'node:path'
 import { command, distName, entries } from './entries.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
+import { addShortMessages, messageModules } from './short-messages.mjs'
 import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
@@ -20,7 +21,10 @@ export async function link() {
   const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
   const published = reach(roots.flat())
   const later = lazyModules(program, open, published)
-  for (const statement of published) linkImports(statement, later, declared, source => `../${lazyPath(source)}`)
+  for (const statement of published) {
+    linkImports(statement, later, declared, source => `../${lazyPath(source)}`)
+    addShortMessages(statement, declared)
+  }
 
   const files = new Map()
   for (const [name, source] of Object.entries(entries))
@@ -35,6 +39,7 @@ export async function link() {
   return new Map([
     ...[...files].map(([path, file]) => [path, print(file)]),
     ...[...later].map(([source, { text }]) => [lazyPath(source), text]),
+    ...messageModules,
   ])
 }
 

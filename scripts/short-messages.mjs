@@ -1,0 +1,85 @@
+// Gives error messages a short form for production bundles. docs/errors.md describes it.
+//
+// A message becomes `$isShort ? $short(code, …values) : message`. Both names come from `#messages`, which `imports` in package.json maps
+// to one of three files by condition. The flag is a constant there, so a bundler drops the other branch, and dist/ needs no second copy.
+
+import { parseAst } from 'rollup/parseAst'
+
+/** No page downloads this code, or its messages are its results. */
+const keepsMessages = /^src\/(lab|planner|rooms|adapters\/engine)\//
+
+/** The codes of a `DecodeError` that only damaged input causes. The others tell the user what to change, so they keep their message. */
+const damageCodes = ['checksum', 'malformed', 'non-canonical', 'truncated']
+
+const moduleWith = isShort => `// Chosen by \`imports\` in package.json. docs/errors.md describes short messages.
+const $isShort = ${isShort};
+const $short = (code, ...values) => \`\${code}\${values.length > 0 ? \` (\${values.join(", ")})\` : ""}. See meldkit/docs/errors.md#\${code}\`;
+const $valid = "valid input (see meldkit/docs/errors.md#decodeerror)";
+export { $isShort, $short, $valid };
+`
+
+/** The files behind `#messages`, by their path in dist/. */
+export const messageModules = new Map([
+  ['shared/messages-full.js', moduleWith('false')],
+  ['shared/messages-short.js', moduleWith('true')],
+  // For esbuild, which sets no `production` condition but always defines this variable for browsers.
+  ['shared/messages-by-env.js', moduleWith('process.env.NODE_ENV === "production"')],
+])
+
+/** Adds the short form to each message of a statement, and records the imports that this needs. */
+export function addShortMessages(statement, declared) {
+  const { source, text } = statement
+  if (keepsMessages.test(source) || !/(invariant|Error|refuse|fail)\d*\(/.test(text)) return
+  const textOf = ({ start, end }) => text.slice(start, end)
+  const names = new Set()
+  let result = ''
+  let end = 0
+  for (const { message, code } of sitesIn(parseAst(text)).sort((a, b) => a.message.start - b.message.start)) {
+    const short = code === undefined ? '$valid' : `$short(${[code, ...valuesOf(message)].map(textOf).join(', ')})`
+    names.add('$isShort').add(code === undefined ? '$valid' : '$short')
+    result += `${text.slice(end, message.start)}$isShort ? ${short} : `
+    end = message.start
+  }
+  statement.text = result + text.slice(end)
+  for (const name of names) declared.set(name, { external: `import { ${name} } from "#messages";` })
+  statement.uses.push(...names)
+}
+
+/** Returns each literal message in a syntax tree, with the `code` of its `InvariantError`. That of a `DecodeError` has none. */
+function sitesIn(node) {
+  if (typeof node !== 'object' || node === null) return []
+  const inner = Object.values(node).flatMap(sitesIn)
+  if (node.callee === undefined) return inner
+  const [first, second, third] = node.arguments
+  const sites = (message, code) =>
+    literalsOf(message).flatMap(message => (code === undefined || isWordy(message) ? [{ message, code }] : []))
+  // The compiler numbers a name that occurs twice.
+  const name = (node.callee.name ?? node.callee.property?.name)?.replace(/\d+$/, '')
+  if (name === 'invariant') return [...inner, ...sites(third, second)]
+  if (name === 'InvariantError') return [...inner, ...sites(second, first)]
+  if (name === 'DecodeError' && damageCodes.includes(first.value)) return [...inner, ...sites(third)]
+  if (name === 'fail' && damageCodes.includes(first?.value)) return [...inner, ...sites(second)]
+  // A reader's `refuse(expected, got, code = 'malformed')`. The plain function of that name throws an `InvariantError`.
+  const isReader = node.callee.property?.name === 'refuse' && second !== undefined
+  return isReader && (third === undefined || damageCodes.includes(third.value)) ? [...inner, ...sites(first)] : inner
+}
+
+/** Returns the strings and templates that an expression, or a function that builds a message, can result in. */
+function literalsOf(node) {
+  switch (node?.type) {
+    case 'ArrowFunctionExpression':
+      return literalsOf(node.body)
+    case 'BlockStatement':
+      return node.body.flatMap(({ type, argument }) => (type === 'ReturnStatement' ? literalsOf(argument) : []))
+    case 'ConditionalExpression':
+      return [...literalsOf(node.consequent), ...literalsOf(node.alternate)]
+    default:
+      return node?.type === 'TemplateLiteral' || typeof node?.value === 'string' ? [node] : []
+  }
+}
+
+/** A message that only passes on another text, such as the reason of a rule, stays as it is. */
+const isWordy = ({ quasis, value }) => (quasis?.map(({ value }) => value.raw).join('') ?? value).length > 20
+
+/** Returns what a template interpolates, without choices between wordings. */
+const valuesOf = ({ expressions = [] }) => expressions.filter(each => literalsOf(each).length < 2)
