@@ -9,11 +9,14 @@ import { reach, textOfAll } from './statements.mjs'
 /** A copy of these would differ from the original. */
 const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map|Set)\b))/
 
+const listName = '$shared'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
  * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it `loads` in turn.
  * `published` are the statements that entry points need.
+ *
+ * The modules that a store loads share hundreds of names. They all take one array from `$shared`, which this adds to the program.
  *
  * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the published code and is
  * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
@@ -25,6 +28,8 @@ export function lazyModules({ statements, declared, exportsOf }, open, published
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
   const modules = new Map()
+  const ofStore = importsOf(kernel)
+  const listed = new Set()
 
   /** `shared` are the statements that the importer has. */
   function add(source, shared) {
@@ -51,12 +56,21 @@ export function lazyModules({ statements, declared, exportsOf }, open, published
       linkCall(`${loaderOf(each)}()`, modules.get(each), loaderOf),
     )
     const result = exported.map(([name, local]) => `${name}: ${local}`).join(', ')
-    const head = `function link(${[...parameters, ...loads.map(loaderOf)].join(', ')})`
-    modules.set(source, { parameters, loads, text: `${head} {${body}\nreturn { ${result} };\n}\nexport { link };\n` })
+    const isListed = ofStore.includes(source)
+    if (isListed) for (const name of parameters) listed.add(name)
+    const pattern = `[${[...listed].map(name => (used.has(name) ? name : '')).join()}]`
+    const head = `function link(${[...(isListed ? [pattern] : parameters), ...loads.map(loaderOf)].join(', ')})`
+    const text = `${head} {${body}\nreturn { ${result} };\n}\nexport { link };\n`
+    modules.set(source, { parameters: isListed ? [listName] : parameters, loads, text })
     return modules.get(source)
   }
 
   for (const source of importsOf(published).sort()) add(source, kernel)
+  const uses = [...listed]
+  const text = `function ${listName}() {\n  return [${uses.join(', ')}];\n}`
+  const list = { source: open.source, names: [listName], uses, needs: uses.map(name => declared.get(name)), text }
+  statements.splice(statements.indexOf(open), 0, list)
+  declared.set(listName, list)
   return modules
 }
 
@@ -64,8 +78,10 @@ const importsOf = statements => [
   ...new Set([...statements].flatMap(({ text }) => Array.from(text.matchAll(lazyImport), ([, source]) => source))),
 ]
 
-const linkCall = (loading, { parameters, loads }, loaderOf) =>
-  `${loading}.then(($) => $.link(${[...parameters, ...loads.map(loaderOf)].join(', ')}))`
+function linkCall(loading, { parameters, loads }, loaderOf) {
+  const values = parameters.map(name => (name === listName ? `${name}()` : name))
+  return `${loading}.then(($) => $.link(${[...values, ...loads.map(loaderOf)].join(', ')}))`
+}
 
 /** Makes each `import()` of a published statement call the function of that module. `pathOf` returns the specifier of a source. */
 export function linkImports(statement, modules, declared, pathOf) {

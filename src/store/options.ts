@@ -6,7 +6,7 @@ import { isReplicaId } from '../core/clock/replica-id'
 import type { RelayOptions } from '../guarantees/eventual/engine-timing'
 import type { IncomingChange } from '../node/change-filter'
 import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
-import { majorities } from '../quorum/counts'
+import { quorumMembersMax } from '../quorum/quorums'
 import type { Connection, Storage, Transport } from './adapter'
 import type { Hello } from './connections/hello'
 import type { LinksLimits } from './connections/link-limits'
@@ -181,8 +181,9 @@ export function checkOptions(options: StoreOptions): void {
   const { replica, members = [], peers = [], storage, engine = {}, rules } = options
   if (replica !== undefined) checkNames([replica])
   checkNames(members)
-  // Throws when they are too many to agree.
-  if (members.length > 0) majorities(members)
+  invariant(members.length <= quorumMembersMax, 'argument', () => {
+    return `Store: expected at most ${quorumMembersMax} members, got ${members.length}.`
+  })
   for (const name of ['authorize', 'canApply', 'onRejected'] as const) {
     const given: unknown = options[name] ?? undefined
     invariant(given === undefined || typeof given === 'function', 'argument', () => {
