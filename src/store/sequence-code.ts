@@ -12,9 +12,13 @@ export type SequenceTag = 'list' | 'movableList' | 'richDocument' | 'richText' |
 
 /** The modules by tag. */
 export const sequenceCode: { readonly [Tag in Exclude<SequenceTag, 'text'>]: Lazy<TypeModules[Tag]> } = {
-  list: /* @__PURE__ */ lazy('list', () => import('../types/versions/list-types')),
-  movableList: /* @__PURE__ */ lazy('movableList', () => import('../types/versions/list-types')),
-  richDocument: /* @__PURE__ */ lazy('richDocument', () => import('../types/versions/rich-types')),
-  richText: /* @__PURE__ */ lazy('richText', () => import('../types/versions/rich-types')),
+  list: /* @__PURE__ */ lazy('list', () => import('../types/versions/list-types').then(code => code.lists)),
+  movableList: /* @__PURE__ */ lazy('movableList', () =>
+    import('../types/versions/list-types').then(code => code.lists),
+  ),
+  richDocument: /* @__PURE__ */ lazy('richDocument', () =>
+    import('../types/versions/rich-types').then(code => code.richTypes),
+  ),
+  richText: /* @__PURE__ */ lazy('richText', () => import('../types/versions/rich-types').then(code => code.richTypes)),
   tree: /* @__PURE__ */ lazy('tree', () => import('../types/sequences/tree/tree')),
 }

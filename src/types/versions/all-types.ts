@@ -30,13 +30,11 @@ import { presence } from '../presence'
 import { register } from '../register'
 import { removeWinsSet } from '../remove-wins-set'
 import { resettableCounter } from '../resettable-counter'
-import { list } from '../sequences/list/list'
-import { movableList } from '../sequences/list/movable-list'
-import { richDocument } from '../sequences/rich-text/rich-document'
-import { richText } from '../sequences/rich-text/rich-text'
 import { text } from '../sequences/text/text'
 import { tree } from '../sequences/tree/tree'
 import type { TypeCode, TypeModules } from './catalog'
+import { lists } from './list-types'
+import { richTypes } from './rich-types'
 
 const modules: TypeModules = {
   addWinsSet: { addWinsSet },
@@ -58,10 +56,10 @@ const modules: TypeModules = {
   register: { register },
   removeWinsSet: { removeWinsSet },
   resettableCounter: { resettableCounter },
-  list: { list },
-  movableList: { movableList },
-  richDocument: { richDocument },
-  richText: { richText },
+  list: lists,
+  movableList: lists,
+  richDocument: richTypes,
+  richText: richTypes,
   text: { text },
   tree: { tree },
   latticeRegister: {

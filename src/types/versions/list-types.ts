@@ -1,4 +1,8 @@
 /** Both lists. They share most of their code, so a store loads them together. */
 
-export { list } from '../sequences/list/list'
-export { movableList } from '../sequences/list/movable-list'
+import { list } from '../sequences/list/list'
+import { movableList } from '../sequences/list/movable-list'
+import type { TypeModules } from './catalog'
+
+/** The module of both tags. */
+export const lists: TypeModules['list'] & TypeModules['movableList'] = { list, movableList }

@@ -1,4 +1,8 @@
 /** Both kinds of rich text. They share nearly all their code, so a store loads them together. */
 
-export { richDocument } from '../sequences/rich-text/rich-document'
-export { richText } from '../sequences/rich-text/rich-text'
+import { richDocument } from '../sequences/rich-text/rich-document'
+import { richText } from '../sequences/rich-text/rich-text'
+import type { TypeModules } from './catalog'
+
+/** The module of both tags. */
+export const richTypes: TypeModules['richDocument'] & TypeModules['richText'] = { richDocument, richText }
