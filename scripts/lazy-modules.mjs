@@ -9,6 +9,9 @@ import { reach, textOfAll } from './statements.mjs'
 /** A copy of these would differ from the original. */
 const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map|Set)\b))/
 
+/** Types compare their empty states with `===`, also those of other types. */
+const isEmptyState = ({ source, text }) => source.startsWith('src/types/') && /^var \w+ = \[\];$/.test(text)
+
 const listName = '$shared'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
@@ -22,8 +25,9 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
  * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
  */
 export function lazyModules({ statements, declared, exportsOf }, open, published) {
-  // Published symbols, maps, sets and classes are passed too, if they need no other code.
-  const isPassed = statement => hasIdentity.test(statement.text) && reach([statement]).size === 1
+  // Published empty states, symbols, maps, sets and classes are passed too, if they need no other code.
+  const isPassed = statement =>
+    isEmptyState(statement) || (hasIdentity.test(statement.text) && reach([statement]).size === 1)
   const kernel = reach([open, ...[...published].filter(isPassed)])
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
