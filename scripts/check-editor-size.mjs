@@ -7,9 +7,9 @@ import { root } from './ensure-install.mjs'
 
 /** A budget is the most bytes that a binding may add to the first load. The goals are 3,000 for the textarea and 6,000 for the others. */
 const bindings = {
-  textarea: { type: 'text', budget: 7_250 },
-  codemirror: { type: 'text', budget: 8_400 },
-  monaco: { type: 'text', budget: 8_750 },
+  textarea: { type: 'text', budget: 7_150 },
+  codemirror: { type: 'text', budget: 8_250 },
+  monaco: { type: 'text', budget: 8_550 },
   quill: { type: 'richDocument', budget: 15_600 },
   prosemirror: { type: 'richDocument', budget: 17_800 },
   tiptap: { type: 'richDocument', budget: 17_900 },

@@ -3,7 +3,7 @@
  */
 
 import { invariant, show } from '../core/base/error'
-import { valuesEqual } from '../core/codec/value'
+import { looksSame } from '../types/looks-same'
 import type { BindingOptions, Editable, EditorAdapter, TextHandle } from './adapter'
 import { type CaretsHandle, caretReader, type StableSelection } from './carets'
 import { newLength, total } from './changes'
@@ -72,7 +72,7 @@ export function editable(
     const changes = updates.pop() ?? []
     const now = { carets: readCarets(context.self()), isReadOnly: isReadOnly() }
     const isChanged = changes.length > 0
-    if (!isChanged && valuesEqual(now, lastShown)) return
+    if (!isChanged && looksSame(now, lastShown)) return
     lastShown = now
     const end = total(changes, newLength)
     if (isUndo && !text.locate(selection)) selection = text.pin({ anchor: end, head: end })
@@ -92,7 +92,7 @@ export function editable(
 
   function publish(): void {
     const next = hasFocus && !isDestroyed && !isReadOnly() ? selection : undefined
-    if (!carets || context.isClosed || valuesEqual(next, published)) return
+    if (!carets || context.isClosed || looksSame(next, published)) return
     published = next
     if (next) caretOwners.set(carets, adapter)
     try {
@@ -139,7 +139,7 @@ export function editable(
     select(range, isFocused) {
       if (isShowing) return
       const next = text.pin(range) ?? selection
-      if (isFocused !== hasFocus || !valuesEqual(next, selection)) schedule()
+      if (isFocused !== hasFocus || !looksSame(next, selection)) schedule()
       selection = next
       hasFocus = isFocused
     },

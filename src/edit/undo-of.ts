@@ -10,7 +10,7 @@ import { refusePromise } from '../store/context'
 import type { Receipt } from '../store/receipt'
 import { receiptFor } from '../store/receipts'
 import type { Subscribe } from '../store/watchers'
-import { facetsOf } from '../types/facets'
+import { facetsOf, showsSame } from '../types/facets'
 import { addTrack, nextStep, recorderOf } from './undo-stack'
 import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
 import { saveUndo } from './undo-storage'
@@ -222,7 +222,7 @@ export function undoOf<Values, const Name extends keyof Values & string>(
   const { stack } = tracks[0] as Track
   tracks.forEach((track, i) => {
     if (track.stack !== stack) addSteps(stack, track.stack)
-    Object.assign(track, { stack, facets: facets[i] })
+    Object.assign(track, { stack, facets: facets[i], showsSame })
   })
   const { groupMs = stack.groupMs, groupsMax = stack.groupsMax, persist = true } = options
   Object.assign(stack, { groupMs, groupsMax, persist, lastMs: undefined })

@@ -15,7 +15,7 @@ import { type Direction, noneRestored, noteRestored, restoredAs } from '../repli
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
 import { type AnyCrdt, shownState } from '../types/contract'
-import { showsSame } from '../types/looks-same'
+import { showsSameWhole } from '../types/looks-same'
 import { partScope } from '../types/product'
 import { classScope } from './field'
 import {
@@ -37,7 +37,9 @@ export function undoStackOf({ context, place }: StoreField): UndoStack {
   if (known) return known.stack
   const track = addTrack(recorder, place)
   if (!track.facets)
-    import('../types/facets').then(code => (track.facets = code.facetsOf(place.type))).catch(context.onError)
+    import('../types/facets')
+      .then(({ facetsOf, showsSame }) => Object.assign(track, { facets: facetsOf(place.type), showsSame }))
+      .catch(context.onError)
   import('./undo-storage').then(code => code.saveUndo(recorder)).catch(context.onError)
   return track.stack
 }
@@ -72,7 +74,7 @@ export function addTrack(recorder: Recorder, place: LocalField): Track {
     cross: (direction, selection) => cross(recorder, stack, direction, selection),
     can: direction => !!nextStep(recorder.context, stack[direction]),
   }
-  const track: Track = { place, stack, restored: noneRestored(), facets: place.type.facets }
+  const track: Track = { place, stack, restored: noneRestored(), facets: place.type.facets, showsSame: showsSameWhole }
   recorder.tracks.set(place, track)
   return track
 }
@@ -183,7 +185,7 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
       }
     }
     if (steps.includes(step)) steps.splice(steps.indexOf(step), 1)
-    if (tracks.some(({ place }) => isVisible(context, place, before))) return { selection: step.selection, operations }
+    if (tracks.some(track => isVisible(context, track, before))) return { selection: step.selection, operations }
   }
   if (others.at(-1) === back && (others.length === 1 || back.edits.size === 0)) others.pop()
   return undefined
@@ -215,7 +217,8 @@ function revert(
 }
 
 /** Returns true if a field looks different than before. */
-function isVisible(context: StoreContext, { of, at, type }: LocalField, before: NodeState): boolean {
+function isVisible(context: StoreContext, { place, showsSame }: Track, before: NodeState): boolean {
+  const { of, at, type } = place
   const record = context.plan[of]
   const [old, now] = [before, context.state()].map(state => shownState(record, shownOf(state, of).state))
   return !showsSame(type, old[at], now[at])

@@ -78,6 +78,8 @@ export interface Track {
   restored: RestoredDots
   /** Undefined while they load. */
   facets: Facets<unknown> | undefined
+  /** The fast comparison of containers loads with their facets. */
+  showsSame: (type: AnyCrdt, a: unknown, b: unknown) => boolean
 }
 
 /** All histories of a store. */

@@ -29,6 +29,8 @@ import {
 } from './facets-values'
 import { noFacets, reasonsOf } from './reasons'
 
+export { showsSame } from './looks-same'
+
 // Descriptors are told apart by their tags here, and each function knows its own.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditFacets<any> } = {

@@ -27,19 +27,24 @@ export function looksSame(before: unknown, after: unknown): boolean {
   return true
 }
 
-/** Compares the views of two states. Looks only at the fields and keys that differ, and first at the length of a text. */
+/** Compares the views of two states. Looks only at the fields and keys that differ. */
 export function showsSame(type: AnyCrdt, a: unknown, b: unknown): boolean {
   if (a === b) return true
   if (type.lens === undefined && isStruct(type))
     return type.children.every(([, child], i) => showsSame(child, (a as unknown[])[i], (b as unknown[])[i]))
-  if (lengthOf(type, a) !== lengthOf(type, b)) return false
+  if (type.isKeyed !== true) return showsSameWhole(type, a, b)
   const [x, y] = [type.view(a), type.view(b)] as Partial<ReadonlyMap<Scalar, unknown>>[]
-  if (type.isKeyed !== true || typeof x?.has !== 'function') return looksSame(x, y)
+  if (typeof x?.has !== 'function') return looksSame(x, y)
   let isSame = true
   eachDifference(a as Champ<Scalar, unknown>, b as Champ<Scalar, unknown>, key => {
     isSame &&= x.has?.(key) === y?.has?.(key) && looksSame(x.get?.(key), y?.get?.(key))
   })
   return isSame
+}
+
+/** Compares the whole views of two states, and first the length of a text. */
+export function showsSameWhole(type: AnyCrdt, a: unknown, b: unknown): boolean {
+  return a === b || (lengthOf(type, a) === lengthOf(type, b) && looksSame(type.view(a), type.view(b)))
 }
 
 /** By shape, so that undo does not ship the code of sequences. */
