@@ -43,6 +43,15 @@ export function matrixTables(matrix, links = {}) {
   }
 }
 
+/** The rows of combined faults, from the data of `npm run soak:outbox -- --write`. */
+export function combinedTable(combined) {
+  const topologies = ['server', 'rooms', 'rooms with save', 'members', 'relay', 'edge', 'lax edge']
+  return [
+    ['faults', ...topologies],
+    ...Object.entries(combined).map(([name, row]) => [name, ...topologies.map(each => row[each]?.toString() ?? '')]),
+  ]
+}
+
 /** Tables as text in columns. */
 export function matrixText(matrix) {
   return Object.values(matrixTables(matrix))

@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { conformanceRows, readConformance, triedEngines } from './conformance.mjs'
-import { matrixTables } from './matrix-tables.mjs'
+import { combinedTable, matrixTables } from './matrix-tables.mjs'
 
 const reads = {
   value: '`value`',
@@ -82,6 +82,8 @@ export function tableMaker(root, meldkit) {
     }
     const link = guarantee => linkTo(`\`${guarantee}\``, `docs/guarantees/${guarantee}.md`)
     if (Object.hasOwn(makers, name)) return linesOf(makers[name](link))
+    if (name === 'matrix-combined')
+      return linesOf(combinedTable(JSON.parse(readFileSync(join(root, 'test/outbox/combined.json'), 'utf8'))))
     if (!name.startsWith('matrix')) return undefined
     const matrix = JSON.parse(readFileSync(join(root, 'test/guarantees/matrix.json'), 'utf8'))
     const checker = text => (text.startsWith('check') ? linkTo(`\`${text}\``, 'docs/check.md') : `\`${text}\``)

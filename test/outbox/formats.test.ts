@@ -82,7 +82,8 @@ describe('messages', () => {
   const reason = fc.record({ dots, reason: text, data: few(text) })
   const claim = { seen: dots, ledger, lacks }
   const action = fc.constantFrom('open', 'repair', 'reset')
-  const role = fc.constantFrom('authority', 'follower', 'equal', 'direct')
+  const role = fc.constantFrom('authority', 'follower', 'equal')
+  const hold = { of, round: count, dots, path: few(text), asked: few(text) }
   const fields: Record<Body['kind'], Record<string, fc.Arbitrary<unknown>>> = {
     hello: { role, decides: flag, expectsServer: flag, path: few(text), lacks: byClass(lacks), isAsking: flag },
     follow: {
@@ -97,15 +98,19 @@ describe('messages', () => {
     again: {},
     unfollow: {},
     submit: { of, isRestart: flag, isJoined: flag, version: dots, standing: dots, bytes },
-    repair: { of, unverified: dots, ledger, lacks, bytes },
+    repair: { of, unverified: dots, isPassedOn: flag, ledger, lacks, bytes },
     voids: { of, dots, reasons: few(reason) },
     taken: { of, dots },
     resend: { of, isSplit: flag },
     drop: { of, reason },
     await: { of, dots },
-    saved: { of, dots },
+    saved: { of, dots, by: few(fc.record({ name: text, dots })) },
     clock: { wallMs: count },
     chunk: { isFirst: flag, isLast: flag, bytes },
+    accepted: { of, dots },
+    compare: { claims: byClass(fc.record(claim)), isAsking: flag },
+    hold,
+    held: { ...hold, by: text },
   }
   const bodies = fc.oneof(
     ...Object.entries(fields).map(([kind, rest]) => fc.record({ ...rest, kind: fc.constant(kind) })),
@@ -156,7 +161,7 @@ describe('entries', () => {
       const entries = steps.flatMap(([op, by, undoes, isVoid, isVetoed, saw], now): Entry[] => {
         const [next, delta] = change(type, writers[by]!, edit => void apply(edit.field, op), { now })
         writers[by] = next
-        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed, saw }]
+        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed, isForeign: now % 3 === 1, saw }]
       })
       const plain = (all: readonly Entry[]) => all.map(entry => ({ ...entry, delta: encode(type, entry.delta) }))
       return { type, entries, plain }

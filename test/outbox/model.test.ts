@@ -6,19 +6,24 @@
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as pages from '../../src/node/outbox/pages'
 import { byDepth, isLong } from '../support/depth'
+import combined from './combined.json'
+import { combinations } from './model/combinations'
 import { kinds } from './model/kinds'
 import { mutants, replacing } from './model/mutants'
 import { runSchedule } from './model/run'
-import { scheduleOf, topologies } from './model/schedule'
+import { firstSeedOfSeveral, scheduleOf, severalServers, topologies } from './model/schedule'
 import { replay, type Search, search, seedsFrom, summaryOf } from './model/search'
 
 const only = process.env.MELDKIT_OUTBOX_SEED
 const schedules = byDepth(40, 150, 5000)
 /** Each has found a fault that has no short story, mostly with tabs and a server that loses changes. */
 const hardSeeds = [44, 84, 95, 116, 160, 222, 347, 410, 449, 6351, 20123, 20168, 20177]
+const hardSeedsOfSeveral = [1_000_083, 1_000_101, 1_000_119, 1_000_247, 1_001_045, 1_001_333, 1_001_839]
 
 const occurrences = [
   ...topologies,
+  ...Object.keys(severalServers),
+  ...['server cut off', 'move'],
   ...['transports with roles', 'transports without roles'],
   ...['change in server', 'change in tab 1', 'change in tab 2', 'change in tab 3', 'change with a fast clock'],
   ...['transaction', 'undo', 'redo', 'permit', 'read list', 'token in a frame under a read list', 'upgrade'],
@@ -42,8 +47,15 @@ const edits = Object.entries(kinds).flatMap(([name, { edits }]) =>
 describe.skipIf(only !== undefined)('schedules with all features', () => {
   let result: Search
   beforeAll(async () => {
-    result = await search(new Set([...seedsFrom(1, schedules), ...hardSeeds]))
-  }, 6000 * schedules)
+    result = await search(
+      new Set([
+        ...seedsFrom(1, schedules),
+        ...hardSeeds,
+        ...seedsFrom(firstSeedOfSeveral, schedules),
+        ...hardSeedsOfSeveral,
+      ]),
+    )
+  }, 12_000 * schedules)
 
   test('no schedule goes wrong', () => {
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
@@ -63,8 +75,17 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
     expect(paged.mock.calls.length).toBeGreaterThan(schedules)
   })
 
-  test('a seed repeats its run exactly', async () => {
-    const [first, second] = [await runSchedule(scheduleOf(2)), await runSchedule(scheduleOf(2))]
+  test('the matrix has every combination of faults, in every topology that can have it', () => {
+    expect(Object.keys(combined)).toEqual(Object.keys(combinations))
+    for (const [name, row] of Object.entries<Record<string, number>>(combined)) {
+      const needsSeveral = /server cut off|switch of server/.test(name)
+      for (const topology of [...(needsSeveral ? [] : topologies), ...Object.keys(severalServers)])
+        expect(row[topology], `${name} in ${topology}`).toBeGreaterThanOrEqual(20)
+    }
+  })
+
+  test.each([2, firstSeedOfSeveral + 1])('the seed %i repeats its run exactly', async seed => {
+    const [first, second] = [await runSchedule(scheduleOf(seed)), await runSchedule(scheduleOf(seed))]
     expect(second.trace).toEqual(first.trace)
   })
 })

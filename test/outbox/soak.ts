@@ -1,7 +1,9 @@
 // `npm run soak:outbox`: schedules of the model until the time is up. Fails if one goes wrong.
+// `--write` runs the schedules of the guarantee matrix instead, and saves their numbers.
 
+import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { allFeatures } from './model/schedule'
+import { allFeatures, firstSeedOfSeveral } from './model/schedule'
 import { replay, search, seedsFrom, summaryOf } from './model/search'
 
 const { values } = parseArgs({
@@ -12,6 +14,7 @@ const { values } = parseArgs({
     without: { type: 'string', default: '' },
     seed: { type: 'string' },
     kind: { type: 'string' },
+    write: { type: 'boolean' },
   },
 })
 const [minutes, first, count] = [Number(values.minutes), Number(values.from), Number(values.count)]
@@ -33,13 +36,18 @@ function* seedsInTime(): Iterable<number> {
   }
 }
 
+/** 150 for each topology. */
+const matrixSeeds = [...seedsFrom(1, 450), ...seedsFrom(firstSeedOfSeveral, 600)]
+
 if (values.seed !== undefined)
   for (const seed of values.seed.split(','))
     console.log(await replay(Number(seed), minutes * 60_000, features, values.kind))
 else {
-  const result = await search(seedsInTime(), features)
+  const result = await search(values.write ? matrixSeeds : seedsInTime(), features)
   for (const [what, times] of [...result.statistics].sort()) console.log(`${String(times).padStart(9)} ${what}`)
   for (const [seed, [finding]] of result.wrong) console.log(`Seed ${seed}, ${finding?.kind}: ${finding?.text}`)
   console.log([...summaryOf(result), `${result.wrong.size} of ${result.schedules} schedules wrong`].join('\n'))
+  if (values.write && result.wrong.size === 0)
+    writeFileSync('test/outbox/combined.json', `${JSON.stringify(result.combined, null, 2)}\n`)
   process.exitCode = result.wrong.size > 0 ? 1 : 0
 }

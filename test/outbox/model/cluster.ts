@@ -1,16 +1,18 @@
-// The stores of a schedule: one server or room, and the tabs of its users. It starts and ends them, and records what
-// they report.
+// The stores of a schedule: its servers or its room, and the tabs of its users. It starts and ends them, and records
+// what they report.
 
 import { causal, eventual, type OperationId } from 'meldkit'
 import { type UndoHandle, undoOf } from 'meldkit/edit'
 import type { RoomServer } from 'meldkit/rooms'
 import { type Receipt, rulesOf, type Store } from 'meldkit/store'
 import type { Disk } from '../world/disk'
-import type { Channel, Line } from '../world/network'
+import type { Address, Channel, Line } from '../world/network'
+import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
 import { type Change, type History, type Life, rolesOf } from './history'
 import { kinds } from './kinds'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
+import { hasEdge, serversOf } from './schedule'
 import { isBad } from './tokens'
 
 /** A store whose fields are known only at run time. */
@@ -34,10 +36,28 @@ export interface Running {
 
 export interface Device extends User {
   readonly disk: Disk
-  readonly line: Line
+  /** A line to each server, for the first and the second tab. */
+  readonly lines: readonly (readonly Line[])[]
+  /** The servers that each of the two uses. */
+  readonly homes: (readonly string[])[]
+  isCut: boolean
   readonly channel: Channel
   version: number
 }
+
+interface Server {
+  readonly address: Address
+  /** The lines to the servers before it. */
+  readonly lines: readonly Line[]
+  readonly relay: RelayLine
+  isCut: boolean
+  disk: Disk
+  running?:
+    | { readonly life: Life; readonly version: number; readonly store?: AnyStore; readonly rooms?: RoomServer<unknown> }
+    | undefined
+}
+
+const isServer = (by: string): boolean => by.startsWith('server')
 
 export const userOf = (by: string): string => by.split(' ')[0]!
 export const hasServerConnection = (by: string): boolean => !by.endsWith(' 3')
@@ -47,12 +67,9 @@ const guarantees = { eventual, causal }
 export class Cluster {
   readonly devices: ReadonlyMap<string, Device>
   readonly tabs = new Map<string, Running>()
-  /** The disk of the server. */
-  disk: Disk
+  readonly servers = new Map<string, Server>()
   serverVersion = 1
   isEnding = false
-  private server: { readonly life: Life; readonly store?: AnyStore; readonly rooms?: RoomServer<unknown> } | undefined
-  private readonly address
   private readonly schemas = new Map<number, object>()
   /** The user behind each replica name that has connected. */
   private readonly names = new Map<string, string>()
@@ -62,14 +79,50 @@ export class Cluster {
     private readonly schedule: Schedule,
     private readonly history: History,
   ) {
-    this.address = world.address()
-    this.disk = world.disk()
-    const device = (user: User): Device => ({
-      ...user,
-      ...{ disk: world.disk(), line: this.address.line(), channel: world.channel(), version: 1 },
-    })
-    this.devices = new Map(schedule.users.map(user => [user.name, device(user)]))
+    const names = serversOf(schedule.topology)
+    const stream = world.relay()
+    for (const name of names) {
+      const lines = schedule.topology === 'relay' ? [] : [...this.servers.values()].map(({ address }) => address.line())
+      this.servers.set(name, {
+        address: world.address(),
+        disk: world.disk(),
+        lines,
+        relay: stream.line(),
+        isCut: false,
+      })
+    }
+    const device = (user: User, at: number): Device => {
+      const toAll = () => [...this.servers.values()].map(({ address }) => address.line())
+      const first = toAll()
+      const home = [names[Math.min(at, names.length - 1)]!]
+      const lines = [first, names.length > 1 ? toAll() : first]
+      return {
+        ...user,
+        disk: world.disk(),
+        lines,
+        homes: [home, home],
+        isCut: false,
+        channel: world.channel(),
+        version: 1,
+      }
+    }
+    this.devices = new Map(schedule.users.map((user, at) => [user.name, device(user, at)]))
+    for (const name of this.devices.keys()) this.setCut(name, false)
     for (const { name, role } of schedule.users) history.grants.push({ user: name, role, fromMs: 0 })
+  }
+
+  /** Cuts or heals the lines of a user, or those between a server and the others. */
+  setCut(name: string, isCut = this.devices.get(name)!.isCut): void {
+    const [device, server] = [this.devices.get(name), this.servers.get(name)]
+    const names = [...this.servers.keys()]
+    ;(device ?? server)!.isCut = isCut
+    device?.lines.forEach((lines, tab) => {
+      lines.forEach((line, at) => void line[isCut || !device.homes[tab]!.includes(names[at]!) ? 'cut' : 'heal']())
+    })
+    if (server === undefined) return
+    server.relay[isCut ? 'cut' : 'heal']()
+    for (const own of this.servers.values())
+      own.lines.forEach((line, at) => void line[own.isCut || this.servers.get(names[at]!)!.isCut ? 'cut' : 'heal']())
   }
 
   roleOf(user: string): Role {
@@ -77,29 +130,29 @@ export class Cluster {
   }
 
   isRunning(by: string): boolean {
-    return by === 'server' ? this.server !== undefined : this.tabs.has(by)
+    return this.servers.get(by)?.running !== undefined || this.tabs.has(by)
   }
 
   async start(by: string): Promise<void> {
     if (this.isRunning(by)) return
     this.history.log(`${by} starts`)
-    await (by === 'server' ? this.startServer() : this.startTab(by))
+    await (isServer(by) ? this.startServer(by) : this.startTab(by))
   }
 
   async end(by: string, how: 'close' | 'leave' | 'crash'): Promise<void> {
     if (!this.isRunning(by)) return
     const { world, history } = this
-    const { life, store, rooms } = by === 'server' ? this.server! : { ...this.tabs.get(by)!, rooms: undefined }
+    const server = this.servers.get(by)
+    const { life, store, rooms } = server?.running ?? { ...this.tabs.get(by)!, rooms: undefined }
     const storage = store?.status().storage.kind ?? 'open'
     history.log(`${by}: ${how}, storage ${storage}`)
-    history.count(`${by === 'server' ? 'server' : 'client'} ${how}`)
+    history.count(`${server ? 'server' : 'client'} ${how}`)
     life.survives = how !== 'crash' && storage === 'open'
     if (how === 'close') await world.close((rooms ?? store)!)
     else world[how]((rooms ?? store)!)
-    if (by !== 'server') this.tabs.delete(by)
-    else this.server = undefined
-    if (by === 'server' && how === 'crash')
-      history.losses.push({ atMs: world.now(), keptMs: world.now(), isCrash: true })
+    this.tabs.delete(by)
+    if (server) server.running = undefined
+    if (server && how === 'crash') history.losses.push({ atMs: world.now(), keptMs: world.now(), isCrash: true })
     // The lock is free a moment later.
     await world.pass(2)
   }
@@ -107,32 +160,38 @@ export class Cluster {
   /** Calls `use` with a running store. A room stays open only meanwhile. */
   async with<T>(by: string, use: (running: Running) => T | Promise<T>): Promise<T> {
     await this.start(by)
-    if (by !== 'server') return use(this.tabs.get(by)!)
-    const { life, store, rooms } = this.server!
+    if (!isServer(by)) return use(this.tabs.get(by)!)
+    const { life, store, rooms, version } = this.servers.get(by)!.running!
     const room = rooms && ((await this.world.wait(rooms.open('doc'))) as unknown as AnyStore)
-    const result = await use({ life, store: (room ?? store)!, fields: this.fieldsOf(this.serverVersion), undo: {} })
+    const result = await use({ life, store: (room ?? store)!, fields: this.fieldsOf(version), undo: {} })
     room?.close().catch(error => this.history.find('error', `closing the room: ${error}`))
     return result
   }
 
   async permit(user: string, role: Role): Promise<void> {
     this.history.grants.push({ user, role, fromMs: this.world.now() })
-    const { store, rooms } = this.server ?? {}
-    await rooms?.reauthorize({ user })
-    for (const [name, owner] of this.names)
-      try {
-        if (owner === user) store?.permit(name, this.permissionsOf(user))
-      } catch (error) {
-        if (!/no peer .* is connected/.test(String(error))) throw error
-      }
+    for (const { running } of this.servers.values()) {
+      await running?.rooms?.reauthorize({ user })
+      for (const [name, owner] of this.names)
+        try {
+          if (owner === user) running?.store?.permit(name, this.permissionsOf(user, running.version))
+        } catch (error) {
+          if (!/no peer .* is connected/.test(String(error))) throw error
+        }
+    }
   }
 
   /** Records what a receipt says about a change. */
   watch(change: Change, receipt: Receipt, to: Life): void {
     for (const level of ['accepted', 'all'] as const)
-      void receipt.reached(level).then(({ kind }) => {
-        if (kind === 'unknown') return
-        change.answers.push({ level, kind, to, atMs: this.world.now() })
+      void receipt.reached(level).then(outcome => {
+        const { kind } = outcome
+        if (kind === 'unknown') {
+          change.isReportedLost ||= /has lost the change/.test(outcome.reason)
+          return
+        }
+        const isProvisional = hasEdge(this.schedule) && level === 'accepted' && kind === 'ok'
+        change.answers.push({ level, kind, isProvisional, to, atMs: this.world.now() })
         this.history.log(`  ${to.by} is told: #${change.number} ${level} ${kind}`)
         this.history.count(`receipt ${kind}${to === change.life ? '' : ' in a later store'}`)
       })
@@ -149,56 +208,70 @@ export class Cluster {
   }
 
   /** Lists may name only fields of the server's schema. */
-  private permissionsOf(user: string) {
+  private permissionsOf(user: string, version: number) {
     const { read, write } = this.roleOf(user)
-    const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(this.serverVersion))
+    const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(version))
     return { user, write: write ? known(write) : true, ...(read && { read: known(read) }) }
   }
 
-  private async startServer(): Promise<void> {
-    const { world, history, disk } = this
-    const schema = this.schemaOf(this.serverVersion)
+  private async startServer(by: string): Promise<void> {
+    const { world, history, serverVersion: version } = this
+    const { topology } = this.schedule
+    const server = this.servers.get(by)!
+    const { disk, address, lines } = server
+    const schema = this.schemaOf(version)
     const ruleOf = ({ name, kind }: Field) => [
       name,
       ({ after }: { after: never }) => !kinds[kind]!.tokens(after).some(isBad) || `${name} has a bad token`,
     ]
-    const ruled = this.fieldsOf(1).filter(({ kind }) => kinds[kind]!.isRuled)
+    const isLax = topology === 'lax edge' && by !== 'server'
+    const ruled = this.fieldsOf(1).filter(({ kind }) => kinds[kind]!.isRuled && !isLax)
     const common = {
       rules: rulesOf(schema as never, Object.fromEntries(ruled.map(ruleOf)) as never),
-      onError: (error: unknown) => history.find('error', `server: ${errorText(error)}`),
+      onError(error: unknown) {
+        // Members never decide differently, unless one has lost its holds.
+        const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
+        if (mayDispute && /decided differently/.test(String(error))) history.count(disputed)
+        else history.find('error', `${by}: ${errorText(error)}`)
+      },
     }
-    const life: Life = { by: 'server', user: 'server', survives: true, isLast: this.isEnding, rejections: [] }
-    if (this.schedule.topology === 'server') {
+    const life: Life = { by, user: 'server', survives: true, isLast: this.isEnding, rejections: [] }
+    if (!topology.startsWith('rooms')) {
+      const members = topology === 'members' ? serversOf(topology) : [topology === 'relay' ? by : 'server']
       const store = await world.open(schema, {
-        ...{ ...common, replica: 'server', members: ['server'], disk, peers: [this.address] },
+        ...{ ...common, replica: by, members, disk, peers: [address, ...lines], credentials: 'server' },
+        ...(topology === 'relay' && { relay: server.relay }),
+        onRefused: (peer, reason) => history.log(`  ${by} and ${peer}: refused, ${reason}`),
+        onRejected: ({ reason }) => history.log(`  ${by}: onRejected ${reason}`),
         authorize: (_, { name, credentials }) => {
+          if (credentials === 'server') return hasEdge(this.schedule) && by === 'server' ? { write: true } : true
           this.names.set(name, credentials)
-          return this.permissionsOf(credentials)
+          return this.permissionsOf(credentials, version)
         },
       })
-      this.server = { life, store: store as unknown as AnyStore }
+      server.running = { life, version, store: store as unknown as AnyStore }
       return
     }
     const rooms = await world.rooms<unknown>(schema, {
       ...{
         ...common,
-        at: this.address,
+        at: address,
         idle: 1000,
         ...(this.schedule.topology === 'rooms' ? { disk } : { bucket: disk }),
       },
-      authorize: ({ credentials }) => this.permissionsOf(credentials),
+      authorize: ({ credentials }) => this.permissionsOf(credentials, version),
     })
-    this.server = { life, rooms }
+    server.running = { life, version, rooms }
   }
 
   private async startTab(by: string): Promise<void> {
     const { world, history } = this
-    const { name: user, isNamed, aheadMs, undoGroupMs, disk, line, channel, version } = this.devices.get(userOf(by))!
+    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version } = this.devices.get(userOf(by))!
     const life: Life = { by, user, survives: true, isLast: this.isEnding, rejections: [] }
     const refusals = new Set<string>()
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
-      peers: hasServerConnection(by) ? [channel, line] : [channel],
+      peers: [channel, ...(lines[Number(by.at(-1)) - 1] ?? [])],
       onRefused(peer, reason) {
         if (!refusals.has(reason)) history.log(`  ${by} and ${peer}: refused, ${reason}`)
         refusals.add(reason)
@@ -226,6 +299,9 @@ export class Cluster {
       if (change.life.by === by) this.watch(change, store.receipt(change.operation as OperationId), life)
   }
 }
+
+/** After a dispute, the stores must still agree, but a part of a change may remain. */
+export const disputed = 'limit: two servers decided differently'
 
 export const errorText = (error: unknown): string =>
   error instanceof Error ? (error.stack ?? error.message).split('\n').slice(0, 5).join('\n') : String(error)

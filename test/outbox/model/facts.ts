@@ -4,6 +4,7 @@
 import { type Change, type History, keyOf, type Loss, mayWrite, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
+import { hasEdge } from './schedule'
 import { isBad } from './tokens'
 
 export class Facts {
@@ -69,11 +70,16 @@ export class Facts {
     const needed = change.effects.flatMap(({ field, touches, adds, removes }) => {
       const { hasWholeRows, isBounded } = this.traitsOf(field)
       const writes = (other: Change) => other.effects.some(effect => effect.field === field)
-      if (isBounded)
+      // A server without the field cannot restore its initial content after a rejection.
+      if (isBounded || (field === 'later' && /^initial/.test(this.schedule.fields.at(-1)!.kind)))
         return changes.filter(
           other => other.number < change.number && other.life.user === change.life.user && writes(other),
         )
-      if (!hasWholeRows) return []
+      // Behind an edge, an undo can restore what another user's change had written before it was rejected.
+      if (!hasWholeRows)
+        return change.reverts && hasEdge(this.schedule)
+          ? adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])
+          : []
       const tokens = [...touches, ...(change.reverts ? [...adds, ...removes] : [])]
       return tokens
         .flatMap(token => [token, ...this.ancestorsOf(field, token)])
@@ -103,7 +109,9 @@ export class Facts {
   isDurable(change: Change): boolean {
     const holders = this.holdersOf(change)
     if (this.lossesOf(change).length > 0) return holders.some(user => this.isAlwaysPermitted(change, user))
-    return holders.length > 0 || change.life.user === 'server' || change.answers.length > 0
+    return (
+      holders.length > 0 || change.life.user === 'server' || change.answers.some(({ isProvisional }) => !isProvisional)
+    )
   }
 
   /** The limit "A field that nobody may restore stays missing, which can split a transaction". */

@@ -32,6 +32,8 @@ export interface Effect {
 export interface Answer {
   readonly level: 'accepted' | 'all'
   readonly kind: 'ok' | 'failed'
+  /** True if it may be the word of an edge. */
+  readonly isProvisional: boolean
   readonly atMs: number
   readonly to: Life
 }
@@ -45,6 +47,8 @@ export interface Change {
   /** For an undo or redo: the changes that it may revert. */
   readonly reverts: readonly Change[] | undefined
   readonly effects: readonly Effect[]
+  /** True once a receipt has said that the server lost it. */
+  isReportedLost?: boolean
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean

@@ -4,11 +4,13 @@ import { emptyContext, merge } from 'meldkit'
 import * as checks from '../../../src/node/outbox/checks'
 import { post } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'
+import * as holds from '../../../src/node/outbox/holds'
 import * as ledger from '../../../src/node/outbox/ledger'
+import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
-import * as source from '../../../src/node/outbox/source'
 import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
+import { firstSeedOfSeveral } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -82,9 +84,9 @@ export const mutants: readonly Mutant[] = [
     name: 'an entry is dropped before the server has saved it',
     seed: 25,
     apply: replacing(
-      source,
+      savedReports,
       'addAwaited',
-      () => (context, _, name, of, dots) => post(context, name, { kind: 'saved', of, dots }),
+      () => (context, _, name, of, dots) => post(context, name, { kind: 'saved', of, dots, by: [] }),
     ),
   },
   {
@@ -96,5 +98,15 @@ export const mutants: readonly Mutant[] = [
     name: 'missing dots are not recorded',
     seed: 2,
     apply: replacing(ledger, 'ledgerOf', real => (voids, fields) => real(voids, fields, () => emptyContext())),
+  },
+  {
+    name: 'a server voids without asking the others',
+    seed: firstSeedOfSeveral,
+    apply: replacing(holds, 'hasEqualServers', () => () => false),
+  },
+  {
+    name: 'an edge passes on forbidden entries',
+    seed: firstSeedOfSeveral,
+    apply: replacing(deciding, 'checkAtEdge', () => (_, __, entry) => entry),
   },
 ]

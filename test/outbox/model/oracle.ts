@@ -6,12 +6,14 @@
 import { Facts } from './facts'
 import { type Change, changeText, type History, keyOf } from './history'
 import type { Schedule } from './schedule'
+import { hasEdge } from './schedule'
 import { type Counts, initialToken, isBad, isDigit } from './tokens'
 
 type Fate = 'yes' | 'no' | 'open'
 
 class Oracle {
   private readonly facts: Facts
+  private readonly hasEdge: boolean
   private readonly fates = new Map<Change, Fate>()
 
   constructor(
@@ -20,6 +22,7 @@ class Oracle {
     private readonly end: ReadonlyMap<string, Counts>,
   ) {
     this.facts = new Facts(schedule, history)
+    this.hasEdge = hasEdge(schedule)
   }
 
   judge(): void {
@@ -75,7 +78,7 @@ class Oracle {
     const failure = answers.find(({ kind }) => kind === 'failed')
     const losses = facts.lossesOf(change)
     // An answer of a server that then lost the change was true at its time.
-    const success = answers.findLast(({ kind }) => kind === 'ok')
+    const success = answers.findLast(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
     const isConfirmed = success !== undefined && (losses.length === 0 || success.to.isLast)
 
     // Once the server had saved it, its author keeps only the dots, and cannot tell which fields it had.
@@ -86,7 +89,7 @@ class Oracle {
     }
     if (failure) {
       const isShownToOthers =
-        losses.length === 0 && [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
+        losses.length === 0 && !this.hasEdge && [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
       if (!isVisible && !isConfirmed && !isShownToOthers) return 'no'
       if (facts.mayForgetVoid(change)) history.count('limit: a backup forgot a void')
       else if (isConfirmed) history.find('false receipt', `${text} both failed and was accepted`)
@@ -94,7 +97,11 @@ class Oracle {
       return 'open'
     }
     const isDurable = facts.isDurable(change)
-    if (isDurable && answers.length === 0 && change.life.user !== 'server')
+    // Without an edge, the first answer would have been final.
+    const isAnswered = answers.some(
+      ({ isProvisional }) => !isProvisional || (change.isReportedLost && losses.length > 0),
+    )
+    if (isDurable && !isAnswered && change.life.user !== 'server')
       history.find('stalled', `the receipt of ${text} never resolves`)
     if (isVisible || isConfirmed || (isDurable && (success || change.life.user === 'server'))) return 'yes'
     if (!isDurable) history.count('a change that no surviving disk holds')

@@ -4,16 +4,17 @@
 import type { OperationId } from 'meldkit'
 import type { Disk } from '../world/disk'
 import { inWorld, type World } from '../world/world'
-import { Cluster, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
+import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
 import { changeText, type Finding, type History, keyOf, mayRead, mayWrite, newHistory, rolesOf } from './history'
 import { judge } from './oracle'
 import type { Field, Schedule, Step } from './schedule'
+import { hasEdge, serversOf } from './schedule'
 import { type Counts, initialToken, isBad, tokenPattern } from './tokens'
 
 /** The time that stores get to recover. It covers the 30 s that a failed repair may wait. */
 const patienceMs = 45_000
-/** Several times what a schedule needs. */
+/** Several times what a schedule needs per server. */
 const eventsMax = 7000
 /** A frame that was sent under an earlier role arrives within this time. */
 const inFlightMs = 1000
@@ -36,7 +37,8 @@ class Run {
   ) {
     this.cluster = new Cluster(world, schedule, history)
     this.editor = new Editor(this.cluster, history, world.now)
-    for (const { name, line } of this.cluster.devices.values()) line.onFrame = frame => this.checkFrame(name, frame)
+    for (const { name, lines } of this.cluster.devices.values())
+      for (const line of lines.flat()) line.onFrame = frame => this.checkFrame(name, frame)
   }
 
   /** @param until ends the run at the first finding of this kind. */
@@ -45,7 +47,9 @@ class Run {
     history.count(schedule.topology)
     history.count(schedule.hasRoles ? 'transports with roles' : 'transports without roles')
     const isOver = (): boolean => history.findings.some(({ kind }) => kind === until)
-    await cluster.start('server')
+    await this.startServers()
+    // If its transport declares no role, a new edge acts as the only server until it has met its own.
+    if (hasEdge(schedule) && !schedule.hasRoles) await this.world.pass(100)
     for (const step of schedule.steps) {
       if (isOver()) return
       await this.take(step)
@@ -63,7 +67,15 @@ class Run {
       for (const { name } of server.fields) history.log(`${name} = ${valueText(handleOf(server.store, name).value)}`)
       return new Map<string, Counts>(server.fields.map(field => [field.name, countsIn(server, field)]))
     })
-    judge(schedule, history, end)
+    if (!history.statistics.has(disputed)) judge(schedule, history, end)
+  }
+
+  private async startServers(): Promise<void> {
+    const { cluster } = this
+    for (const [name, { running }] of cluster.servers) {
+      if (running && running.version < cluster.serverVersion) await cluster.end(name, 'close')
+      await cluster.start(name)
+    }
   }
 
   private async take(step: Step): Promise<void> {
@@ -95,15 +107,19 @@ class Run {
     switch (step.do) {
       case 'cut':
       case 'heal':
-        return device!.line[step.do]()
+        if (step.do === 'cut' && !device) history.count('server cut off')
+        return cluster.setCut(step.user, step.do === 'cut')
+      case 'move':
+        device!.homes[Number(step.by.at(-1)) - 1] = step.to
+        return cluster.setCut(device!.name)
       case 'separate':
       case 'rejoin':
         return device!.channel[step.do === 'separate' ? 'cut' : 'heal'](step.by)
       case 'latency':
-        device!.line.latencyMs = step.ms
+        for (const line of device!.lines.flat()) line.latencyMs = step.ms
         return
       case 'disk delay':
-        ;(device ?? cluster).disk.delayMs = step.ms
+        ;(device ?? cluster.servers.get(step.user))!.disk.delayMs = step.ms
         return
       case 'permit':
         if (step.role.read) history.count('read list')
@@ -114,7 +130,7 @@ class Run {
         else cluster.serverVersion = 2
         return cluster.start(step.by)
       case 'back up':
-        this.backup = { disk: cluster.disk.copy(), atMs: world.now() }
+        this.backup = { disk: cluster.servers.get('server')!.disk.copy(), atMs: world.now() }
         return
       case 'restore':
         return this.backup && this.replaceDisk(this.backup.disk.copy(), this.backup.atMs, 'restored backup')
@@ -125,7 +141,7 @@ class Run {
 
   private async replaceDisk(disk: Disk, keptMs: number, what: string): Promise<void> {
     await this.cluster.end('server', 'crash')
-    this.cluster.disk = disk
+    this.cluster.servers.get('server')!.disk = disk
     this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false })
     this.history.count(what)
   }
@@ -143,7 +159,7 @@ class Run {
           change!.effects.some(effect => effect.field === field.name && effect.adds.includes(token))
         if (count > 0 && creator && !creator.shownBy.has(running.life) && history.changes.filter(isAdder).length === 1)
           creator.shownBy.set(running.life, this.world.now())
-        if (isBad(token) && creator?.life.user !== running.life.user)
+        if (isBad(token) && creator?.life.user !== running.life.user && this.schedule.topology !== 'lax edge')
           history.find('forbidden', `${running.life.by} shows ${token} in ${field.name}`)
       }
     }
@@ -164,11 +180,14 @@ class Run {
 
   private async heal(): Promise<void> {
     const { cluster } = this
-    cluster.disk.delayMs = 2
-    await cluster.start('server')
-    for (const { name, line, channel, disk, tabs } of cluster.devices.values()) {
-      line.heal()
-      line.latencyMs = 5
+    for (const [name, { disk }] of cluster.servers) {
+      disk.delayMs = 2
+      cluster.setCut(name, false)
+    }
+    await this.startServers()
+    for (const { name, lines, channel, disk, tabs } of cluster.devices.values()) {
+      cluster.setCut(name, false)
+      for (const line of lines.flat()) line.latencyMs = 5
       disk.delayMs = 2
       for (let tab = 1; tab <= tabs; tab++) channel.heal(`${name} ${tab}`)
       await cluster.start(`${name} 1`)
@@ -178,10 +197,10 @@ class Run {
   /** Leaves one tab per user, which is asked again about all changes of that user. */
   private async reloadAll(): Promise<void> {
     const { cluster, history } = this
-    for (const by of [...cluster.tabs.keys(), 'server']) await cluster.end(by, 'close')
+    for (const by of [...cluster.tabs.keys(), ...[...cluster.servers.keys()].reverse()]) await cluster.end(by, 'close')
     cluster.serverVersion = 2
     cluster.isEnding = true
-    await cluster.start('server')
+    await this.startServers()
     for (const device of cluster.devices.values()) {
       device.version = 2
       await cluster.with(`${device.name} 1`, ({ store, life }) => {
@@ -209,7 +228,9 @@ class Run {
       )
       const unanswered = () =>
         probes.filter(({ life, answers }) => life !== server.life && !answers.some(({ level }) => level === 'accepted'))
-      const differences = () => tabs.flatMap(tab => this.differences(server, tab))
+      const others: Running[] = []
+      for (const name of [...cluster.servers.keys()].slice(1)) await cluster.with(name, other => others.push(other))
+      const differences = () => [...tabs, ...others].flatMap(tab => this.differences(server, tab))
       for (let ms = 0; ms < patienceMs; ms += 3000) {
         await world.pass(3000)
         if (unanswered().length === 0 && differences().length === 0) break
@@ -240,7 +261,7 @@ class Run {
 }
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
-  return inWorld({ ...schedule, eventsMax }, async world => {
+  return inWorld({ ...schedule, eventsMax: eventsMax * serversOf(schedule.topology).length }, async world => {
     const history = newHistory(world.now)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
     history.log(`${world.events()} events`)

@@ -5,6 +5,24 @@ import { kinds } from './kinds'
 
 export const topologies = ['server', 'rooms', 'rooms with save'] as const
 
+/** The servers of each topology with several. In the edge ones, the second is the edge. A lax edge has no rules. */
+export const severalServers = {
+  members: ['server', 'server2', 'server3'],
+  edge: ['server', 'server2'],
+  relay: ['server', 'server2'],
+  'lax edge': ['server', 'server2'],
+} as const
+
+/** Seeds from this one on have several servers. */
+export const firstSeedOfSeveral = 1_000_001
+
+export type Topology = (typeof topologies)[number] | keyof typeof severalServers
+
+export const serversOf = (topology: Topology): readonly string[] =>
+  severalServers[topology as keyof typeof severalServers] ?? ['server']
+
+export const hasEdge = ({ topology }: Pick<Schedule, 'topology'>): boolean => topology.endsWith('edge')
+
 export const allFeatures = [
   'transactions',
   'removals',
@@ -67,12 +85,14 @@ export type Step =
   | { readonly do: 'cut' | 'heal'; readonly user: string }
   | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
   | { readonly do: 'permit'; readonly user: string; readonly role: Role }
+  /** Connects a tab to these servers, and to no others. */
+  | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
   | { readonly do: 'wait'; readonly ms: number }
 
 export interface Schedule {
   readonly seed: number
-  readonly topology: (typeof topologies)[number]
+  readonly topology: Topology
   readonly hasRoles: boolean
   readonly fields: readonly Field[]
   readonly users: readonly User[]
@@ -186,6 +206,25 @@ function drawSteps(fields: readonly Field[], users: readonly User[], dice: Dice)
   return []
 }
 
+/** Returns the faults that only several servers have. */
+function drawServerSteps(servers: readonly string[], users: readonly User[], { pick, below, has }: Dice): Step[] {
+  const { name: user, tabs } = pick(users)
+  const [other, by] = [pick(servers.slice(1)), `${user} ${below(Math.min(tabs, 2)) + 1}`]
+  const wait: Step = { do: 'wait', ms: pick([1, 30, 300, 3000]) }
+  const choices: readonly (readonly [Feature, ...Step[]])[] = [
+    ['cuts', { do: 'move', by, to: [pick(servers)] }],
+    ['cuts', { do: 'move', by, to: below(3) === 0 ? servers : [other] }],
+    ['cuts', { do: 'cut', user: other }],
+    ['cuts', { do: 'heal', user: other }],
+    ['cuts', { do: 'heal', user: other }],
+    ['reloads', { do: 'close', by: other }, wait, { do: 'start', by: other }],
+    ['server crashes', { do: 'crash', by: other }, wait, { do: 'start', by: other }],
+    ['server crashes', { do: 'disk delay', user: other, ms: pick([1, 30, 600]) }],
+  ]
+  const [feature, ...steps] = pick(choices)
+  return has(feature) ? steps : []
+}
+
 export function scheduleOf(seed: number, features: readonly Feature[] = allFeatures): Schedule {
   const salt = saltOf(seed)
   let drawn = 0
@@ -208,5 +247,10 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   while (steps.length < 25) steps.push(...drawSteps(fields, users, dice))
   if (dice.has('backups')) steps.push({ do: 'back up' })
   while (steps.length < 91) steps.push(...drawSteps(fields, users, dice))
-  return { seed, topology: topologies[seed % topologies.length]!, hasRoles: below(4) > 0, fields, users, steps }
+  const hasRoles = below(4) > 0
+  if (seed < firstSeedOfSeveral)
+    return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
+  const [topology, servers] = Object.entries(severalServers)[seed % 4]!
+  const mixed = steps.flatMap(step => (below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step))
+  return { seed, topology: topology as Topology, hasRoles, fields, users, steps: mixed }
 }

@@ -1,15 +1,17 @@
 // Runs many schedules, sums up what happened, and shrinks a wrong schedule to a story that people can read.
 
 import { userOf } from './cluster'
+import { type Combined, countCombined } from './combinations'
 import type { Finding, History } from './history'
 import { runSchedule } from './run'
-import { type Feature, type Schedule, scheduleOf } from './schedule'
+import { type Feature, type Schedule, scheduleOf, serversOf } from './schedule'
 
 export interface Search {
   schedules: number
   /** The findings of each wrong schedule, by seed. */
   readonly wrong: Map<number, readonly Finding[]>
   readonly statistics: Map<string, number>
+  readonly combined: Combined
 }
 
 export function* seedsFrom(first: number, count: number): Iterable<number> {
@@ -17,9 +19,11 @@ export function* seedsFrom(first: number, count: number): Iterable<number> {
 }
 
 export async function search(seeds: Iterable<number>, features?: readonly Feature[]): Promise<Search> {
-  const result: Search = { schedules: 0, wrong: new Map(), statistics: new Map() }
+  const result: Search = { schedules: 0, wrong: new Map(), statistics: new Map(), combined: {} }
   for (const seed of seeds) {
-    const { findings, statistics } = await runSchedule(scheduleOf(seed, features))
+    const schedule = scheduleOf(seed, features)
+    const { findings, statistics } = await runSchedule(schedule)
+    countCombined(result.combined, schedule.topology, statistics)
     result.schedules++
     if (findings.length > 0) result.wrong.set(seed, findings)
     for (const [what, times] of statistics) result.statistics.set(what, (result.statistics.get(what) ?? 0) + times)
@@ -70,7 +74,7 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
   for (const at of schedule.users.keys())
     for (const plain of [{ role: {} }, { aheadMs: 0 }, { undoGroupMs: 0 }])
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
-  await adopt({ topology: 'server' })
+  if (serversOf(schedule.topology).length === 1) await adopt({ topology: 'server' })
   await adopt({ hasRoles: true })
   return schedule
 }

@@ -5,8 +5,11 @@ import { type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
 import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
 import { runtimes } from '../../../src/guarantees/runtimes'
 import { features } from '../../../src/store/features'
+import { sequenceCode } from '../../../src/store/sequence-code'
+import { typeCode } from '../../../src/store/type-code'
 import { type Disk, disk } from './disk'
 import { type Address, address, type Channel, channel, type Peer } from './network'
+import { type Relay, type RelayLine, relay } from './relay'
 import { type Process, type Time, virtualTime } from './time'
 import { upgrade } from './upgrade'
 
@@ -22,6 +25,7 @@ export interface OpenOptions extends Omit<StoreOptions, 'peers' | 'storage'> {
   readonly name?: string
   readonly peers?: readonly Peer[]
   readonly disk?: Disk
+  readonly relay?: RelayLine | undefined
   /** The id of a browser tab, with which a reloaded store may keep its writer. */
   readonly tab?: string
   /** The time by which the wall clock is ahead. */
@@ -40,6 +44,7 @@ export interface World extends Time {
   readonly disk: (delayMs?: number) => Disk
   readonly address: () => Address
   readonly channel: () => Channel
+  readonly relay: () => Relay
   readonly open: <const S>(schema: S, options?: OpenOptions) => Promise<Store<S>>
   readonly rooms: <const S>(schema: S, options: ServeOptions<S>) => Promise<RoomServer<S>>
   /** Closes a store or room server, and ends its process. */
@@ -59,7 +64,7 @@ export interface World extends Time {
 /** An import takes real time, during which virtual time would run ahead. */
 const loadAllCode = (): Promise<unknown> =>
   Promise.all([
-    ...Object.values(features).map(({ load }) => load()),
+    ...Object.values({ ...features, ...typeCode, ...sequenceCode }).map(({ load }) => load()),
     ...Object.values(runtimes).map(({ code }) => code.load()),
     import('../../../src/types/facets'),
     import('../../../src/edit/undo-storage'),
@@ -89,7 +94,8 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
     disk: delayMs => disk(time, delayMs),
     address: () => address(time, hasRoles),
     channel: () => channel(time),
-    async open<S>(schema: S, { name, peers, disk, tab, aheadMs, ...options }: OpenOptions = {}) {
+    relay: () => relay(time),
+    async open<S>(schema: S, { name, peers, disk, relay, tab, aheadMs, ...options }: OpenOptions = {}) {
       const process = time.process(name ?? options.replica ?? 'client', aheadMs)
       const listeners = new Set<(event: PageEvent) => void>()
       const opening = open(schema as never, {
@@ -98,6 +104,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
         ...common(process, options),
         ...(peers && { peers: peers.map(peer => peer.transport(process)) }),
         ...(disk && { storage: disk.storage(process, tab) }),
+        ...(relay && { engine: { relay: relay.engine(process) } }),
         onRejected: whileAlive(process, options.onRejected ?? (rejection => rejections.push(rejection))),
         page: {
           subscribe(listener) {

@@ -1,0 +1,95 @@
+// An edge accepts the changes of its clients for the time being. Its own server has the last word.
+
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { type Story, story, variants } from './stories'
+import type { OpenOptions } from './world/world'
+
+describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+  const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+
+  /** Opens a server with rules, an edge and a client of that. The edge's line is cut afterwards. */
+  async function behindEdge(w: Story, options: OpenOptions = {}) {
+    const server = await w.serve(schema, { rules })
+    const [at, uplink, disk] = [w.address(), w.at.line(), w.disk()]
+    const authorize: OpenOptions['authorize'] = (_, { name }) => name === 'server' || { write: true }
+    const openEdge = () => w.serve(schema, { replica: 'edge', peers: [at, uplink], disk, authorize, ...options })
+    const edge = await openEdge()
+    await w.pass(500)
+    const line = at.line()
+    const client = await w.open(schema, { peers: [line] })
+    await w.pass(500)
+    uplink.cut()
+    const forbid = () =>
+      client.transaction(of, edit => {
+        edit.tags.add('bad')
+        edit.total.increment(100)
+      })
+    return { server, edge, openEdge, client, uplink, line, forbid }
+  }
+
+  test(
+    'accepted is provisional for a client, majority is final, and the edge waits with its own change',
+    story(hasRoles, async w => {
+      const { server, edge, client, uplink, forbid } = await behindEdge(w)
+      const [bad, good] = [forbid(), client.total.change(total => total.increment())]
+      const own = edge.total.change(total => total.increment(2))
+      expect([await w.reached(bad), await w.reached(good), edge.total.value]).toEqual(['ok', 'ok', 103])
+      expect([await w.reached(good, 'majority'), await w.reached(own)]).toEqual(['unknown', 'unknown'])
+      uplink.heal()
+      const outcomes = [await w.reached(bad, 'majority'), await w.reached(good, 'majority'), await w.reached(own)]
+      expect(outcomes).toEqual(['failed', 'ok', 'ok'])
+      await w.pass(1000)
+      expect([server, edge, client].map(({ total }) => total.value)).toEqual([3, 3, 3])
+      expect(w.rejections.map(({ reason }) => reason)).toEqual(['No bad tags'])
+    }),
+  )
+
+  test(
+    'an edge delivers what it has accepted after a crash, although the client is gone',
+    story(hasRoles, async w => {
+      const { server, edge, openEdge, client, uplink } = await behindEdge(w)
+      expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')
+      w.crash(client)
+      w.crash(edge)
+      await w.pass(10)
+      await openEdge()
+      uplink.heal()
+      expect(await w.until(() => server.total.value === 1)).toBe(true)
+    }),
+  )
+
+  test(
+    'a change behind a vetoed one does not carry its count, also after the client reconnects',
+    story(hasRoles, async w => {
+      const { server, edge, client, uplink, line, forbid } = await behindEdge(w, { rules })
+      const bad = forbid()
+      await w.pass(500)
+      line.cut()
+      const later = client.total.change(total => total.increment())
+      line.heal()
+      await w.pass(2000)
+      expect([edge.total.value, edge.tags.value.size]).toEqual([0, 0])
+      uplink.heal()
+      expect([await w.reached(bad), await w.reached(later, 'majority')]).toEqual(['failed', 'ok'])
+      expect([server, edge, client].map(({ total }) => total.value)).toEqual([1, 1, 1])
+    }),
+  )
+
+  test(
+    'of two servers that dial each other, one decides for both',
+    story(hasRoles, async w => {
+      const [atA, atB] = [w.address(), w.address()]
+      const a = await w.serve(schema, { replica: 'a', members: [], peers: [atA, atB.line()], rules })
+      const b = await w.serve(schema, { replica: 'b', members: [], peers: [atB, atA.line()], rules })
+      const client = await w.open(schema, { peers: [atB.line()] })
+      await w.pass(2000)
+      const bad = client.tags.change(tags => tags.add('bad'))
+      const receipts = [a, b, client].map(store => store.total.change(total => total.increment()))
+      expect(await w.reached(bad)).toBe('failed')
+      for (const receipt of receipts) expect(await w.reached(receipt)).toBe('ok')
+      await w.pass(2000)
+      expect([a, b, client].map(({ total, tags }) => [total.value, tags.value.size])).toEqual(Array(3).fill([3, 0]))
+    }),
+  )
+})

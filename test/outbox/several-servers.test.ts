@@ -1,0 +1,163 @@
+// Members, servers on a relay engine and unrelated servers: a change counts once, whichever of them it reaches.
+
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { type Story, story, variants } from './stories'
+import type { OpenOptions } from './world/world'
+
+describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+  const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+  const forbidden = (client: { transaction: (...args: never[]) => never }) =>
+    client.transaction(
+      of as never,
+      ((edit: { tags: Set<string>; total: { increment: (by: number) => void } }) => {
+        edit.tags.add('bad')
+        edit.total.increment(100)
+      }) as never,
+    )
+
+  /** Opens the servers `a` and `b`, of which `b` dials `a`. */
+  async function pair(w: Story, options: (name: string) => OpenOptions) {
+    const [atA, atB] = [w.address(), w.address()]
+    const between = atA.line()
+    const a = await w.serve(schema, { replica: 'a', peers: [atA], rules, ...options('a') })
+    const b = await w.serve(schema, { replica: 'b', peers: [atB, between], rules, ...options('b') })
+    await w.pass(500)
+    return { a, b, atA, atB, between }
+  }
+  const asMembers = () => ({ members: ['a', 'b'], authorize: () => true })
+
+  test(
+    'a member accepts alone, but a rejection waits for all members, and says so',
+    story(hasRoles, async w => {
+      const { a, b, atA, between } = await pair(w, asMembers)
+      const client = await w.open(schema, { peers: [atA.line()] })
+      between.cut()
+      const first = client.total.change(total => total.increment())
+      expect(await w.reached(first)).toBe('ok')
+      const bad = forbidden(client as never)
+      const later = client.total.change(total => total.increment(2))
+      await w.pass(60_000)
+      expect([a.total.value, client.status().server.pending, w.rejections]).toEqual([1, 2, []])
+      expect([...new Set(w.warnings)]).toEqual([expect.stringContaining('wait for "b"')])
+      expect(await w.reached(first, 'majority')).toBe('unknown')
+      between.heal()
+      const outcomes = [await w.reached(bad), await w.reached(later, 'all'), await w.reached(first, 'all')]
+      expect(outcomes).toEqual(['failed', 'ok', 'ok'])
+      expect([a, b, client].map(store => [store.total.value, store.tags.value.size])).toEqual(Array(3).fill([3, 0]))
+    }),
+  )
+
+  test(
+    'a change that one member accepts is not rejected by another one with stricter rules',
+    story(hasRoles, async w => {
+      const limit = rulesOf(schema, { total: ({ after }) => after <= 10 || 'Too much' })
+      const { a, b, atA, atB, between } = await pair(w, () => ({ ...asMembers(), rules: limit }))
+      const [toA, toB] = [atA.line(), atB.line()]
+      toB.cut()
+      const client = await w.open(schema, { peers: [toA, toB] })
+      await w.pass(500)
+      between.cut()
+      const other = await w.open(schema, { name: 'other', peers: [atB.line()] })
+      other.total.change(total => total.increment(6))
+      await w.pass(500)
+      const receipt = client.total.change(total => total.increment(5))
+      expect(await w.until(() => a.total.value === 5)).toBe(true)
+      toA.cut()
+      toB.heal()
+      await w.pass(5000)
+      between.heal()
+      await w.pass(10_000)
+      expect([await w.reached(receipt, 'all'), w.rejections]).toEqual(['ok', []])
+      expect([a, b, client, other].map(({ total }) => total.value)).toEqual([11, 11, 11, 11])
+    }),
+  )
+
+  /** Opens two servers on one stream. Only `a` has the rules. */
+  async function onRelay(w: Story, errors: unknown[]) {
+    const stream = w.relay()
+    const open = async (replica: string) => {
+      const [at, relay] = [w.address(), stream.line()]
+      const options = {
+        replica,
+        members: [replica],
+        peers: [at],
+        relay,
+        onError: (error: unknown) => errors.push(error),
+      }
+      return { at, relay, store: await w.serve(schema, { ...options, ...(replica === 'a' && { rules }) }) }
+    }
+    return [await open('a'), await open('b')] as const
+  }
+
+  test(
+    'servers on a relay engine agree about a rejection, although the client switches to the one that would accept',
+    story(hasRoles, async w => {
+      const [a, b] = await onRelay(w, w.errors)
+      const [toA, toB] = [a.at.line(), b.at.line()]
+      toB.cut()
+      const client = await w.open(schema, { peers: [toA, toB] })
+      await w.pass(500)
+      const bad = forbidden(client as never)
+      const later = client.total.change(total => total.increment(2))
+      await w.pass(2100)
+      toA.cut()
+      toB.heal()
+      await w.pass(20_000)
+      expect([await w.reached(bad), await w.reached(later)]).toEqual(['failed', 'ok'])
+      for (const store of [a.store, b.store, client]) expect([store.total.value, store.tags.value.size]).toEqual([2, 0])
+    }),
+  )
+
+  test(
+    'servers that decide differently during a partition report it, and all replicas converge',
+    story(hasRoles, async w => {
+      const errors: unknown[] = []
+      const [a, b] = await onRelay(w, errors)
+      const [toA, toB] = [a.at.line(), b.at.line()]
+      toB.cut()
+      const client = await w.open(schema, { peers: [toA, toB] })
+      const readers = [
+        await w.open(schema, { name: 'at a', peers: [a.at.line()] }),
+        await w.open(schema, { name: 'at b', peers: [b.at.line()] }),
+      ]
+      await w.pass(500)
+      b.relay.cut()
+      forbidden(client as never)
+      await w.pass(100)
+      // The verdict of `a` does not reach the client.
+      toA.latencyMs = 8000
+      await w.pass(4000)
+      toA.cut()
+      toB.heal()
+      expect(await w.until(() => b.store.total.value === 100)).toBe(true)
+      b.relay.heal()
+      await w.pass(60_000)
+      expect(errors.map(String)).toContainEqual(expect.stringContaining('decided differently'))
+      expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')
+      await w.pass(1000)
+      const values = [a.store, b.store, client, ...readers].map(({ total, tags }) => [total.value, [...tags.value]])
+      expect(values).toEqual(Array(5).fill(values[0]))
+    }),
+  )
+
+  test(
+    'a client of two unrelated servers passes changes on, and a server warns once when it refuses them',
+    story(hasRoles, async w => {
+      const [atA, atB] = [w.address(), w.address()]
+      const a = await w.serve(schema, { replica: 'a', members: [], peers: [atA] })
+      const b = await w.serve(schema, { replica: 'b', members: [], peers: [atB], rules })
+      const client = await w.open(schema, { peers: [atA.line(), atB.line()] })
+      await w.pass(500)
+      for (const store of [a, b, client]) store.total.change(total => total.increment())
+      await w.pass(2000)
+      expect([a, b, client].map(({ total }) => total.value)).toEqual([3, 3, 3])
+      for (const tag of ['bad', 'next']) {
+        a.tags.change(tags => tags.add(tag))
+        await w.pass(2000)
+      }
+      expect([b.tags.value.size, client.tags.value.size]).toEqual([0, 2])
+      expect(w.warnings).toEqual([expect.stringContaining('refuses them: No bad tags')])
+    }),
+  )
+})
