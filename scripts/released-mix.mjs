@@ -48,12 +48,15 @@ export async function checkMix(folder, paths) {
     await scenario(current, ...programs)
     await Promise.all(opened.splice(0).map(store => store.close()))
   }
-  for (const now of [same, wider])
-    for (const scenario of [asMembers, asClients, overEngine]) {
+  for (const now of [same, wider]) {
+    for (const scenario of [asMembers, overEngine]) {
       await run(scenario, old, now)
       await run(scenario, now, old)
     }
-  await run(initialThroughServer, old)
+    await run(asClients, now, old)
+    await run(beforeServer, old, now)
+  }
+  await run(initialInOldClient, old)
   await run(weakThroughServer, old)
   await run(catchingUp, released)
   // Only the first release cannot read records with new fields, and has no rooms and no rules.
@@ -157,6 +160,21 @@ async function asClients(m, serving, other) {
   await exchange(stores, ['agreed', 'voted'], async () => [await other('late', late)])
 }
 
+/** A client that is updated before its server can use strong fields. Its other changes arrive once the server is updated. */
+async function beforeServer(m, old, now) {
+  const [{ server, a, b }, storage] = [star(m, ['a', 'b']), m.memoryStorage()]
+  const before = await old('server', { ...server, storage })
+  const clients = [await now('a', a), await old('b', b)]
+  const receipt = clients[0].map.change(map => map.at('early').votes.increment())
+  ok(await clients[0].agreed.change(map => map.at('early').votes.increment(), deadline))
+  deepStrictEqual([before.map.value.size, clients[0].status().server.pending], [0, 1])
+  await before.close()
+  const stores = [await now('server', { ...server, storage }), ...clients]
+  ok(await receipt.reached('accepted', deadline))
+  await exchange(stores, ['agreed', 'voted'])
+  for (const store of stores) deepStrictEqual(store.map.value.get('early').votes, 1)
+}
+
 /** Writes until the engine has dropped the earlier messages. */
 async function trim(store) {
   for (let n = 0; n < 20; n++) {
@@ -180,14 +198,15 @@ async function overEngine(m, trimmer, other) {
 }
 
 /** The release knows no initial content. It must keep one copy, and keep it deleted. */
-async function initialThroughServer(m, old) {
-  const { server, a, b, late } = star(m, ['a', 'b', 'late'])
+async function initialInOldClient(m, old) {
+  const { server, a, b, c, late } = star(m, ['a', 'b', 'c', 'late'])
   const record = m.struct({ title: m.lwwRegister(''), votes: m.pnCounter() })
   const now = start(m, { map: m.eventual(m.withInitial(m.orMap(record), { a: { votes: 10 } })) })
   for (const client of [await now('a', a), await now('b', b)]) client.map.change(vote)
-  const serving = await old('server', server)
-  await eventually(() => deepStrictEqual(serving.map.value.get('a').votes, 12))
-  serving.map.change(map => map.clear())
+  await now('server', server)
+  const before = await old('c', c)
+  await eventually(() => deepStrictEqual(before.map.value.get('a').votes, 12))
+  before.map.change(map => map.clear())
   const fresh = await now('late', late)
   await eventually(() => deepStrictEqual(fresh.map.value.size, 0))
 }

@@ -1,4 +1,5 @@
-// Runs plain clients of a released version against today's servers over WebSockets, and the reverse. Part of `npm run check:released`.
+// Runs plain clients of a released version against today's servers over WebSockets. Part of `npm run check:released`.
+// `released-updates.mjs` has the reverse, where the clients wait for the server's update.
 
 import { deepStrictEqual, match } from 'node:assert'
 import { WebSocket } from 'ws'
@@ -9,15 +10,10 @@ export const serverEntries = ['meldkit/rooms', 'meldkit/transport/websocket', 'm
 
 /** Both arguments hold the exports of a version. Throws if a scenario fails. */
 export async function checkServers(released, current) {
-  const pairs = [
-    ['released clients and a current server', current, released],
-    ['current clients and a released server', released, current],
-  ]
-  for (const [name, serving, using] of pairs)
-    for (const serve of [plainServer, roomServer])
-      await day(serve, serving, using).catch(cause => {
-        throw new Error(`${name} (${serve.name}) do not sync.`, { cause })
-      })
+  for (const serve of [plainServer, roomServer])
+    await day(serve, current, released).catch(cause => {
+      throw new Error(`Released clients and a current server (${serve.name}) do not sync.`, { cause })
+    })
 }
 
 const schemaOf = m => ({

@@ -218,34 +218,29 @@ async function unsentAndForbidden(site, released, current) {
   )
 }
 
-/** A current client works offline, reloads and has a change rejected, all before its server is updated. */
+/** A current client keeps its changes, also over reloads, until its server is updated. */
 async function newClientFirst(site, released, current) {
   const [disk, storage] = [released.memoryStorage(), current.memoryStorage()]
   const before = await site.serve(released, disk)
   for (const letter of 'ab') await offline(site, current, 'ann', storage, store => edit(store, letter))
-  const first = await site.client(current, 'ann', storage)
-  await showAll([before, first.store], 'ab')
-  await eventually(() => deepStrictEqual(first.store.status().server, { isConnected: true, pending: 0 }))
-  await first.store.close()
+  const { store: first } = await site.client(current, 'ann', storage)
+  await eventually(() => deepStrictEqual(Object.keys(first.status().peers).length, 1))
+  edit(first, 'c')
+  const poison = first.cart.change(cart => cart.add('poison')).operation
+  edit(first, 'd')
+  deepStrictEqual((await first.synced({ deadline: 200 })).kind, 'failed')
+  deepStrictEqual([first.status().server.pending, shown(before)], [9, [0, '', '']])
+  await first.close()
 
-  let poison
-  await offline(site, current, 'ann', storage, store => {
-    edit(store, 'c')
-    poison = store.cart.change(cart => cart.add('poison')).operation
-    edit(store, 'd')
-  })
-  const second = await site.client(current, 'ann', storage)
-  await eventually(() => match(second.rejections.map(({ reason }) => reason).join(), /No poison/))
-  await showAll([before, second.store], 'abcd')
-  deepStrictEqual((await second.store.receipt(poison).reached('accepted', deadline)).kind, 'failed')
-  await second.store.close()
-
-  await offline(site, current, 'ann', storage, store => edit(store, 'e'))
   const room = await site.serve(current, disk)
   const { store, rejections } = await site.client(current, 'ann', storage)
-  ok(await edit(store, 'f').reached('accepted', deadline))
-  await showAll([room, store], 'abcdef')
-  deepStrictEqual(rejections, [])
+  ok(await edit(store, 'e').reached('accepted', deadline))
+  await showAll([room, store], 'abcde')
+  deepStrictEqual((await store.receipt(poison).reached('accepted', deadline)).kind, 'failed')
+  deepStrictEqual(
+    rejections.map(({ reason }) => reason),
+    ['No poison'],
+  )
 }
 
 /** A plain client of the release keeps syncing, and can reload, after a client with a `read` list was updated. */

@@ -6,7 +6,7 @@ import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 import type { NodeReply } from './node-event'
-import type { MembersMessage, NodeMessage, ReplicatedMessage } from './node-message'
+import type { ClassMessage, MembersMessage, NodeMessage } from './node-message'
 import type { Voting } from './node-state'
 import type { Part, StepContext, Timer } from './part'
 
@@ -16,7 +16,7 @@ export function lifeIn({ monotonicMs, random }: Moment): number {
 }
 
 /** Sends a message; what a node says to itself it hears in the same step. */
-export function send<Message extends NodeMessage = ReplicatedMessage | MembersMessage>(
+export function send<Message extends NodeMessage = ClassMessage | MembersMessage>(
   context: StepContext,
   to: string,
   message: NoInfer<Message>,

@@ -78,11 +78,3 @@ function wordsOf(entry: string): readonly string[] {
 export function isHidden(list: readonly string[], name: string): boolean {
   return list.length > 0 && (list.includes(name) || hasField(parseList(list).read ?? noFields, name))
 }
-
-/** Returns a list without the entries that would reveal the name of a field outside a `read` rule. */
-export function withoutMentions(list: readonly string[], hidden: readonly string[]): readonly string[] {
-  const { read } = parseList(hidden)
-  const mentioned = (entry: string): readonly string[] =>
-    entry.startsWith(ruleMark) ? wordsOf(entry).slice(1) : [entry]
-  return read === undefined ? list : list.filter(entry => !mentioned(entry).some(name => hasField(read, name)))
-}

@@ -12,6 +12,7 @@ import type { IncomingChange } from './change-filter'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
 import type { Exported } from './outbox/entry'
+import type { Notice } from './outbox/messages'
 import type { PeerEvent } from './peer-event'
 import type { Broadcast } from './sync/sync'
 
@@ -50,6 +51,8 @@ export type NodeEffect<Message = NodeMessage> =
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
   /** A line for the console. */
   | { readonly kind: 'warning'; readonly text: string }
+  /** A problem for `onError`. */
+  | { readonly kind: 'error'; readonly text: string }
   /** What came from a peer was refused: end its connection. */
   | { readonly kind: 'disconnect'; readonly peer: string; readonly reason: string }
 
@@ -79,13 +82,17 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
   /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. An undo names the dots that it `undoes`. */
   | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
   | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
-  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the last life had, of which no peer has anything if `isUnsent`. Answered in the same step. */
-  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
-  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly isUnsent?: boolean; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
+  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the previous node of this store had. Answered in the same step. */
+  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
+  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
   /** Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a change. */
   | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
   /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */
   | { readonly kind: 'attest'; readonly of: 'causal' }
+  /** Passes on what the stream of a relay engine says. Answered in the same step. */
+  | { readonly kind: 'relayed'; readonly notice: Notice }
+  /** Asks the server who has saved some changes. Not answered. */
+  | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
   /** Leaves the writers of this node to its next start, where the storage allows that. Not answered. */
   | { readonly kind: 'leave' }
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */

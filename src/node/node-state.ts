@@ -7,7 +7,7 @@ import type { AnyCrdt } from '../types/contract'
 import type { ChangeFilter } from './change-filter'
 import type { Members } from './members'
 import type { DataClass, NodeMessage } from './node-message'
-import type { OutboxOptions, OutboxState } from './outbox/state'
+import type { OutboxState, Topology } from './outbox/state'
 import type { ClassState } from './replicated/class-state'
 import type { PartialState } from './replicated/partial-state'
 import type { SchemaState } from './schema/state'
@@ -24,8 +24,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly groups?: { readonly [key: string]: readonly string[] }
   /** True if the eventual class needs causal delivery too, because a migration made one of its fields causal. */
   readonly isOrdered?: boolean
-  /** Turns the outbox protocol on. It needs ordered, lossless connections that report `connected`. */
-  readonly outbox?: OutboxOptions
+  readonly topology: Topology
   /** How both classes are synchronized. */
   readonly sync?: NodeSyncOptions
   /** How long changes gather before they are written; 0 if left out. */

@@ -21,13 +21,13 @@ import type {
 } from './node-event'
 import type { NodeMessage } from './node-message'
 import type { NodeOptions, NodeState } from './node-state'
-import { outboxPart } from './outbox/part'
+import { replicatedPart } from './outbox/part'
 import type { OutboxCode } from './outbox/settings'
 import { emptyOutboxState } from './outbox/state'
 import type { Part, StepContext, Timer } from './part'
 import type { PeerEvent } from './peer-event'
 import { emptyClass } from './replicated/class-data'
-import { permittedEffects, replicatedPart } from './replicated/part'
+import { permittedEffects } from './replicated/part'
 import { emptyPartial } from './replicated/partial-state'
 import type { ReplicatedCode } from './replicated/peers'
 import type { ReplicatedSettings } from './replicated/settings'
@@ -36,11 +36,9 @@ import { clockAt, rightClock } from './steady-clock'
 import { loadMembers } from './wire/members-codec'
 
 /** The code of a node besides the kernel. Its functions may throw while a module is not loaded; the caller then repeats the step. */
-export interface NodeCode extends ReplicatedCode {
+export interface NodeCode extends ReplicatedCode, OutboxCode {
   /** Tracks the versions of the schema. Without it, only bytes of the own version are read. */
   readonly schema?: Part
-  /** Needed with the option `outbox`. */
-  readonly outbox?: OutboxCode
   /** The parts that run from the start, after the replicated one. */
   readonly parts: readonly Part[]
   /** A member also votes on fields that its own schema lacks, so other parts are added on first use. */
@@ -62,11 +60,9 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
  * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is changed then.
  */
 export function node(options: NodeOptions, code: NodeCode): (self: Self) => NodeMachine {
-  const settings = { ...settingsOf(options, code), rebase: code.rebase, peers: code.peers, sync: code.sync }
+  const settings = { ...settingsOf(options, code), ...code, options: options.topology }
   const { findPart } = code
-  const replicated =
-    options.outbox && code.outbox ? outboxPart(settings, options.outbox, code.outbox) : replicatedPart(settings)
-  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicated, ...code.parts]
+  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicatedPart(settings), ...code.parts]
   const withAdded = memoByIdentity((added: readonly string[]) => [
     ...first,
     ...added.flatMap(name => findPart(name) ?? []),
@@ -203,7 +199,7 @@ function beginStep(
   const { life, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], rejected: [], gained: [], joined: [], taken: [], isMembersNew: false, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], gained: [], joined: [], isMembersNew: false, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
   return withPartStates(context, state, parts)
 }
 

@@ -8,12 +8,10 @@ import type { Moment } from '../core/base/protocol'
 import type { Limits } from '../core/codec/format'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
-import type { FieldSet } from './field-set'
 import type { NodeEffect, NodeReply, NodeRequest, NodeStart, RequestEvent } from './node-event'
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
 import type { PeerEvent } from './peer-event'
-import type { Rejected } from './sync/rejection'
 import type { BlobReader, BlobWriter } from './wire/blobs'
 
 /**
@@ -110,14 +108,10 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   readonly effects: NodeEffect[]
   /** Messages to the node itself. */
   readonly local: NodeMessage[]
-  /** Changes of this node that peers have rejected. */
-  readonly rejected: { readonly of: DataClass; readonly told: Rejected }[]
   /** What classes have gained that have partial copies. */
   readonly gained: Gained[]
   /** What a follower's confirmed state has gained. `isUnverified` if no upstream has sent it. */
   readonly joined: { readonly of: DataClass; readonly delta: Delta<AnyCrdt>; readonly isUnverified: boolean }[]
-  /** Classes whose replica was replaced by the copy of a peer. */
-  readonly taken: Taken[]
   /** True if the members have changed in this step. */
   isMembersNew: boolean
 }
@@ -127,11 +121,4 @@ export interface Gained {
   readonly of: DataClass
   /** Undefined if the news is that the class has unknown fields. */
   readonly delta: Delta<AnyCrdt> | undefined
-}
-
-/** A class that has taken the copy of a peer. */
-export interface Taken {
-  readonly of: DataClass
-  /** The fields that are not in it, if they may be others than before. */
-  readonly without: FieldSet | undefined
 }

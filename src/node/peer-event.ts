@@ -14,6 +14,10 @@ export type PeerEvent =
       readonly hidden?: readonly string[]
       /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
       readonly denied?: readonly string[]
+      /** The number of fields that the peer lets this node change. */
+      readonly writable?: number | undefined
+      /** True if this node has dialed the peer, even if the connection in use is one that the peer has opened. */
+      readonly isDialed?: boolean | undefined
       /** True if the peer's release has the outbox protocol. */
       readonly hasOutbox?: boolean | undefined
     }

@@ -9,8 +9,8 @@ import { emptyLedger } from '../node/outbox/ledger'
 import { encodeLedgerRecord, ledgerKey, outboxRecords } from '../node/outbox/records'
 import type { Part } from '../node/part'
 import { recordKey } from '../node/replicated/disk'
+import { encodeLacks, lacksRecord } from '../node/replicated/lacks'
 import { schemaRecord } from '../node/schema/part'
-import { encodePartial, partialRecord } from '../node/wire/partial-codec'
 import { encode } from '../replica/encode'
 import { deltaOf } from '../replica/replica'
 import type { Storage } from './adapter'
@@ -36,7 +36,7 @@ export async function backup(plan: Plan, state: NodeState, parts: readonly Part[
   }
   // Who opens the copy must know what it lacks.
   const { partial } = state
-  if (partial.lacks.length > 0) records.push({ key: partialRecord, value: encodePartial(partial) })
+  if (partial.lacks.length > 0) records.push({ key: lacksRecord, value: encodeLacks(partial.lacks) })
   records.push(...parts.flatMap(part => part.backup?.(state) ?? []))
   const session = await into.open()
   if (!('records' in session))

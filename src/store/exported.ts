@@ -23,13 +23,12 @@ import { shownOf } from '../node/outbox/context'
 import { decodeEntries, type Exported, encodeEntries } from '../node/outbox/entry'
 import { hasDots } from '../node/outbox/ledger'
 import { exportedOf } from '../node/outbox/transfer'
-import { offerAgain } from '../node/replicated/class-data'
+import { decodeLacks, encodeLacks } from '../node/replicated/lacks'
 import { joinProblem } from '../node/replicated/memory-limits'
 import { fieldsOf, lacksOf } from '../node/replicated/partial-state'
 import { schemasOf } from '../node/schema/state'
 import { fieldsAcross } from '../node/sync/leaf-fields'
 import { checked, opened } from '../node/wire/blobs'
-import { encodePartial, readRecord } from '../node/wire/partial-codec'
 import { readContext, writeContext } from '../node/wire/sync-codec'
 import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
@@ -38,20 +37,12 @@ import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import type { StoreContext } from './context'
+import { features } from './features'
+import type { ExportOptions } from './store'
 
 const header = [0x4d, 0x58]
 /** With the version and the length of the first part. */
 const headerSize = 7
-
-/** Options of `store.export`. */
-export interface ExportOptions {
-  /**
-   * Includes field and type names where needed, so that any schema version can import the export.
-   *
-   * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
-   */
-  readonly fieldNames?: boolean
-}
 
 /** The bytes of all data of a store. Equal content gives equal bytes. */
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
@@ -67,7 +58,7 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
   const data =
     partial.lacks.length === 0
       ? joined([...header, 1], [first.length], [first, second])
-      : joined([...header, 2], [first.length, second.length], [first, second, encodePartial(partial)])
+      : joined([...header, 2], [first.length, second.length], [first, second, encodeLacks(partial.lacks)])
   if (!parts.some(({ voids, entries }) => hasDots(voids) || entries.length > 0)) return data
   const outbox = checked(outboxMark, to => {
     for (const { of, voids, entries } of parts) {
@@ -129,7 +120,7 @@ export function imported(context: StoreContext, bytes: Uint8Array, limits: Store
   const [data, outbox] = unwrapped(bytes)
   const [first, second, third] = partsOf(data)
   const { plan } = context
-  const { lacks: without = [] } = readRecord(third)
+  const without = decodeLacks(third)
   checkFields(context, without)
   const within = { ...limits, schemas: schemasOf(context.state()) }
   const pending = outbox && readOutbox(context, outbox, within)
@@ -181,7 +172,9 @@ function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>
   if (context.rights.readOnly().length === 0) return
   const replica = shownOf(context.state(), of)
   const after =
-    how === 'join' ? merge(context.plan[of], replica, delta) : offerAgain(context.plan[of], replica, delta)[0]
+    how === 'join'
+      ? merge(context.plan[of], replica, delta)
+      : features.offer.get().offerAgain(context.plan[of], replica, delta)[0]
   const seeds = subtractContexts(after.seen, replica.seen).ids.filter(id => isInitialWriter(id))
   const changed = fieldsAcross(context.plan[of], replica.state, after.state).filter(
     ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),

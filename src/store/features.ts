@@ -12,6 +12,7 @@ export const features = {
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
   // Loaded by their verb
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
+  offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
   // Loaded by the step of a node
   translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
@@ -22,8 +23,5 @@ export const features = {
   serving: /* @__PURE__ */ lazy('serving other stores', () => import('../node/outbox/serving')),
   deciding: /* @__PURE__ */ lazy('deciding about changes', () => import('../node/outbox/deciding')),
   settling: /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change')),
-  rebase: /* @__PURE__ */ lazy(
-    'hidden fields, and rejections among several servers',
-    () => import('../node/rebase/rebase'),
-  ),
+  oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../node/old-storage/old-storage')),
 } as const

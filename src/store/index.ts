@@ -69,7 +69,6 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
-export type { ExportOptions } from './exported'
 export type { FirstSync } from './first-sync'
 // What a store tells of its work
 export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
@@ -94,6 +93,7 @@ export type {
 export type {
   ChangedValues,
   ClassEdit,
+  ExportOptions,
   HandleOf,
   Handles,
   LocalNames,

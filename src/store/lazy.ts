@@ -82,6 +82,8 @@ export interface Suspended {
   readonly add: (missing: NotLoadedError, resume: () => void) => void
   /** Resolves when the loads under way have ended, well or not. */
   readonly settled: () => Promise<void>
+  /** Returns true while some work has not been resumed. */
+  readonly isWaiting: () => boolean
   readonly stop: () => void
 }
 
@@ -89,6 +91,7 @@ export function suspended(clock: Clock, onError: (error: unknown) => void): Susp
   const retries = new Set<() => void>()
   let last: Promise<unknown> = Promise.resolve()
   let isStopped = false
+  let loads = 0
   function add(missing: NotLoadedError, resume: () => void, retryMs = retryMsMin): void {
     const failed = (error: unknown): void => {
       if (isStopped) return
@@ -100,12 +103,16 @@ export function suspended(clock: Clock, onError: (error: unknown) => void): Susp
       const cancel = clock.after(retryMs, retry, false)
       retries.add(cancel)
     }
-    last = Promise.all([last, missing.load().then(resume, failed)]).then(() => {}, onError)
+    loads++
+    const loading = missing.load().finally(() => loads--)
+    last = Promise.all([last, loading.then(resume, failed)]).then(() => {}, onError)
   }
   return {
     add,
+    isWaiting: () => loads + retries.size > 0,
     async settled() {
-      await last
+      do await last
+      while (loads > 0)
     },
     stop() {
       isStopped = true

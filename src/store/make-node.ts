@@ -13,7 +13,7 @@ import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
 import { outboxCodec } from '../node/outbox/message-codec'
 import type { OutboxCode } from '../node/outbox/settings'
-import type { OutboxOptions } from '../node/outbox/state'
+import type { Topology } from '../node/outbox/state'
 import type { MessageCodec, Part } from '../node/part'
 import type { ReplicatedCode } from '../node/replicated/peers'
 import { schemaPart } from '../node/schema/part'
@@ -29,7 +29,7 @@ import { versionsOf } from './versions'
 
 /** What a node is made with besides the plan and the change filter. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
-  OutboxOptions & {
+  Topology & {
     readonly isVolatile: boolean
     readonly isFiltered: boolean
     readonly fitting: number
@@ -62,7 +62,7 @@ export function nodeMaker(
     isVolatile,
     isFiltered: changeFilter !== undefined,
     fitting,
-    ...outboxOptions(options),
+    ...topologyOf(options),
     ...(sync && { sync }),
     ...(limits && { limits }),
   }
@@ -73,10 +73,12 @@ export function nodeMaker(
 }
 
 /** Returns what the options say about the role of a store. */
-export function outboxOptions({ peers = [], authorize, canApply, engine }: StoreOptions): OutboxOptions {
+export function topologyOf({ peers = [], authorize, canApply, engine }: StoreOptions): Topology {
   return {
     decides: Boolean(authorize || canApply) || peers.some(({ role }) => role === 'server'),
-    dials: peers.some(({ role }) => role === 'client'),
+    authorizes: authorize !== undefined,
+    dials: peers.filter(({ role }) => role === 'client').length,
+    mayDial: peers.some(({ role }) => role === undefined),
     isRelayed: engine?.relay !== undefined,
     hasPeers: peers.length > 0,
   }
@@ -126,9 +128,8 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     parts.push(live, findPart('recovery') as Part)
   }
   return {
-    node: node(options, { ...replicatedCode, outbox: outboxCode, schema, parts, findPart }),
+    node: node(options, { ...replicatedCode, ...outboxCode, schema, parts, findPart }),
     codecs(name) {
-      if (name === 'retired') return replicatedCode.rebase().retiredCodec as MessageCodec
       return name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec
     },
   }
@@ -143,7 +144,8 @@ const outboxCode: OutboxCode = {
 }
 
 const replicatedCode: ReplicatedCode = {
-  rebase: () => features.rebase.get().rebase,
+  oldStorage: () => features.oldStorage.get().oldStorage,
+  offer: () => features.offer.get().offerAgain,
   peers: () => features.peers.get().peers,
   sync: {
     rejections: () => features.peers.get().peers.rejections,
@@ -157,7 +159,7 @@ const replicatedCode: ReplicatedCode = {
 
 function nodeOptions(
   plan: Plan,
-  { isVolatile, fitting, sync, limits, decides, dials, isRelayed, hasPeers }: NodeLimits,
+  { isVolatile, fitting, sync, limits, ...topology }: NodeLimits,
   changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
@@ -166,7 +168,7 @@ function nodeOptions(
     eventual: plan.eventual,
     causal: plan.causal,
     isOrdered: plan.isOrdered,
-    outbox: { decides, dials, isRelayed, hasPeers },
+    topology,
     groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
     isVolatile,
     ...(limits && { limits }),

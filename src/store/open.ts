@@ -23,8 +23,8 @@ import { type OwnedContext, type StoreContext, storeContext } from './context'
 import type { StoreEngines } from './engines'
 import { features } from './features'
 import { type FirstSync, type FirstSyncWatch, firstSync } from './first-sync'
-import type { Lazy, Loadable } from './lazy'
-import { outboxOptions } from './make-node'
+import type { Loadable } from './lazy'
+import { topologyOf } from './make-node'
 import { planOf } from './make-plan'
 import { checkOptions, type StoreLimits, type StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './page-events'
@@ -98,8 +98,6 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   // The check is no operation of the application, so it uses the engine without the observer.
   if (copy.engine?.strong) await parts.engines.strong?.checkTypes(versionsOf(plan), copy.engine.strong)
   await parts.supervisor.begin(room)
-  // An import of older data needs this code at once. A page that is offline opens without it.
-  if (classes.some(of => parts.context.state()[of].retired.pasts.size > 0)) await features.rebase.load().catch(onError)
   parts.context.undoRecords = parts.supervisor.current().disk.undo
   await parts.engines.begin()?.catch(async error => {
     await parts.close().catch(onError)
@@ -110,17 +108,8 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   return { store: observed?.observedStore(store, schema, options) ?? store, context, supervisor }
 }
 
-/** The code of one server and its clients. Only a server with `authorize` hides fields, which needs `rebase`. */
-function codeForPeers({ peers, authorize }: StoreOptions): readonly Lazy<unknown>[] {
-  if (!peers?.length) return []
-  return [
-    features.peers,
-    features.serving,
-    features.deciding,
-    features.settling,
-    ...(authorize ? [features.rebase] : []),
-  ]
-}
+/** The code of servers and their clients. */
+const codeForPeers: readonly Loadable[] = [features.peers, features.serving, features.deciding, features.settling]
 
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Loadable[] {
@@ -128,7 +117,8 @@ function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly 
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
-    ...(isDownloaded() ? [] : [everyType, ...codeForPeers(options)]),
+    ...(isDownloaded() ? [] : [everyType, features.offer, ...(options.peers?.length ? codeForPeers : [])]),
+    ...(engine?.relay ? codeForPeers : []),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [everyType] : []),
     ...(agreed.length > 0 ? [features.recovery] : []),
@@ -181,7 +171,7 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
       supervisor: this.supervisor,
       onError,
       isWaitedFor: peers.length > 0,
-      decides: peers.length === 0 || (options.authorize !== undefined && !outboxOptions(options).dials),
+      decides: peers.length === 0 || (options.authorize !== undefined && topologyOf(options).dials === 0),
     })
     if (options.rules && !options.authorize)
       this.context.preview = options.rules.preview(this.context, rejection => this.tell(rejection))
@@ -248,9 +238,16 @@ class OpenStore implements VerbParts, SupervisorHost, RefusalsHost {
   }
 
   close(): Promise<void> {
-    const { context, engines, supervisor } = this
+    const { context, engines, supervisor, imports } = this
+    if (imports?.isWaiting())
+      return imports.settled().then(() => {
+        if (imports.isWaiting() && imports === this.imports)
+          this.onError(new Error('Store: closed before an import had its code. Import the data again.'))
+        imports.stop()
+        this.imports = undefined
+        return this.close()
+      })
     context.close()
-    this.imports?.stop()
     const end = () => Promise.all([supervisor.end(), engines.relay?.end()])
     this.closing ??= (this.isDrained() ? end() : this.drain().then(end))
       .finally(() => context.waiters.end('The store was closed.'))

@@ -1,9 +1,10 @@
 /**
  * Lists the changes of a store that wait for its server.
  */
+
 import { invariant, show } from '../core/base/error'
 import { type OperationId, operationId } from '../core/base/operation-id'
-import { highestOf } from '../core/clock/causal-context'
+import { emptyContext, highestOf, joinContexts } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { classes } from '../node/node-message'
 import { confirmedOf } from '../node/outbox/context'
@@ -52,8 +53,9 @@ export function pendingChanges(store: { readonly status: () => StoreStatus }): r
   const changes = classes.flatMap(of => {
     const { follower, ledger } = state.outbox[of]
     const entries = follower === undefined ? [] : allEntries(plan[of], follower.outbox, schemasOf(state))
+    const known = joinContexts(confirmedOf(state, of).seen, follower?.provisional ?? emptyContext())
     return entries
-      .filter(({ delta, isVoid }) => !isVoid && !isDecided(plan[of], confirmedOf(state, of).seen, ledger, delta))
+      .filter(({ delta, isVoid }) => !isVoid && !isDecided(plan[of], known, ledger, delta))
       .map(({ delta }): PendingChange => {
         const writer = dotsOf(delta).ids[0] as ReplicaId
         return {

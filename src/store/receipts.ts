@@ -5,14 +5,15 @@
 import { invariant, show } from '../core/base/error'
 import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
-import { type CausalContext, hasSeen } from '../core/clock/causal-context'
+import { type CausalContext, hasSeen, rangeContext } from '../core/clock/causal-context'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
 import { savedOf } from '../node/outbox/context'
 import { awaitsServer, type Fate, fateIn } from '../node/outbox/queries'
-import { classOfOperation, isAccepted, receiptIn, rejectionOf } from '../node/replicated/receipts'
+import { classOfOperation, receiptIn } from '../node/replicated/receipts'
 import type { StoreContext } from './context'
+import { soon } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline } from './waiters'
 
@@ -32,7 +33,19 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
   invariant(isReplicaId(replica) && replicaIdParts(replica).incarnation > 0, 'operation-id', () => {
     return `Receipt: expected the operation of a change, such as "till-1#2/5", got ${show(text)}. For strong data, retry with { operation } instead.`
   })
+  askWhoSaved(context, operation)
   return receiptFor(context, operation)
+}
+
+/** The only server reports its disk on each connection. Members and the server behind an edge must be asked. */
+function askWhoSaved(context: StoreContext, operation: OperationId): void {
+  const { replica, number } = operationIdParts(operation)
+  const dots = rangeContext(replica as ReplicaId, 1, number)
+  const { outbox, members } = context.state()
+  const isAlone = votersOf(members).length === 1 && outbox.upstream === votersOf(members)[0]
+  const request = { kind: 'await', of: classOfOperation(operation), dots }
+  // Later, because a recipe may look up a receipt.
+  if (outbox.role === 'follower' && !isAlone) soon(() => context.currentNode().shell.ask(operation, request, false))
 }
 
 async function reached(
@@ -49,16 +62,17 @@ async function reached(
   // Bad input is refused now, not after the first answer.
   if (level !== 'accepted') isReached(receiptState(context, operation), level)
   if (operation === undefined) return ok(receiptState(context, operation))
+  if (level !== 'accepted' && level !== 'saved') askWhoSaved(context, operation)
   const check = (): Outcome<ReceiptState> | undefined => {
     const fate = fateOf(context, operation)
     if (fate?.kind === 'doubtful' && level !== 'saved') return unknown(operation, lostByServer, { got: 0, by: [] })
-    const reason = fate?.kind === 'rejected' ? fate.reason : rejectionOf(context.state(), operation)
+    const reason = fate?.kind === 'rejected' ? fate.reason : undefined
     if (reason !== undefined)
       return failed(
         level === 'accepted' ? reason : `The change was undone because another store rejected it: ${reason}`,
       )
     const state = receiptState(context, operation)
-    const isDone = level === 'accepted' ? hasVerdict(context, operation, fate) : isReached(state, level)
+    const isDone = level === 'accepted' ? hasVerdict(context, fate) : isReached(state, level)
     return isDone ? ok(state, { by: state.by }) : undefined
   }
   const over = (reason: string) => {
@@ -81,14 +95,14 @@ function fateOf(context: StoreContext, operation: OperationId): Fate | undefined
 }
 
 /** A server has the last word itself, and so does a store without peers, unless its storage has met a server. */
-function hasVerdict(context: StoreContext, operation: OperationId, fate: Fate | undefined): boolean {
+function hasVerdict(context: StoreContext, fate: Fate | undefined): boolean {
   const state = context.state()
-  if (awaitsServer(state)) return fate?.kind === 'accepted'
-  return context.decides || state.outbox.role === 'authority' || isAccepted(state, operation)
+  if (awaitsServer(state)) return fate?.kind === 'accepted' || fate?.kind === 'provisional'
+  return context.decides || state.outbox.role === 'authority'
 }
 
 /** Who has the change on disk. What was not changed everybody has. */
-function receiptState(context: StoreContext, operation: OperationId | undefined): ReceiptState {
+export function receiptState(context: StoreContext, operation: OperationId | undefined): ReceiptState {
   const state = context.state()
   const { relay } = context
   if (operation === undefined) {
@@ -105,7 +119,12 @@ function receiptState(context: StoreContext, operation: OperationId | undefined)
   if (follower !== undefined) {
     const has = (dots: CausalContext): boolean => hasSeen(dots, replica as ReplicaId, number)
     const isDurable = has(follower.durable) || (receipt.by.length > 0 && !has(follower.outbox.dots))
-    const by = fate === 'accepted' && isDurable ? votersOf(state.members) : []
+    const voters = votersOf(state.members)
+    const hasSaved = (name: string): boolean =>
+      voters.length + follower.savedBy.length === 1
+        ? isDurable
+        : follower.savedBy.some(row => row.name === name && has(row.dots)) || receipt.by.includes(name)
+    const by = fate === 'accepted' ? voters.filter(hasSaved) : []
     return { ...receipt, isSaved: has(savedOf(state, of)), by }
   }
   if (relay === undefined) return receipt

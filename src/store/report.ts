@@ -4,10 +4,11 @@
  * Left out: telling anybody (`watchers.ts`). Nothing is computed before somebody asks for the first time.
  */
 
-import { contextLeq, countDots } from '../core/clock/causal-context'
+import { contextLeq, countDots, joinContexts } from '../core/clock/causal-context'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { confirmedOf, savedOf, shownOf } from '../node/outbox/context'
+import { hasDots } from '../node/outbox/ledger'
 import {
   awaitsServer,
   countPending,
@@ -116,7 +117,12 @@ function mark(
   if (follower !== undefined && awaitsServer(node)) {
     if (!isConfirmedSynced(node, of)) return
     const [last, confirmed] = [marks.synced, confirmedOf(node, of).state as StructState]
-    marks.synced = follower.hasPending ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at])) : state
+    const isPending =
+      follower.hasPending &&
+      !contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))
+    marks.synced = (hasDots(follower.provisional) ? isPending : follower.hasPending)
+      ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at]))
+      : state
     return
   }
   let isSynced = isInStream()

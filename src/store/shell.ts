@@ -291,6 +291,9 @@ class NodeShell implements Shell {
       case 'warning':
         logWarning(effect.text)
         break
+      case 'error':
+        options.onError(new Error(effect.text))
+        break
       case 'reply':
         if (effect.operation !== atOnce) options.replied(effect.operation, effect.outcome)
     }

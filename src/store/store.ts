@@ -18,7 +18,6 @@ import type { AnyCrdt, Edit, Value } from '../types/contract'
 import type { Register } from '../types/register'
 import type { Storage } from './adapter'
 import type { Permissions } from './connections/grant'
-import type { ExportOptions } from './exported'
 import type { AskOptions, ReachedOptions, Receipt } from './receipt'
 import type { StoreStatus } from './status'
 import type { Subscribe } from './watchers'
@@ -349,3 +348,13 @@ export type HandleOf<D> =
 
 /** The handles of a schema's fields, by name. */
 export type Handles<S> = { readonly [Name in keyof S]: HandleOf<S[Name]> }
+
+/** Options of `store.export`. */
+export interface ExportOptions {
+  /**
+   * Includes field and type names where needed, so that any schema version can import the export.
+   *
+   * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
+   */
+  readonly fieldNames?: boolean
+}

@@ -20,7 +20,6 @@ import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import { sentence } from './connections/refusals'
 import type { StoreContext } from './context'
-import type { ExportOptions } from './exported'
 import { exported, imported } from './exported'
 import { features } from './features'
 import type { FirstSync } from './first-sync'
@@ -32,7 +31,7 @@ import { shownFields } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
 import { receiptFor, receiptOfOperation } from './receipts'
 import type { StoreStatus } from './status'
-import type { StoreVerbs } from './store'
+import type { ExportOptions, StoreVerbs } from './store'
 import { checkDeadline } from './waiters'
 
 /** What verbs need besides the context. */
@@ -146,7 +145,13 @@ function importWithCode(parts: VerbParts, bytes: Uint8Array, how: 'join' | 'offe
     if (!(error instanceof NotLoadedError)) throw error
     const copy = new Uint8Array(bytes)
     parts.imports ??= suspended(context.clock, onError)
-    parts.imports.add(error, () => importWithCode(parts, copy, how))
+    parts.imports.add(error, () => {
+      try {
+        importWithCode(parts, copy, how)
+      } finally {
+        context.waiters.settle()
+      }
+    })
   }
 }
 
@@ -202,9 +207,11 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
   checkDeadline(deadline)
   // It is tried again, so with a deadline it may still be let in.
   const isPatient = deadline !== undefined || signal !== undefined
-  const isAnswered = ownChanges(parts)
+  let isAnswered: (() => boolean) | undefined
   return context.waiters.wait<StoreStatus>({
     check() {
+      if (parts.imports?.isWaiting()) return undefined
+      isAnswered ??= ownChanges(parts)
       const problem = parts.refused()
       if (problem !== undefined)
         return isPatient ? undefined : failed(`The connection is refused: ${sentence(problem)}`)

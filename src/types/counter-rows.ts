@@ -21,7 +21,6 @@ import {
   mapDifferentReplicas,
   mapReplicas,
   type ReplicaMap,
-  setOf,
 } from '../core/clock/replica-map'
 import type { Reader, Writer } from '../core/codec/format'
 import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
@@ -64,8 +63,8 @@ export function counterType<Edit>(
     compact: state => state,
     since: (newer, older, gap) =>
       gap.resend
-        ? mapReplicas(newer, (row, id) => rowSince(row, getOf(older, id) ?? noRow, id, gap))
-        : mapDifferentReplicas(newer, older, (row, old, id) => rowSince(row, old ?? noRow, id, gap)),
+        ? mapReplicas(newer, (row, id) => rowSince(row, id, gap, getOf(older, id)))
+        : mapDifferentReplicas(newer, older, (row, old, id) => rowSince(row, id, gap, old)),
     write: (writer, state) =>
       writeReplicaMap(writer, state, row => {
         writeSum(writer, row.at, row.sum)
@@ -90,7 +89,8 @@ interface Total {
 
 const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
   rows => {
-    let [sum, moved] = [0, 0]
+    let sum = 0
+    let moved = 0
     for (const row of rows) {
       const count = countOfRow(row)
       sum += count
@@ -109,18 +109,6 @@ export function clearRows(state: CounterState): CounterState {
 /** Whether a type is a counter that nobody can set back: then it does not matter whose row counts what. */
 export function isFoldable({ tag }: AnyCrdt): boolean {
   return tag === 'pnCounter' || tag === 'gCounter'
-}
-
-/** The counter with one row more, of a writer whose only change counted all that `rows` show; undefined if that is too much for a sum. */
-export function withSum(state: CounterState, rows: CounterState, writer: ReplicaId): CounterState | undefined {
-  const sum = countOf(rows)
-  if (!Number.isSafeInteger(sum)) return undefined
-  return sum === 0 ? state : setOf(state, writer, makeRow(1, sum, 0, 0))
-}
-
-/** The same rows with their sums as baselines: they show only what their writers count later. */
-export function closedRows(rows: CounterState): CounterState {
-  return mapReplicas(rows, ({ at, sum }) => makeRow(at, sum, at, sum))
 }
 
 /** The row without its baseline: it shows all that its writer has counted. */
@@ -162,11 +150,15 @@ export function makeRow(at: number, sum: number, baseAt: number, baseSum: number
 
 /** The later sum and the later baseline, each by its dot. */
 function joinRows(a: CounterRow, b: CounterRow): CounterRow {
-  const total = b.at > a.at ? b : a
-  const base = b.baseAt > a.baseAt ? b : a
-  if (total === base) return total
-  // With equal dots the two agree, so one of them may hold both parts after all.
-  return b.at === a.at ? base : b.baseAt === a.baseAt ? total : makeRow(total.at, total.sum, base.baseAt, base.baseSum)
+  // Sums differ under equal dots only if two servers have decided differently about a change.
+  const total = b.at - a.at || b.sum - a.sum
+  const base = b.baseAt - a.baseAt || b.baseSum - a.baseSum
+  if (total * base < 0) return total > 0 ? withBaseline(b, a) : withBaseline(a, b)
+  return total + base > 0 ? b : a
+}
+
+function withBaseline(row: CounterRow, base: CounterRow): CounterRow {
+  return makeRow(row.at, row.sum, base.baseAt, base.baseSum)
 }
 
 /** Whether something counts since the baseline; a baseline may be ahead of the sum that arrived here. */
@@ -178,11 +170,10 @@ export function countOfRow(row: CounterRow): number {
   return isOpen(row) ? row.sum - row.baseSum : 0
 }
 
-function rowSince(row: CounterRow, old: CounterRow, id: ReplicaId, gap: Gap): CounterRow | undefined {
+function rowSince(row: CounterRow, id: ReplicaId, gap: Gap, old: CounterRow = noRow): CounterRow | undefined {
   const hasSum = row.at > old.at || (row.at > 0 && hasSeen(gap.claimed, id, row.at))
   const hasBase = row.baseAt > old.baseAt || (gap.resend && row.baseAt > 0)
-  if (!hasSum && !hasBase) return undefined
-  return makeRow(hasSum ? row.at : 0, hasSum ? row.sum : 0, hasBase ? row.baseAt : 0, hasBase ? row.baseSum : 0)
+  return hasSum || hasBase ? withBaseline(hasSum ? row : noRow, hasBase ? row : noRow) : undefined
 }
 
 function writeSum(writer: Writer, at: number, sum: number): void {
@@ -202,8 +193,7 @@ function readRow(reader: Reader, id: ReplicaId, sumMin: number): CounterRow {
 }
 
 function readSum(reader: Reader, at: number, sumMin: number): number {
-  if (at === 0) return 0
-  const sum = reader.value()
+  const sum = at && reader.value()
   return Number.isSafeInteger(sum) && (sum as number) >= sumMin
     ? (sum as number)
     : reader.refuse('a sum that this counter can have', sum)

@@ -14,6 +14,7 @@ import type { NodeState } from '../../src/node/node-state'
 import type { Part } from '../../src/node/part'
 import { decodeMessage, encodeMessage } from '../../src/node/wire/wire'
 import { explain } from '../../src/planner/explain'
+import { features } from '../../src/store/features'
 import { lazy, present, withCode } from '../../src/store/lazy'
 import { nodeMaker } from '../../src/store/make-node'
 import { planOf } from '../../src/store/make-plan'
@@ -40,6 +41,7 @@ const schemaOf = () => ({ best: highest(), likes: eventual(pnCounter()) })
 async function scenarioOf(): Promise<
   Scenario<NodeState & WithScores, NodeMessage, RaiseRequest, NodeReply, Uint8Array>
 > {
+  await features.peers.load()
   const { node, codecs } = await withCode(() =>
     nodeMaker(planOf(schemaOf() as never), { sync: { isReliable: false } }, false, undefined),
   )

@@ -2,7 +2,9 @@
 
 import { encode, hlcParts, register, type Stamp, stampMax, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { shownOf } from '../../src/node/outbox/context'
 import { clockAt, rightClock, stampTime, steadyMs } from '../../src/node/steady-clock'
+import { asClient } from './support/full-node'
 import { type Network, network } from './support/pair'
 
 const Note = struct({ title: register(''), other: register('') })
@@ -14,8 +16,11 @@ const options = {
   eventual: Note,
   causal: Note,
   strong: [],
-  sync: { heartbeatMs: 300, retryMs: 100, clockAheadMs: 300_000 },
+  sync: { isReliable: true, clockAheadMs: 300_000 },
 }
+const client = { ...options, topology: asClient } as never
+/** The options of a store that knows of no server. */
+const peer = { ...options, topology: { decides: false } } as never
 
 type Field = 'title' | 'other'
 const set = (net: Network, name: string, text: string, field: Field = 'title') => {
@@ -23,16 +28,20 @@ const set = (net: Network, name: string, text: string, field: Field = 'title') =
   const recipe = (edit: { [Name in Field]: { set(text: string): void } }) => edit[field].set(text)
   return net.ask(name, { kind: 'change', of: 'eventual', recipe: recipe as never, now })
 }
-const shown = (net: Network, name: string) => view(Note, net.state(name).eventual.sync.replica as never)
+const shown = (net: Network, name: string) => view(Note, shownOf(net.state(name), 'eventual') as never)
 const stampMs = (net: Network, name: string) => hlcParts(net.state(name).eventual.sync.replica.stamp as Stamp).wallMs
 const isEqual = (net: Network, ...names: readonly string[]) =>
-  new Set(names.map(name => Buffer.from(encode(Note, net.state(name).eventual.sync.replica as never)).toString('hex')))
+  new Set(names.map(name => Buffer.from(encode(Note, shownOf(net.state(name), 'eventual') as never)).toString('hex')))
     .size === 1
+
+const corrections = (net: Network) =>
+  net.sent.filter(({ message }) => message.to === 'outbox' && message.body.kind === 'clock').length
 
 function clocks(skews: Readonly<Record<string, number>>): Network {
   const net = network(options)
   for (const [name, skewMs] of Object.entries(skews)) net.skewMs.set(name, skewMs)
-  for (const name of Object.keys(skews)) net.start(name, [])
+  for (const name of Object.keys(skews))
+    net.start(name, [], name === 'server' ? undefined : 'server' in skews ? client : peer)
   return net
 }
 
@@ -48,12 +57,11 @@ describe('a client', () => {
       set(net, 'ann', 'ann')
       net.run(3000)
       expect(shown(net, 'server').title).toBe('ann')
-      const rejected = () => net.notes.filter(note => note === 'change rejected').length
-      const before = rejected()
+      const before = corrections(net)
       expect(before).toBeGreaterThan(0)
       set(net, 'ann', 'again')
       net.run(3000)
-      expect(rejected()).toBe(before)
+      expect(corrections(net)).toBe(before)
       set(net, 'bob', 'bob')
       net.run(3000)
       for (const name of ['server', 'ann', 'bob']) expect(shown(net, name).title).toBe('bob')
@@ -69,7 +77,7 @@ describe('a client', () => {
     set(net, 'ann', 'offline', 'other')
     net.run(100)
     net.stop('ann')
-    net.start('ann', [])
+    net.start('ann', [], client)
     net.connect('ann', 'server')
     net.run(5000)
     expect(shown(net, 'server')).toEqual({ title: 'ann', other: 'offline' })
@@ -110,7 +118,7 @@ describe('a client', () => {
 test('among equals, a new one whose clock stands in 1970 takes what is there, and writes', () => {
   const net = clocks({ ann: nowMs, bob: 0 })
   set(net, 'ann', 'ann')
-  for (const [name, peer] of [['ann', 'bob'], ['bob', 'ann']] as const) net.tell(name, { kind: 'connected', peer }) // biome-ignore format: one line
+  net.meet('ann', 'bob')
   net.run(3000)
   expect(shown(net, 'bob').title).toBe('ann')
   set(net, 'bob', 'bob')
@@ -121,8 +129,7 @@ test('among equals, a new one whose clock stands in 1970 takes what is there, an
 test('among equals, a clock of 2074 does not end the changes of others', () => {
   const net = clocks({ ann: nowMs, bob: endMs - 1 })
   set(net, 'bob', 'bob')
-  net.tell('ann', { kind: 'connected', peer: 'bob' })
-  net.tell('bob', { kind: 'connected', peer: 'ann' })
+  net.meet('ann', 'bob')
   net.run(3000)
   expect(shown(net, 'ann').title).toBe('bob')
   expect(stampMs(net, 'ann') - nowMs).toBeLessThan(hourMs)
@@ -131,7 +138,7 @@ test('among equals, a clock of 2074 does not end the changes of others', () => {
   expect(shown(net, 'bob').title).toBe('1999')
 })
 
-test('a change is not judged by a clock that has just jumped, and comes in when it is right again', () => {
+test('a server whose clock has just jumped lowers a stamp to the time before the jump', () => {
   const net = clocks({ server: nowMs, ann: endMs - hourMs })
   set(net, 'server', 'first')
   net.connect('ann', 'server')
@@ -139,8 +146,10 @@ test('a change is not judged by a clock that has just jumped, and comes in when 
   net.skewMs.set('server', endMs - hourMs)
   set(net, 'ann', 'ann')
   net.run(2000)
-  expect(shown(net, 'server').title).toBe('first')
-  expect(net.notes).toContain('clock in doubt')
+  expect(shown(net, 'server').title).toBe('ann')
+  expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
+  // Nobody sets their clock by one that may be wrong.
+  expect(corrections(net)).toBe(0)
   // What is made there meanwhile has the time before the jump.
   set(net, 'server', 'meanwhile', 'other')
   expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)

@@ -1,12 +1,11 @@
 // Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then there is silence.
 
 import { expect, test } from 'vitest'
-import { receiptIn } from '../../src/node/replicated/receipts'
 import { byDepth } from '../support/depth'
 import { connectionMutants } from './mutants/connections'
 import { connections } from './support/connections'
-import type { NodeOptions } from './support/full-node'
-import { Page, reliableRun } from './support/reliable-run'
+import { asClient, type NodeOptions } from './support/full-node'
+import { Page, reliableRun, savedBy } from './support/reliable-run'
 
 /** The first seed with which something is wrong, and what. */
 function firstWrong(seeds: number, from = 1, mistake = {}): string | undefined {
@@ -36,8 +35,9 @@ function pair(clients: readonly string[], old: readonly string[] = []) {
     causal: Page,
     strong: [],
     sync: { isReliable: !old.includes(name) },
+    ...(name !== 'server' && !old.includes(name) && { topology: asClient }),
   })
-  const net = connections({ draw: () => 0, options, knowsShort: name => !old.includes(name) })
+  const net = connections({ draw: () => 0, options, isEarlier: name => old.includes(name) })
   let asked = 0
   for (const name of ['server', ...clients]) net.start(name, ['server'])
   for (const client of clients) net.connect(client, 'server', 5)
@@ -81,5 +81,22 @@ test('who writes while the server writes to its disk hears that its change is sa
   net.run(7)
   const operation = net.write('ann')
   net.run(500)
-  expect(receiptIn(net.state('ann'), operation as never).by).toEqual(['server'])
+  expect(savedBy(net.state('ann'), operation as never)).toEqual(['server'])
+})
+
+test('an edge with many clients sets no timers while nothing changes', () => {
+  const options = (name: string): NodeOptions => ({
+    eventual: Page,
+    causal: Page,
+    strong: [],
+    sync: { isReliable: true },
+    topology: name === 'server' ? {} : name === 'edge' ? { dials: 1 } : asClient,
+  })
+  const net = connections({ draw: () => 0, options })
+  const clients = Array.from({ length: 20 }, (_, i) => `c${i}`)
+  for (const name of ['server', 'edge', ...clients]) net.start(name, ['server'])
+  net.connect('edge', 'server', 5)
+  for (const client of clients) net.connect(client, 'edge', 5)
+  net.run(60_000)
+  expect(net.timers()).toEqual([])
 })

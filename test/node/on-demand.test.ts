@@ -2,12 +2,11 @@
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../src/node/node'
-import { classes } from '../../src/node/node-message'
 import { byDepth } from '../support/depth'
 import type { NodeMachine } from './support/full-node'
-import { retiringRun } from './support/retiring-run'
+import { mixedRun } from './support/mixed-run'
 
-test('with retired writers, hidden fields, takeovers and changing members', () => {
+test('with edges, hidden fields, takeovers and changing members', () => {
   const waited = new Set<string>()
   for (let seed = 1; seed <= byDepth(15, 40, 2000); seed++) {
     let [loaded, missing] = [new Set<string>(), '']
@@ -16,21 +15,22 @@ test('with retired writers, hidden fields, takeovers and changing members', () =
       missing = name
       throw new Error('not loaded')
     }
-    const code = ({ parts, sync, rebase, peers }: NodeCode): NodeCode => ({
-      sync,
-      parts: parts.filter(({ name }) => name === 'members'),
-      findPart(name) {
+    const onDemand =
+      <Code>(name: string, get: () => Code) =>
+      (): Code => {
         need(name)
-        return parts.find(part => part.name === name)
-      },
-      peers() {
-        need('peers')
-        return peers()
-      },
-      rebase() {
-        need('rebase')
-        return rebase()
-      },
+        return get()
+      }
+    const code = (all: NodeCode): NodeCode => ({
+      sync: all.sync,
+      parts: all.parts.filter(({ name }) => name === 'members'),
+      findPart: name => onDemand(name, () => all.parts.find(part => part.name === name))(),
+      peers: onDemand('peers', all.peers),
+      offer: onDemand('offer', all.offer),
+      oldStorage: onDemand('oldStorage', all.oldStorage),
+      serving: onDemand('serving', all.serving),
+      deciding: onDemand('deciding', all.deciding),
+      settling: onDemand('settling', all.settling),
     })
     // Each start is a new process.
     const wrap = (machine: NodeMachine): NodeMachine => {
@@ -41,8 +41,6 @@ test('with retired writers, hidden fields, takeovers and changing members', () =
         try {
           const next = machine.step(state, event)
           if (missing !== '') waited.add('swallowed')
-          // `open` waits for this code if the storage has retired writers.
-          if (event.kind === 'start' && classes.some(of => next.state[of].retired.pasts.size > 0)) own.add('rebase')
           return next
         } catch (error) {
           if (missing === '') throw error
@@ -53,7 +51,7 @@ test('with retired writers, hidden fields, takeovers and changing members', () =
       }
       return { initial: machine.initial, step }
     }
-    expect(retiringRun(seed, { wrap }, undefined, code), `seed ${seed}`).toEqual(retiringRun(seed))
+    expect(mixedRun(seed, { wrap }, code), `seed ${seed}`).toEqual(mixedRun(seed))
   }
   expect([...waited]).toEqual(expect.arrayContaining(['connected', 'members', 'message', 'start', 'timer']))
   expect([...waited].filter(kind => ['change', 'join', 'persisted', 'swallowed'].includes(kind))).toEqual([])

@@ -2,9 +2,10 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { PartialMessage } from '../../src/node/node-message'
+import { noFields } from '../../src/node/field-set'
+import type { Body } from '../../src/node/outbox/messages'
 import { byDepth } from '../support/depth'
-import type { NodeEvent, NodeMachine } from './support/full-node'
+import type { NodeEvent } from './support/full-node'
 import { histories, play } from './support/partial-histories'
 import type { Wrap } from './support/partial-world'
 
@@ -25,52 +26,32 @@ test.each([
   600_000,
 )
 
-type Step = ReturnType<NodeMachine['step']>
-
 const changed =
-  (eventOf: (event: NodeEvent) => NodeEvent, stepOf: (step: Step) => Step = step => step): Wrap =>
-  ({ initial, step }) => ({ initial, step: (state, event) => stepOf(step(state, eventOf(event))) })
+  (eventOf: (event: NodeEvent) => NodeEvent): Wrap =>
+  ({ initial, step }) => ({ initial, step: (state, event) => step(state, eventOf(event)) })
 
-const tells = (change: (message: PartialMessage, step: Step) => PartialMessage): Wrap =>
-  changed(
-    event => event,
-    step => ({
-      ...step,
-      effects: step.effects.map(effect =>
-        effect.kind === 'send' && effect.message.to === 'partial'
-          ? { ...effect, message: change(effect.message, step) }
-          : effect,
-      ),
-    }),
+const received = (bodyOf: (body: Body) => Body): Wrap =>
+  changed(event =>
+    event.kind === 'message' && event.message.to === 'outbox'
+      ? { ...event, message: { to: 'outbox', body: bodyOf(event.message.body) } }
+      : event,
   )
 
 const mistakes: readonly (readonly [string, Wrap])[] = [
   [
-    'a server goes by what a client says that it lacks',
-    machine =>
-      tells(message => ({ ...message, lacks: [] }))(
-        changed(event => (event.kind === 'connected' && event.role === 'client' ? { ...event, hidden: [] } : event))(
-          machine,
-        ),
-      ),
+    'a server sends the hidden fields too',
+    changed(event => (event.kind === 'connected' && event.role === 'client' ? { ...event, hidden: [] } : event)),
   ],
-  ['a client says that it lacks nothing', tells(message => ({ ...message, lacks: [] }))],
   [
-    'a client passes on the changes of others as if it had all of them',
-    tells((message, { state }) => ({
-      ...message,
-      writers: [...state.eventual.sync.replica.seen.ids, ...state.causal.sync.replica.seen.ids].map(writer => ({
-        writer,
-        without: message.lacks,
-      })),
-    })),
+    'a client tells its neighbors that it lacks nothing',
+    received(body => (body.kind === 'hello' ? { ...body, lacks: { eventual: noFields, causal: noFields } } : body)),
   ],
   [
     'a client that may read more goes on with the copy that it has',
-    ({ initial, step }) => ({
-      initial,
-      step: (state, event) =>
-        step(state, event.kind === 'connected' && event.role ? { ...event, denied: state.partial.lacks } : event),
+    received(body => {
+      if (body.kind !== 'answer') return body
+      const { eventual, causal } = body.verdicts
+      return { ...body, verdicts: { eventual: { ...eventual, action: 'open' }, causal: { ...causal, action: 'open' } } }
     }),
   ],
 ]

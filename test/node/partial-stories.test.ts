@@ -2,11 +2,13 @@
 
 import { addWinsSet, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { ChangeFilter } from '../../src/node/change-filter'
+import { shownOf } from '../../src/node/outbox/context'
 import { emptyPartial, peersOf } from '../../src/node/replicated/partial-state'
 import { status } from '../../src/node/status'
 import type { NodeRequest } from './support/full-node'
-import { encodeMessage } from './support/full-node'
-import { type Network, network } from './support/pair'
+import { asClient } from './support/full-node'
+import { type Network, network, textOf } from './support/pair'
 
 const Board = openStruct({ chat: addWinsSet<string>(), plans: addWinsSet<string>(), notes: text() })
 const Logs = openStruct({ log: addWinsSet<string>() })
@@ -23,16 +25,23 @@ const options = {
   strong: ['goods', 'safe'],
   groups: { goods: ['stock', 'price'], safe: ['safe'] },
   weak,
+  sync: { isReliable: true },
+  topology: asClient,
 }
 
 let net: Network
+let hiddenNow: readonly string[] = []
+/** A client may not change a field that it may not read. */
+const changeFilter: ChangeFilter = ({ data }) => (data.some(name => hiddenNow.includes(name)) ? 'hidden' : undefined)
 beforeEach(() => {
   net = network(options)
-  net.start('hub', ['hub'])
+  hiddenNow = []
+  net.start('hub', ['hub'], { ...options, topology: {}, changeFilter } as never)
 })
 
 const link = (client: string, hidden: readonly string[], server = 'hub') => {
   const way = [client, server].sort().join(' ')
+  hiddenNow = hidden
   net.cutPairs.add(way)
   if (net.state(client) === undefined) net.start(client, ['hub'])
   net.tellAll([
@@ -41,8 +50,8 @@ const link = (client: string, hidden: readonly string[], server = 'hub') => {
   ])
   net.cutPairs.delete(way)
   net.tellAll([
-    [server, { kind: 'connected', peer: client, role: 'client', hidden }],
-    [client, { kind: 'connected', peer: server, role: 'server', hidden }],
+    [server, { kind: 'connected', peer: client, role: 'client', hidden, hasOutbox: true }],
+    [client, { kind: 'connected', peer: server, role: 'server', hidden, denied: hidden, hasOutbox: true }],
   ])
   net.run(3000)
 }
@@ -53,13 +62,10 @@ const add = (name: string, field: 'chat' | 'plans', word: string) =>
     recipe: edit => (edit as Record<string, { add(word: string): void }>)[field]?.add(word),
   })
 const words = (name: string, field: 'chat' | 'plans'): readonly string[] =>
-  [...view(Board, net.state(name).eventual.sync.replica as unknown as Replica<typeof Board>)[field]].sort()
+  [...view(Board, shownOf(net.state(name), 'eventual') as unknown as Replica<typeof Board>)[field]].sort()
 const copies = () => net.state('hub').partial.copies.size
 /** All that a node was sent, as far as it is text. */
-const sentTo = (name: string) =>
-  net.sent
-    .flatMap(({ to, message }) => (to === name ? [Buffer.from(encodeMessage(message)).toString('latin1')] : []))
-    .join()
+const sentTo = (name: string) => net.sent.flatMap(({ to, message }) => (to === name ? [textOf(message)] : [])).join()
 
 describe('a server', () => {
   test('synchronizes all but the hidden fields, both ways', () => {
@@ -85,12 +91,11 @@ describe('a server', () => {
     expect(copies()).toBe(0)
   })
 
-  test('keeps nothing and says nothing of it while everybody gets everything', () => {
+  test('keeps no copy while everybody gets everything', () => {
     link('ann', [])
     add('ann', 'chat', 'hi')
     net.run(2000)
     expect(net.state('hub').partial).toEqual(emptyPartial())
-    expect(net.sent.filter(({ message }) => message.to === 'partial')).toEqual([])
     expect(peersOf(net.state('hub'), 'eventual')).toBe(net.state('hub').eventual.sync.peers)
   })
 
@@ -196,17 +201,11 @@ describe('a client', () => {
 })
 
 describe('two tabs', () => {
-  const meet = (one: string, other: string) =>
-    net.tellAll([
-      [one, { kind: 'connected', peer: other }],
-      [other, { kind: 'connected', peer: one }],
-    ])
-
   test('that lack fields synchronize what both have, and one brings to the server what the other has made', () => {
     add('hub', 'plans', 'secret')
     for (const name of ['ann', 'bob']) link(name, ['plans'])
     for (const name of ['ann', 'bob']) net.tell(name, { kind: 'disconnected', peer: 'hub' })
-    meet('ann', 'bob')
+    net.meet('ann', 'bob')
     add('bob', 'chat', 'offline')
     net.run(100)
     net.stop('bob')
@@ -221,7 +220,7 @@ describe('two tabs', () => {
     const type = (name: string, letter: string) =>
       net.ask(name, { kind: 'change', of: 'eventual', recipe: edit => Object(edit).notes.insert(0, letter) })
     const letters = (name: string) =>
-      [...String(view(Board, net.state(name).eventual.sync.replica as never).notes)].sort().join('')
+      [...String(view(Board, shownOf(net.state(name), 'eventual') as never).notes)].sort().join('')
 
     test.each([
       ['nobody', false],
@@ -236,7 +235,7 @@ describe('two tabs', () => {
         net.cutPairs.add(`${name} hub`)
         net.tell(name, { kind: 'disconnected', peer: 'hub' })
       }
-      meet('ann', 'bob')
+      net.meet('ann', 'bob')
       type('ann', 'a')
       type('bob', 'b')
       if (isChanged) add('bob', 'plans', 'dropped')
@@ -245,7 +244,7 @@ describe('two tabs', () => {
       if (restarted !== 'nobody') {
         net.stop(restarted)
         net.start(restarted, ['hub'])
-        meet('ann', 'bob')
+        net.meet('ann', 'bob')
       }
       for (const name of order) link(name, ['plans'])
       type('ann', 'd')
@@ -262,7 +261,7 @@ describe('two tabs', () => {
       net.cutPairs.add(`${name} hub`)
       net.tell('hub', { kind: 'disconnected', peer: name })
     }
-    meet('ann', 'bob')
+    net.meet('ann', 'bob')
     for (const name of ['ann', 'bob']) add(name, 'chat', name)
     net.run(100)
     for (const name of ['ann', 'bob']) net.stop(name)
@@ -270,26 +269,11 @@ describe('two tabs', () => {
     link('ann', ['plans'])
     expect(words('hub', 'chat')).toEqual(['ann', 'bob'])
   })
-
-  test('do not talk when one does not know of partial copies', () => {
-    link('ann', ['plans'])
-    net.start('old', ['hub'])
-    add('old', 'plans', 'kept')
-    net.sent.length = 0
-    // An earlier release passes over the question.
-    const greet = net.state('old').eventual.sync
-    const hello = { kind: 'hello', session: greet.session, heard: undefined, seen: greet.replica.seen, saved: { ids: [], values: [] }, epoch: 1 } as const // biome-ignore format: one line
-    net.cut.add('old')
-    net.tell('ann', { kind: 'connected', peer: 'old' })
-    net.tell('ann', { kind: 'message', from: 'old', message: { to: 'eventual', sync: hello } })
-    const told = net.sent.filter(({ from, to }) => from === 'ann' && to === 'old').map(({ message }) => message.to)
-    expect(new Set(told)).toEqual(new Set(['partial', 'members']))
-  })
 })
 
 test('fields that are no text are hidden as others are', () => {
   const Prices = openStruct({ shown: lwwRegister(0), cost: lwwRegister(0) })
-  const shop = network({ eventual: Prices, causal: Logs, strong: [] })
+  const shop = network({ eventual: Prices, causal: Logs, strong: [], sync: { isReliable: true } })
   for (const name of ['hub', 'ann']) shop.start(name, ['hub'])
   const set = (name: string, field: 'shown' | 'cost', value: number) =>
     shop.ask(name, {
@@ -299,8 +283,8 @@ test('fields that are no text are hidden as others are', () => {
     })
   set('hub', 'cost', 7)
   shop.tellAll([
-    ['hub', { kind: 'connected', peer: 'ann', role: 'client', hidden: ['cost'] }],
-    ['ann', { kind: 'connected', peer: 'hub', role: 'server', hidden: ['cost'] }],
+    ['hub', { kind: 'connected', peer: 'ann', role: 'client', hidden: ['cost'], hasOutbox: true }],
+    ['ann', { kind: 'connected', peer: 'hub', role: 'server', hidden: ['cost'], hasOutbox: true }],
   ])
   set('ann', 'shown', 9)
   shop.run(3000)

@@ -8,7 +8,7 @@ import { network } from './support/pair'
 import { permissionCluster } from './support/permission-cluster'
 
 const Board = struct({ tags: addWinsSet<string>() })
-const options = { eventual: Board, causal: Board, strong: [], sync: { heartbeatMs: 300, retryMs: 100 } }
+const options = { eventual: Board, causal: Board, strong: [], sync: { isReliable: true } }
 const add = (tag: string) => (edit: { tags: { add(tag: string): void } }) => edit.tags.add(tag)
 const onlyServers: ChangeFilter = ({ from }) => (from === 'reader' ? 'It may only read.' : undefined)
 
@@ -16,7 +16,7 @@ describe('a reader of two servers that do not reach each other', () => {
   function apart() {
     const net = network(options)
     for (const name of ['one', 'two']) net.start(name, [], { ...options, changeFilter: onlyServers } as never)
-    net.start('reader', [])
+    net.start('reader', [], { ...options, topology: { decides: false, dials: 2 } } as never)
     for (const name of ['one', 'two']) net.connect('reader', name)
     net.run(500)
     net.ask('one', { kind: 'change', of: 'eventual', recipe: add('tea') } as never)
@@ -28,14 +28,15 @@ describe('a reader of two servers that do not reach each other', () => {
     const { net, tags } = apart()
     net.run(20_000)
     expect([tags('one'), tags('two'), tags('reader')]).toEqual([['tea'], [], ['tea']])
-    expect(net.notes.filter(note => note === 'copy taken').length).toBeLessThan(3)
+    expect(
+      net.sent.filter(({ message }) => message.to === 'outbox' && message.body.kind === 'follow').length,
+    ).toBeLessThan(5)
   })
 
   test('has what both have when they meet', () => {
     const { net, tags } = apart()
     net.run(2000)
-    net.tell('one', { kind: 'connected', peer: 'two' })
-    net.tell('two', { kind: 'connected', peer: 'one' })
+    net.meet('one', 'two')
     net.ask('two', { kind: 'change', of: 'eventual', recipe: add('jam') } as never)
     net.run(5000)
     for (const name of ['one', 'two', 'reader']) expect(tags(name).sort()).toEqual(['jam', 'tea'])
@@ -62,9 +63,8 @@ describe('in the simulator', () => {
     },
   )
 
-  // A known gap. Remove `fails` when it is closed, and `areWhole` with it.
-  test.fails('nothing is left of a change that is forbidden in one of its fields', () => {
-    const scenario = permissionCluster('whole changes', { areWhole: true, faults })
+  test('nothing is left of a change that is forbidden in one of its fields', () => {
+    const scenario = permissionCluster('whole changes', { faults })
     for (const seed of [504, 513, 565])
       expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()
   })

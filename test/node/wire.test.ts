@@ -33,9 +33,6 @@ const messages: readonly NodeMessage[] = [
   { to: 'causal', sync: { kind: 'part', session: 5, to: 6, upTo: 9, number: 0, isLast: true, head: bytes, from: 0, size: 300_000, bytes, whole: undefined } }, // biome-ignore format: one line
   { to: 'eventual', sync: { kind: 'part', session: 5, to: 6, upTo: 9, number: 3, isLast: false, head: undefined, from: 70, size: 90, bytes, whole: undefined } }, // biome-ignore format: one line
   { to: 'eventual', sync: { kind: 'had part', session: 5, by: 6, upTo: 9, number: 3, had: 131_072 } },
-  { to: 'retired', of: 'causal', kind: 'ask', number: 7, via: [], seen: emptyContext(), isWhole: true },
-  { to: 'retired', of: 'eventual', kind: 'answer', number: 7, via: ['ann', 'edge'], edition: '~retired#8', others: emptyContext(), needed: emptyContext(), past: undefined }, // biome-ignore format: one line
-  { to: 'retired', of: 'eventual', kind: 'answer', number: 7, via: [], edition: '', others: emptyContext(), needed: emptyContext(), past: new Uint8Array([1, 2]) }, // biome-ignore format: one line
   { to: 'causal', sync: { kind: 'ask', session: 5, to: 6, begun: 9, round: 0, bytes } },
   { to: 'causal', sync: { kind: 'answer', session: 5, to: 6, begun: 9, round: 0, head: bytes, bytes } },
   { to: 'causal', sync: { kind: 'rejected', session: 5, by: 6, seen, again: emptyContext(), data: ['title', 'likes'], reason: 'closed', word: undefined, wallMs: undefined } }, // biome-ignore format: one line

@@ -18,14 +18,12 @@ import {
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { part, summed } from '../../src/node/rebase/edition-versions'
-import { recordKey } from '../../src/node/replicated/disk'
 import { load } from '../../src/node/replicated/load'
 import { planOf } from '../../src/store/make-plan'
 import { versionsOf } from '../../src/store/versions'
 import { namedForm } from '../../src/types/named-fields'
 import { schemasWith } from '../../src/types/versions/version-reader'
-import { summaryWriter } from '../node/support/old-server'
+import { recordsOf, retire } from '../released/old-records'
 import { address } from './servers'
 import { withVersions } from './support'
 
@@ -53,19 +51,17 @@ function visits(): Uint8Array {
 }
 
 /** Retires the visitors in the storage of a closed store, as release 0ea9a66 did. */
-async function retire(storage: ReturnType<typeof memoryStorage>, schema: keyof typeof versions) {
+async function retireVisitors(storage: ReturnType<typeof memoryStorage>, schema: keyof typeof versions) {
   const plan = planOf(versions[schema])
   const type = plan.eventual
   const { version, disk } = load(type, 'eventual', storage.records(), [], schemasWith([], versionsOf(plan).translator))
-  const visitors = version.seen.ids.filter(id => /^v\d/.test(id))
-  expect(visitors).toHaveLength(210)
-  const parted = part(type, version, visitors)
+  const edition = retire(type, version, 2, id => /^v\d/.test(id))
+  expect(edition.past.seen.ids).toHaveLength(210)
   const session = await storage.open()
   if (!('records' in session)) throw new Error('The storage is in use.')
-  await session.write([
-    { key: 'eventual/past/2', value: encode(type, parted.past) },
-    { key: recordKey('eventual', disk.next, true), value: encode(type, summed(type, parted, summaryWriter(2))!) },
-  ])
+  await session.write(
+    [...recordsOf(type, edition.version, [edition], disk.next)].map(([key, value]) => ({ key, value })),
+  )
   await session.close()
 }
 
@@ -96,8 +92,8 @@ test.each([
     await stop(...away)
     server.import(away[0]!.export())
     await stop(server)
-    await retire(storage, retiring)
-    for (const disk of [annDisk, bobDisk]) await retire(disk, 'new')
+    await retireVisitors(storage, retiring)
+    for (const disk of [annDisk, bobDisk]) await retireVisitors(disk, 'new')
 
     const next = await serve(later)
     expect(next.export().length).toBeGreaterThan(5000)
@@ -132,7 +128,7 @@ test.each([
     const earlier = await start(versions[holder], 'ann', { storage, peers: [net.dial('earlier')] })
     await pass(100)
     await stop(earlier)
-    await retire(storage, holder)
+    await retireVisitors(storage, holder)
     const one = await start(versions[holder], 'ann', { storage, on: [] })
     const two = await start(versions[waiter], 'ann', { storage, peers: [net.dial('two')] })
     await pass(100)

@@ -36,7 +36,7 @@ describe('the handshake', () => {
       ['+b 1', 'b: 2'],
       ['+a 1', 'a: 1'],
     ])
-    expect(a.links.peers()).toEqual([{ name: 'b', life: 1, label: 'test', hasOutbox: true }])
+    expect(a.links.peers()).toEqual([{ name: 'b', life: 1, label: 'test', isDialed: false, hasOutbox: true }])
   })
 
   test('a program that knows only after and soon sends by the name of the peer', () => {
@@ -171,7 +171,7 @@ describe('which connection is spoken over', () => {
     expect(guest(node, hello('b', { life: 4 })).end.closed).toBe(
       'two stores must not have one name, and a later b is connected',
     )
-    expect(node.links.peers()).toEqual([{ name: 'b', life: 6, label: 'test', hasOutbox: false }])
+    expect(node.links.peers()).toEqual([{ name: 'b', life: 6, label: 'test', isDialed: false, hasOutbox: false }])
     expect(node.told.filter(text => !text.startsWith('refused'))).toEqual([
       '+b 5',
       '-b: two stores must not have one name, and a later b is connected',

@@ -31,8 +31,9 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
       const [a, b] = await stores.openMembers()
       // Bounded fields cause messages too, so a client without a subscriber is the measure.
       const [transferred, usual] = [vi.fn(), vi.fn()]
-      const page = await stores.open('page', { observer: { transferred } })
-      await stores.open('idle', { observer: { transferred: usual } })
+      const random = () => 7
+      const page = await stores.open('page', { random, observer: { transferred } })
+      await stores.open('idle', { random, observer: { transferred: usual } })
       stores.hub.cut('page', 'idle')
       const extraDuring = async (work: () => Promise<unknown>) => {
         for (const counter of [transferred, usual]) counter.mockClear()

@@ -86,7 +86,7 @@ test('eventual and causal data sync, reconnect, export and reopen, and only the 
   ann.import(bob.export())
   await bob.close()
   expect([...(await opened(schema, { storage })).cart.value]).toEqual(['milk'])
-  expect(loads).toEqual(['serving', 'broadcast', 'peers', 'deciding'])
+  expect(loads).toEqual(['serving', 'broadcast', 'deciding'])
 })
 
 test.each<[string, Schema, StoreOptions]>([
@@ -120,7 +120,7 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   const loads = unloaded()
   const bob = await opened(cart(), { ...on('bob'), storage })
   expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
-  expect(loads).toEqual(['serving', 'peers', 'recovery', 'strong'])
+  expect(loads).toEqual(['serving', 'deciding', 'recovery', 'strong'])
   await Promise.all([ann.close(), bob.close()])
   const later = unloaded()
   await opened(cart(), { ...on('bob'), storage })
@@ -135,8 +135,8 @@ test('members can be changed without strong fields', async () => {
   await bob.synced()
   const forSync = loads.length
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
-  expect(loads.slice(0, forSync)).toEqual(['serving', 'broadcast', 'peers'])
-  expect(loads.slice(forSync)).toEqual(['strong', 'members'])
+  expect(loads.slice(0, forSync)).toEqual(['serving', 'broadcast'])
+  expect(loads.slice(forSync)).toEqual(['strong', 'members', 'peers', 'deciding'])
 })
 
 test('a deadline also holds while code loads', async () => {
@@ -165,7 +165,7 @@ test('a large first sync loads the code for fragments', async () => {
   for (let i = 0; i < 1500; i++) ann.rows.change(rows => rows.set(`row ${i}`, i))
   const bob = await opened(schema, on('bob'))
   await until(() => bob.rows.value.size === 1500)
-  expect(loads).toEqual(['serving', 'peers', 'fragments'])
+  expect(loads).toEqual(['serving', 'fragments', 'peers'])
 })
 
 test.each(['recovers', 'closes'])(
@@ -180,16 +180,16 @@ test.each(['recovers', 'closes'])(
       storage: memoryStorage(),
       authorize: () => ({ read: ['cart'] }),
     })
-    await features.rebase.load()
+    await features.peers.load()
     let isOnline = false
-    const loads = unloaded(() => isOnline || loads.at(-1) !== 'rebase' || offline())
+    const loads = unloaded(() => isOnline || loads.at(-1) !== 'peers' || offline())
     const guest = await opened(schema, { ...on('guest'), onError() {} })
     await pass(100)
     server.cart.change(cart => cart.add('milk'))
     const receipt = server.secret.change(secret => secret.add('key'))
     await pass(8000)
     expect([receipt.state().isSaved, guest.cart.value.size]).toEqual([true, 0])
-    expect(errors).toEqual([expect.stringContaining('cannot load the code for rebase')])
+    expect(errors).toEqual([expect.stringContaining('cannot load the code for peers')])
     // Two stores, after 0, 0.5, 1.5, 3.5 and 7.5 seconds.
     expect(loads.length).toBeLessThanOrEqual(10)
     if (ending === 'recovers') {
@@ -282,7 +282,27 @@ test.each(['peer', 'import'])(
   },
 )
 
-test('closing a store ends the retries of an import that waits for code', async () => {
+test.each(['import', 'offer'] as const)('close and synced wait for an %s that waits for code', async how => {
+  const schema = { ...cart(), prices: eventual(lwwMap<number>()) }
+  const now = await opened(schema)
+  now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
+  unloaded(pause)
+  const storage = memoryStorage()
+  const closing = await opened(cart(), { storage })
+  closing[how](now.export())
+  await closing.close()
+  expect([...(await opened(schema, { storage })).cart.value]).toEqual(['tea'])
+
+  const on = hubOf({ members: ['ann'] })
+  const [server, client] = [await opened(schema, on('ann')), await opened(schema, on('bob'))]
+  await client.synced()
+  unloaded(pause)
+  client[how](now.export())
+  expect((await client.synced()).kind).toBe('ok')
+  expect([...server.cart.value]).toEqual(['tea'])
+})
+
+test('closing a store reports an import whose code cannot be loaded, and ends its retries', async () => {
   const { clock, pass, count } = ownTime()
   const now = await opened({ prices: eventual(lwwMap<number>()) })
   now.prices.change(prices => prices.set('tea', 3))
@@ -292,7 +312,11 @@ test('closing a store ends the retries of an import that waits for code', async 
   old.import(now.export())
   await pass(1000)
   await old.close()
-  expect([errors.length, count()]).toEqual([1, 0])
+  expect(errors.map(String)).toEqual([
+    expect.stringContaining('cannot load'),
+    expect.stringContaining('Import the data'),
+  ])
+  expect(count()).toBe(0)
 })
 
 test('a storage with a type that cannot be loaded does not open, and keeps its data', async () => {

@@ -130,6 +130,7 @@ test.each(['saved', 'majority', 'all'] as const)(
         expect((await wait(receipt.reached(level, { deadline: 100 }))).kind).toBe('ok')
       }
     }
+    await pass(100)
   }),
 )
 

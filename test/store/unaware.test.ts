@@ -1,10 +1,11 @@
-// Clients that do not know their permissions, as those of earlier releases and dishonest ones: the server holds all the same.
+// Clients that do not know their permissions, such as dishonest ones: the server holds all the same.
 
 import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test } from 'vitest'
 import { frameWriter } from '../../src/store/connections/frame'
+import { encodeWelcome } from '../../src/store/connections/grant'
 import { localFields, pause, quick, until } from './support'
 
 const schema = {
@@ -17,7 +18,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** The same transport with the empty welcome of release 4cafbd4, which does not say what a client may do. */
+/** The same transport with a welcome that does not say what a client may do. */
 const unaware = ({ label, start }: Transport): Transport => ({
   label,
   start: host =>
@@ -26,7 +27,7 @@ const unaware = ({ label, start }: Transport): Transport => ({
       connected(connection) {
         const writer = frameWriter(host.frameBytesMax)
         writer.frames('hello')
-        const welcome = writer.frames('welcome')[0]!
+        const welcome = writer.frames('welcome', encodeWelcome(undefined))[0]!
         let [sent, received] = [0, 0]
         const handlers = host.connected({
           ...connection,

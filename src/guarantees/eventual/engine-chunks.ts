@@ -27,12 +27,18 @@ export const partOverhead = 512
 /** After how many messages of the stream a message that was begun is given up. */
 export const partsAgeMax = 10_000
 
-/** The parts of a message. */
-export function cut(from: string, number: number, bytes: Uint8Array, messageBytesMax: number): readonly Uint8Array[] {
+/** Returns the parts of a message. They announce `unsent` more parts. */
+export function cut(
+  from: string,
+  number: number,
+  bytes: Uint8Array,
+  messageBytesMax: number,
+  unsent = 0,
+): readonly Uint8Array[] {
   const size = messageBytesMax - partOverhead
   const count = Math.max(1, Math.ceil(bytes.length / size))
   return Array.from({ length: count }, (_, at) =>
-    encodePart({ from, number, at, count, bytes: bytes.subarray(at * size, (at + 1) * size) }),
+    encodePart({ from, number, at, count: count + unsent, bytes: bytes.subarray(at * size, (at + 1) * size) }),
   )
 }
 

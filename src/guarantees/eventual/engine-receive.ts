@@ -3,13 +3,16 @@
  */
 
 import { InvariantError } from '../../core/base/error'
+import type { CausalContext } from '../../core/clock/causal-context'
 import { highestOf, subtractContexts } from '../../core/clock/causal-context'
 import { authoredDots } from '../../core/clock/initial-writer'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { type ChangeFilter, incomingOf } from '../../node/change-filter'
 import type { ReplicatedRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
+import { classes } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
+import { hasDots } from '../../node/outbox/ledger'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { Plan } from '../../store/plan'
@@ -21,7 +24,7 @@ const andLater = ', and so are all later ones until this store restarts'
 /** Who takes it in. */
 export interface Taker {
   readonly state: () => NodeState
-  readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' }>) => void
+  readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' | 'relayed' }>) => void
 }
 
 /** What taking in needs. */
@@ -34,10 +37,16 @@ export interface TakingParts {
 }
 
 /**
- * Gives what joins the content of a message. What is refused is told, and nothing later of its writer is taken in, where it is clear
+ * Returns a function that joins the content of a message, after its voids. What is refused is told, and nothing later of its writer is taken in, where it is clear
  * who that is. Throws only when the store is closed.
  */
-export function taking({ context, label, plan, changeFilter, refused }: TakingParts): (content: StreamContent) => void {
+export function taking({
+  context,
+  label,
+  plan,
+  changeFilter,
+  refused,
+}: TakingParts): (content: StreamContent, voids?: Readonly<Record<DataClass, CausalContext>>) => void {
   const forbidden = new Set<ReplicaId>()
 
   function reasonAgainst(of: DataClass, delta: Delta<AnyCrdt>, news: readonly ReplicaId[]): string | undefined {
@@ -55,24 +64,24 @@ export function taking({ context, label, plan, changeFilter, refused }: TakingPa
     return `Changes of ${news.join(', ')} are rejected${guilty.length > 0 ? andLater : ''}. ${reason}`
   }
 
-  function take(of: DataClass, delta: Delta<AnyCrdt>): void {
-    const news = authoredDots(subtractContexts(delta.seen, context.state()[of].sync.replica.seen)).ids
-    if (news.length === 0) return
-    const reason = reasonAgainst(of, delta, news)
+  function take(of: DataClass, delta: Delta<AnyCrdt> | undefined, voids: CausalContext | undefined): void {
+    const news = delta ? authoredDots(subtractContexts(delta.seen, context.state()[of].sync.replica.seen)).ids : []
+    const reason = delta && news.length > 0 ? reasonAgainst(of, delta, news) : undefined
     if (reason !== undefined) {
       refused(reason)
       return
     }
     try {
-      context.take({ kind: 'join', of, delta })
+      if (voids && hasDots(voids))
+        context.take({ kind: 'relayed', notice: { kind: 'voids', of, dots: voids, version: delta } })
+      if (delta && news.length > 0) context.take({ kind: 'join', of, delta })
     } catch (error) {
       if (!(error instanceof InvariantError) || error.code === 'closed') throw error
       refused(error.message)
     }
   }
 
-  return ({ eventual, causal }) => {
-    if (eventual !== undefined) take('eventual', eventual)
-    if (causal !== undefined) take('causal', causal)
+  return (content, voids) => {
+    for (const of of classes) take(of, content[of], voids?.[of])
   }
 }

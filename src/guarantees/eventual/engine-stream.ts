@@ -34,6 +34,8 @@ export interface EngineStream {
   readonly lacking: () => { readonly content: StreamContent; readonly versions: StreamContent }
   /** The stream holds this, too; the replicas have taken it in. */
   readonly holds: (content: StreamContent) => void
+  /** The stream holds whole states, whose content may differ under known dots. */
+  readonly joins: (versions: StreamContent) => void
   /** Nobody knows any more what the stream holds. */
   readonly forget: () => void
   readonly hasDot: (of: DataClass, id: ReplicaId, counter: number) => boolean
@@ -90,6 +92,14 @@ export function engineStream(
         // Mostly the replica is what the stream holds now, and nothing needs to be joined a second time.
         const isAll = contextLeq(replica(of).seen, joinContexts(held[of].seen, more.seen))
         held[of] = isAll ? deltaOf(replica(of)) : merge<AnyCrdt>(plan[of], held[of], more)
+      }
+    },
+    joins(versions) {
+      for (const of of classes) {
+        const [ours, theirs] = [held[of], versions[of]]
+        if (theirs === undefined) continue
+        const state: unknown = plan[of].join(ours.state, theirs.state, ours.seen, theirs.seen, null)
+        held[of] = { ...merge<AnyCrdt>(plan[of], ours, theirs), state }
       }
     },
     forget() {

@@ -5,8 +5,9 @@
  * its sender had seen, or the stream has that before it: every beginning of the stream is causally closed, whoever wrote it, and it
  * does no harm when a message comes twice. Left out: what is lacking (`engine-stream.ts`), what becomes of what comes
  * (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`), messages larger than the engine takes (`engine-chunks.ts`),
- * other versions of the schema (`engine-layouts.ts`, `engine-codec.ts`).
+ * other versions of the schema (`engine-layouts.ts`, `engine-codec.ts`), voids and holds (`engine-notices.ts`).
  */
+
 import { InvariantError } from '../../core/base/error'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
@@ -21,6 +22,7 @@ import type { Now } from '../bounded/age'
 import { assembly, cut, decodePart, type Part } from './engine-chunks'
 import { isDamage, problemOf, streamCodec } from './engine-codec'
 import { isLayoutPart, streamLayouts } from './engine-layouts'
+import { isNoticePart, streamNotices } from './engine-notices'
 import { type TakingParts, taking } from './engine-receive'
 import { countOf, type EngineStream, engineStream, type StreamContent } from './engine-stream'
 import { gatheringOf, type RelayOptions, snapshotDuty } from './engine-timing'
@@ -97,9 +99,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const begun = assembly()
   const layouts = streamLayouts(plan, begun, engine)
   const codec = streamCodec(plan, limits, layouts, parts.translator)
+  const notices = streamNotices({ context, clock, engine, self, begun, codec, held, takeIn, isEnding: () => isEnding })
   const duty = snapshotDuty(options)
   const gathering = gatheringOf(clock, random, options, () => {
-    const behind = held.isBehind()
+    const behind = isBehind()
     if (behind === 'later') writers.clear()
     if (behind !== 'no') void attempt(send)
   })
@@ -123,6 +126,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   /** What the status says about it, once the end of the stream was reached. */
   let blockedProblem: string | undefined
   let checking: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined
+
+  const isBehind = (): ReturnType<EngineStream['isBehind']> => (notices.isDue() ? 'now' : held.isBehind())
 
   function clockNow(): Now {
     return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() }
@@ -171,6 +176,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const gap = () => {
     gaps++
     held.forget()
+    notices.forget()
     begun.clear()
     layouts.update()
     upTo = undefined
@@ -188,7 +194,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
         updateLayouts()
       })
       if (blocked !== undefined) return
-      if (!isEnding) takeIn(content)
+      const voids = notices.fromSnapshot()
+      if (!isEnding) takeIn(content, voids)
       held.holds(content)
       upTo = snapshot.upTo
       duty.saved(snapshot.bytes.length)
@@ -259,6 +266,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   function hear(part: Part): void {
     const isOwn = part.from.startsWith(self)
     isLastOwn = isOwn
+    if (isNoticePart(part) && blocked === undefined) {
+      notices.read(part)
+      return
+    }
     const whole = begun.take(part)
     if (isLayoutPart(part)) {
       if (updateLayouts() && blocked !== undefined) gap()
@@ -298,7 +309,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
 
   async function save(): Promise<void> {
     if (upTo === undefined) return
-    const snapshot = { upTo, bytes: codec.encode(held.versions(), to => begun.write(to, layouts.forSnapshot())) }
+    const snapshot = {
+      upTo,
+      bytes: codec.encode(held.versions(), to => begun.write(to, [...layouts.forSnapshot(), ...notices.forSnapshot()])),
+    }
     const outcome = await engine.saveSnapshot(stream, snapshot, { deadlineMs: snapshotMs })
     if (outcome.kind !== 'ok') return
     duty.saved(snapshot.bytes.length)
@@ -321,13 +335,17 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       sentAt = clockNow()
       const body = codec.encode(content, to => to.head.uint(isTelling ? 1 : 0))
       own = { number: ++sent, read: () => ({ content: isKnown() ? versions : content, hasSnapshot: isTelling }) }
-      const layout = count > 0 && readBack >= describedAt ? layouts.renewal() : []
-      const problem = await publish(sent, layout, body)
+      const [before, noticed] = status.isCaughtUp ? notices.lacking(sent) : [[], undefined]
+      const layout = count + before.length > 0 && readBack >= describedAt ? layouts.renewal() : []
+      const problem = await publish(sent, [...layout, ...before], body)
       if (problem === undefined) {
         if (layout.length > 0 && isKnown()) describedAt = sent
         if (isTelling) isToldOfSnapshot = true
         // After a gap it may be lost in spite of the answer; else it is read once more.
-        if (isKnown()) held.holds(versions)
+        if (isKnown()) {
+          noticed?.()
+          held.holds(versions)
+        }
         if (sent >= firstSince) break
         continue
       }
@@ -340,9 +358,9 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   }
 
   /** Whether a message is in the stream; else why that is not known. */
-  async function publish(number: number, layout: readonly Uint8Array[], body: Uint8Array): Promise<string | undefined> {
+  async function publish(number: number, before: readonly Uint8Array[], body: Uint8Array): Promise<string | undefined> {
     const messages = cut(`${self}${context.self()}`, number, body, engine.messageBytesMax)
-    for (const each of [...layout, ...messages]) {
+    for (const each of [...before, ...messages]) {
       const outcome = await engine.publish(stream, each, { deadlineMs: messageMs })
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason
     }
@@ -356,8 +374,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   }
 
   function look(): void {
-    if (isOver || isSending || !status.isCaughtUp) return
-    const behind = held.isBehind()
+    if (isOver || !status.isCaughtUp) return
+    notices.reportSaved()
+    if (isSending) return
+    const behind = isBehind()
     if (behind === 'no') gathering.end()
     else gathering.begin(behind)
   }

@@ -118,7 +118,7 @@ export function isHiddenRequest(
   key: string,
   { operation, isRetry }: RequestEvent<unknown>,
 ): boolean {
-  if (!holdsHidden(groups, key, context.partial.rights?.denied ?? [])) return false
+  if (!holdsHidden(groups, key, context.partial.denied)) return false
   const reason = `The server does not let this store read ${namesIn(groups, key)}.`
   reply(context, operation, isRetry ? unknown(operation, reason) : failed(reason))
   return true

@@ -6,7 +6,7 @@
  * is a member, and however often nodes start anew: it is said of changes, not of nodes. Left out: waiting (`guarantees/session/handle.ts`).
  */
 
-import { joinContexts, prefixOf, versionOf } from '../../core/clock/causal-context'
+import { prefixOf, versionOf } from '../../core/clock/causal-context'
 import { countReplicas, mapDifferentReplicas, setOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { votersOf } from '../../node/members'
@@ -31,12 +31,7 @@ export function tokenIn(state: NodeState): SessionToken {
 
 /** How many writers a token names of whom something is missing here; 0 when a session may read and write. */
 export function missingIn(state: NodeState, token: SessionToken): number {
-  const { givenUp } = state.causal
-  // Nobody gets what was given up here: it was made again, or the session was told that it is rejected.
-  return writersMissing(
-    token,
-    givenUp.reduce((seen, { dots }) => joinContexts(seen, dots), shownOf(state, 'causal').seen),
-  )
+  return writersMissing(token, shownOf(state, 'causal').seen)
 }
 
 /**

@@ -6,15 +6,9 @@
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'
-import { versionOf } from '../../core/clock/causal-context'
-import { emptyReplicaMap } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
-import { versionLeq } from '../../core/clock/version-vector'
 import { note, reply, send, votingWith } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
-import type { DataClass } from '../../node/node-message'
 import type { Transfers } from '../../node/part'
-import { peersOf } from '../../node/replicated/partial-state'
 import { ownId } from '../membership/operations'
 import { adopt } from '../membership/part'
 import { advance, followOwn, roundEnded } from './client-queue'
@@ -129,24 +123,11 @@ export function isTooEarly(context: StrongContext, settings: StrongSettings, mes
   const { ask } = message
   const carried = ask.kind === 'accept' ? carriedBefore(members, ask.value.value) : undefined
   if (carried === undefined) return false
-  if (isOwed(context, 'eventual') || isOwed(context, 'causal')) return true
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
   if (!heldIn(context).some(isLeft)) return false
   note(context, 'more to carry over')
   startMove(context, settings, [])
   return true
-}
-
-/** Returns whether no majority of the next members has saved the restored writers yet. Without them they cannot serve returning clients. */
-function isOwed(context: StrongContext, of: DataClass): boolean {
-  const { owed } = context[of].retired
-  const { next } = context.members
-  if (owed === undefined || next === undefined) return false
-  const savedAt = (name: string): VersionVector =>
-    name === context.self
-      ? versionOf(context[of].disk.saved)
-      : (peersOf(context, of).get(name)?.saved ?? emptyReplicaMap())
-  return next.filter(name => versionLeq(owed, savedAt(name))).length <= next.length / 2
 }
 
 /** All is carried over: the new members are alone from now on. */

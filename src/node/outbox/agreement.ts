@@ -1,6 +1,7 @@
 /**
  * Compares the confirmed state of two stores by their dots and ledgers.
  */
+
 import {
   type CausalContext,
   contextsDisjoint,
@@ -9,8 +10,8 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
-import { type FieldSet, hasField } from '../field-set'
-import { editionOf } from '../replicated/edition'
+import { type FieldSet, hasField, noFields } from '../field-set'
+import { editionOf } from '../old-storage/edition'
 import { commonDots, hasDots, type Ledger, ledgerOf, missingIn } from './ledger'
 import type { Claim } from './messages'
 
@@ -27,6 +28,20 @@ export function haveSameVerdicts(a: Version, b: Version): boolean {
   return !isAccepted(a) && !isAccepted(b)
 }
 
+/** Each join of versions with different verdicts is marked by a void of this name (`equal-servers.ts`). */
+export const disputeName = '~disputed'
+
+/** Returns true if two ledgers include the same disputes. */
+export function haveSameDisputes(a: CausalContext, b: CausalContext): boolean {
+  const disputesIn = ({ ids }: CausalContext): string => ids.filter(id => id.startsWith(`${disputeName}#`)).join()
+  return disputesIn(a) === disputesIn(b)
+}
+
+/** Returns true if two ledgers have the same missing dots in each field. */
+export function haveSameMissing(a: Ledger, b: Ledger): boolean {
+  return listedFields(a, b, noFields).every(field => sameContexts(missingIn(a, field), missingIn(b, field)))
+}
+
 /** Returns the fields outside `lacks` for which two ledgers may differ. Undefined stands for all unlisted ones. */
 export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (string | undefined)[] {
   if (lacks.isInverse) return [...lacks.names]
@@ -37,6 +52,7 @@ export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (s
 export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
   // Data with retired writers cannot be merged with data that still has them.
   if (!haveSameVerdicts(a, b) || editionOf(a.seen) !== editionOf(b.seen)) return false
+  if (!haveSameDisputes(a.ledger.voids, b.ledger.voids)) return false
   const differing = listedFields(a.ledger, b.ledger, lacks)
     .map(field => [missingIn(a.ledger, field), missingIn(b.ledger, field)] as const)
     .filter(([ours, theirs]) => !sameContexts(ours, theirs))

@@ -1,8 +1,8 @@
 /**
- * Changes a store's role. A client of one server never does.
+ * Changes a store's role. A plain client never does.
  */
 
-import { contextsDisjoint, countDots } from '../../core/clock/causal-context'
+import { contextsDisjoint, countDots, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import { type Delta, replicaOf } from '../../replica/replica'
@@ -11,15 +11,17 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
+import { tellMachines } from '../replicated/part'
 import { schemasOf } from '../schema/state'
 import { isLong } from '../sync/item-size'
-import { confirmedOf, followerOf, markDirty, type OfNode, setClass, setContact, setOutbox } from './context'
+import { confirmedOf, followerOf, markDirty, type OfNode, post, setClass, setContact, setOutbox } from './context'
 import { cancelResets, endLinks } from './follow'
 import type { Role } from './messages'
 import { emptyOutbox, endOf, entriesOf, type Page, pageEntries } from './pages'
 import { isDecided, pendingOf } from './pending'
 import type { OutboxSettings } from './settings'
 import { setReplica, startFollower } from './shown'
+import { newContact } from './state'
 
 /** Among stores that know of no server, an outbox holds this many dots at most. */
 const dotsWithoutServer = 10_000
@@ -39,6 +41,18 @@ export function hasOutgrown(context: StepContext, settings: OutboxSettings, from
   })
 }
 
+/**
+ * Returns true if an edge must become the authority, because its servers lead back to it. The first name of the cycle does. It waits
+ * for a stall while one of its transports may still reach another server.
+ */
+export function endsCycle({ self, outbox }: StepContext, { options }: OutboxSettings): boolean {
+  const { upstream, contacts, stall } = outbox
+  const path = upstream === undefined ? [] : (contacts.get(upstream)?.hello?.path ?? [])
+  if (!path.includes(self) || [...path.slice(path.indexOf(self)), upstream as string].some(name => name < self))
+    return false
+  return stall.count > 0 || [...contacts.values()].filter(({ event }) => event.isDialed).length >= options.dials
+}
+
 export function setRole(context: StepContext, settings: OutboxSettings, role: Role): void {
   const before = context.outbox.role
   if (before === 'follower') {
@@ -48,13 +62,14 @@ export function setRole(context: StepContext, settings: OutboxSettings, role: Ro
     for (const of of classes) endFollower(context, settings[of])
   }
   for (const [name, { isDirect, isSink }] of context.outbox.contacts) {
-    if (isSink || (isDirect && role === 'follower')) settings.direct.disconnected(context, name, false)
-    setContact(context, name, { isSink: false, asked: undefined, isDirect: isDirect && role !== 'follower' })
+    if (isSink) post(context, name, { kind: 'again' })
+    if (isSink || isDirect) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+    setContact(context, name, newContact)
   }
   setOutbox(context, { role })
   if (role !== 'follower') return
   for (const of of classes) {
-    startFollower(context, settings[of], emptyOutbox(), context[of].sync.replica.seen)
+    startFollower(context, settings[of], { outbox: emptyOutbox(), unverified: undefined })
     markDirty(context, settings[of], true)
   }
 }
@@ -75,7 +90,9 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
     const page = latest.get(delta)
     return page ? entriesOf(type, page, schemasOf(context)).map(entry => entry.delta) : [delta]
   })
-  setClass(context, of, { follower: undefined })
+  // Nobody above this store is left to void what it has vetoed.
+  const voids = joinContexts(ledger.voids, subtractContexts(outbox.voids, confirmed.seen))
+  setClass(context, of, { follower: undefined, ledger: context.outbox.decides ? { ...ledger, voids } : ledger })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
   tell(context, settings, { kind: 'saved', seen: context[of].disk.saved })
   const { past } = context

@@ -5,12 +5,14 @@
 import { contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import { hlcTick, type Stamp } from '../../core/clock/hlc'
 import type { ReplicaId } from '../../core/clock/replica-id'
+import { replicaIdParts } from '../../core/clock/replica-id'
 import { getOf, mapReplicas } from '../../core/clock/replica-map'
 import { hashWriter } from '../../core/codec/hash-writer'
 import { latestStamp, type Mark } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta, type Replica } from '../../replica/replica'
 import {
+  authorOf,
   blankDelta,
   emptyChange,
   hasCustomBlank,
@@ -25,6 +27,8 @@ import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
+import { ownerOf } from './context'
+import type { Entry } from './entry'
 import { limitError } from './incoming'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Judging } from './settings'
@@ -69,6 +73,17 @@ export function missingCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
 export function permissionProblem({ settings, from, of }: Judging, data: readonly string[]): string | undefined {
   return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
+}
+
+/**
+ * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could use up those dots
+ * anyway, by forwarding a change under them. An entry that an edge has passed on is left to its author.
+ */
+export function mayVoid(judging: Judging, { delta, isForeign }: Entry): boolean {
+  const { context, from } = judging
+  const { name } = replicaIdParts(authorOf(delta))
+  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
+  return isAuthor || (!isForeign && permissionProblem(judging, []) === undefined)
 }
 
 /** Voids take room too, and may exceed the limits by a quarter. */

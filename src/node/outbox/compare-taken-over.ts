@@ -1,6 +1,7 @@
 /**
  * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may differ.
  */
+
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import type { Replica } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
@@ -8,12 +9,13 @@ import type { AnyCrdt } from '../../types/contract'
 import { sameFields } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
+import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
-import { setAside } from '../replicated/deferred-merge'
+import { setLacks } from '../replicated/lacks'
 import { lacksOf } from '../replicated/partial-state'
 import { agree, joinLedgers } from './agreement'
 import { confirmedOf, followerOf, setClass, setFollower } from './context'
-import { adoptLacks, claimOf } from './follow'
+import { claimOf } from './follow'
 import { hasDots } from './ledger'
 import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
@@ -36,8 +38,10 @@ export function compareTakenOver(
   }
   const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
-  // An import is the only copy of its changes, so one of another edition waits on disk until the server has translated it.
-  const isAside = !canMerge && hasDots(theirs.unverified) && setAside(context, settings[of], deltaOf(version))
+  // An import is the only copy of its changes, so one of another edition waits on disk until the retired writers are here.
+  const isAside =
+    hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
+  if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(version), previous.partial.lacks)
   // Of two that disagree, the one stays that has changes which only a repair could return.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
@@ -51,6 +55,6 @@ export function compareTakenOver(
   }
   const second = settled(theirs.outbox, memory)
   const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
-  adoptLacks(context, settings, of, winner.lacks)
+  setLacks(context, settings, of, winner.lacks)
   return [first, second, canMerge ? undefined : winner.version]
 }

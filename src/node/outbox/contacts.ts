@@ -2,8 +2,10 @@
  * Records the peers that connect and disconnect.
  */
 
+import { show } from '../../core/base/error'
 import { votersOf } from '../members'
 import type { StepContext } from '../part'
+import { tellMachines } from '../replicated/part'
 import { partialWith } from '../replicated/partial-state'
 import { post, setOutbox } from './context'
 import { cancelResets, endLink, endLinks } from './follow'
@@ -12,25 +14,38 @@ import type { OutboxSettings } from './settings'
 import { type Contact, newContact } from './state'
 
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
-  const { kind, peer, role, hasOutbox, hidden, denied } = event
+  const { kind, peer, role, hasOutbox, hidden, denied, writable, isDialed = role === 'server' } = event
   // The peer may not have seen a new connection.
   if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
   forget(context, settings, peer)
   const decides = denied !== undefined || votersOf(context.members).includes(peer)
+  // A server that dials must learn whether it is an edge or an equal.
+  const isAsking = role === undefined || (role === 'server' && context.outbox.decides)
   const hello = !hasOutbox
-    ? assumedHello('direct', decides)
-    : role === 'server'
+    ? assumedHello('earlier', decides)
+    : role === 'server' && !isAsking
       ? assumedHello('authority', true)
       : undefined
   // The event is kept without its moment, which a server would store thousands of times.
-  const kept = { kind, peer, role, hasOutbox, hidden, denied } as Contact['event']
+  const kept = { kind, peer, role, hasOutbox, hidden, denied, writable, isDialed } as Contact['event']
   const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
   if (hidden?.length) setOutbox(context, { hidesFields: true })
-  if (denied !== undefined) context.partial = partialWith(context.partial, { rights: { peer, role, denied } })
+  if (denied !== undefined) context.partial = partialWith(context.partial, { denied })
   // The role comes first on a connection, unless this peer changes it.
-  if (role === undefined || context.outbox.role === 'direct') greet(context, settings, peer, true)
+  if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
   arrange(context, settings, peer)
+  if (hasOutbox || context.outbox.role !== 'follower') return
+  if (role === 'client')
+    context.effects.push({
+      kind: 'disconnect',
+      peer,
+      reason: 'Update Meldkit: this client connects to an edge server.',
+    })
+  else if (decides) {
+    const text = `Store: the server ${show(peer)} runs an earlier release. Changes wait here until you update Meldkit there.`
+    context.effects.push({ kind: 'warning', text })
+  }
 }
 
 export function forget(context: StepContext, settings: OutboxSettings, peer: string): void {
@@ -41,7 +56,7 @@ export function forget(context: StepContext, settings: OutboxSettings, peer: str
     endLink(context, settings, peer)
     // They would reach the next connection.
     context.effects.push(...context.effects.splice(length).filter(({ kind }) => kind !== 'send'))
-  } else if (contact.isDirect || contact.isSink) settings.direct.disconnected(context, peer, false)
+  } else if (contact.isDirect || contact.isSink) tellMachines(context, settings, { kind: 'disconnected', peer })
   setOutbox(context, { contacts: context.outbox.contacts.without(peer) })
   if (peer !== context.outbox.upstream) return
   endLinks(context, settings)

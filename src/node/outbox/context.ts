@@ -7,13 +7,16 @@ import { getOf } from '../../core/clock/replica-map'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
+import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { Mutable, StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
-import { commonDots } from './ledger'
+import type { Ledger } from './ledger'
+import { commonDots, hasDots } from './ledger'
 import type { Body, OutboxMessage, Reason } from './messages'
 import { pageEntries, withEntry } from './pages'
+import type { AmongServers } from './state'
 import {
   type ClassOutbox,
   type Contact,
@@ -49,6 +52,22 @@ export function savedOf(node: OfNode, of: DataClass): CausalContext {
 export const followerOf = (node: OfNode, of: DataClass): Follower => node.outbox[of].follower as Follower
 export const contactOf = (node: OfNode, name: string): Contact => node.outbox.contacts.get(name) as Contact
 
+/** Returns true if a peer is an authority, or an edge of which this store is a client. */
+export function isServer({ decides }: OutboxState, { hello, event }: Contact): boolean {
+  if (hello?.role !== 'follower') return hello?.role === 'authority'
+  return hello.decides && (event.isDialed === true || (event.denied !== undefined && !decides))
+}
+
+/** Returns true if a peer and this store are both authorities. */
+export const isEqualServer = ({ role }: OutboxState, { hello }: Contact): boolean =>
+  role === 'authority' && hello?.role === 'authority'
+
+/** Returns an authority's ledger without the voids that a crash could still reverse. */
+export function publishedLedger({ outbox }: OfNode, of: DataClass): Ledger {
+  const { ledger, unsavedVoids } = outbox[of]
+  return hasDots(unsavedVoids) ? { ...ledger, voids: subtractContexts(ledger.voids, unsavedVoids) } : ledger
+}
+
 // Each change copies these three records. They are written out, because spreading them costs a fifth of the change.
 
 export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): void {
@@ -57,6 +76,8 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
     causal,
     role,
     decides,
+    isEdge,
+    earlierOwners,
     expectsServer,
     contacted,
     hasMetServer,
@@ -75,6 +96,8 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
       causal,
       role,
       decides,
+      isEdge,
+      earlierOwners,
       expectsServer,
       contacted,
       hasMetServer,
@@ -92,10 +115,10 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
 }
 
 export function setClass(context: StepContext, of: DataClass, parts?: Partial<ClassOutbox>): void {
-  const { ledger, holds, reasons, repaired, irreversible, follower, disk } = context.outbox[of]
+  const { ledger, unsavedVoids, servers, reasons, repaired, irreversible, follower, disk } = context.outbox[of]
   setOutbox(context)
   const copy: Mutable<OutboxState> = context.outbox
-  copy[of] = Object.assign({ ledger, holds, reasons, repaired, irreversible, follower, disk }, parts)
+  copy[of] = Object.assign({ ledger, unsavedVoids, servers, reasons, repaired, irreversible, follower, disk }, parts)
 }
 
 export function addIrreversible(context: StepContext, of: DataClass, dots: CausalContext): void {
@@ -103,13 +126,30 @@ export function addIrreversible(context: StepContext, of: DataClass, dots: Causa
 }
 
 export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
-  const { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted } = followerOf(context, of)
+  const {
+    shown,
+    outbox,
+    hasPending,
+    isExact,
+    durable,
+    savedBy,
+    wanted,
+    provisional,
+    unverified,
+    doubtful,
+    reset,
+    noted,
+  } = followerOf(context, of)
   setClass(context, of)
   const copy: Mutable<ClassOutbox> = context.outbox[of]
   copy.follower = Object.assign(
-    { shown, outbox, hasPending, isExact, durable, unverified, doubtful, reset, noted },
+    { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, doubtful, reset, noted },
     parts,
   )
+}
+
+export function setServers(context: StepContext, of: DataClass, parts: Partial<AmongServers>): void {
+  setClass(context, of, { servers: { ...context.outbox[of].servers, ...parts } })
 }
 
 /** A server has thousands of contacts. Spreading would give each a hidden class of its own. */
@@ -182,4 +222,11 @@ export function addChange(
   if (of === 'causal') context.past = shown.seen
   setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })
   markDirty(context, settings)
+}
+
+/** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
+export function isSecondServer({ outbox, members }: StepContext, name: string): boolean {
+  const { upstream = name, contacts } = outbox
+  const areMembers = [name, upstream].every(each => votersOf(members).includes(each))
+  return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
 }

@@ -1,8 +1,8 @@
 /**
  * An authority decides about submitted entries. Each is accepted or void, and both consume its dots.
  *
- * A void has two phases: the ledger with its hold is saved first, and only then is it published and its blank merged. So no crash can
- * reverse a void that a follower knows.
+ * A void is saved first, and only then is it published and its blank merged. So no crash can reverse a void that a follower knows.
+ * With equal servers, an entry that cannot be accepted as it is waits for their holds (`holds.ts`).
  */
 
 import {
@@ -12,14 +12,12 @@ import {
   emptyContext,
   joinContexts,
 } from '../../core/clock/causal-context'
-import { replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'
-import { authorOf } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
@@ -31,9 +29,10 @@ import { namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
 import { isCostly } from './author-versions'
-import { permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
-import { contactOf, keepReasons, markDirty, ownerOf, post, setClass, setLink } from './context'
+import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
+import { contactOf, keepReasons, markDirty, post, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
+import { askForHolds, hasEqualServers } from './holds'
 import { limitsFor, refuseForged, submittedEntries } from './incoming'
 import { hasDots, missingAnywhere } from './ledger'
 import type { Reason, Submit } from './messages'
@@ -42,25 +41,27 @@ import { isDecided } from './pending'
 import { guarded } from './receive'
 import { fillEntries } from './repair'
 import { runLengths } from './run-lengths'
+import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
 import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
-import { addAwaited, publishVoids } from './source'
-import type { Checked, Parked } from './state'
+import { publishVoids } from './source'
+import type { Checked, Parked, Waiting } from './state'
 
 /** Returns false for a submit that follows a void which its sender had not settled. */
 function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
   const { isSink, [of]: link } = contactOf(context, from)
   if (!isSink) return false
-  if (link.parked === undefined && (isRestart || !link.isBlocked)) {
+  const isBusy = link.parked !== undefined || link.round !== undefined
+  if (!isBusy && (isRestart || !link.isBlocked)) {
     if (link.isBlocked) setLink(context, from, of, { isBlocked: false, resend: 'no' })
     return true
   }
-  if (link.parked !== undefined) setLink(context, from, of, { resend: 'due' })
+  if (isBusy) setLink(context, from, of, { resend: 'due' })
   else if (link.resend !== 'asked') askAgain({ context, from, of })
   return false
 }
 
-function askAgain({ context, from, of }: Omit<Judging, 'settings'>): void {
+export function askAgain({ context, from, of }: Omit<Judging, 'settings'>): void {
   setLink(context, from, of, { isBlocked: true, resend: 'asked' })
   post(context, from, { kind: 'resend', of, isSplit: true })
 }
@@ -118,7 +119,7 @@ const shortBytes = 1000
 function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array): void {
   const { context, settings, from, of } = judging
   const { type } = settings[of]
-  const { ledger } = context.outbox[of]
+  const { ledger, servers } = context.outbox[of]
   const before = context[of].sync.replica
   const dots = dotsOf(delta)
   // Also what is no news is merged: it may be a fork.
@@ -127,7 +128,9 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   if (isNew) refuseForged(type, before, after, delta)
   const isAllowed =
     contextsDisjoint(dots, ledger.voids) &&
-    (isNew ? passes(judging, before, after, delta) : isDecided(type, before.seen, ledger, delta))
+    (isNew
+      ? contextsDisjoint(dots, servers.holds) && passes(judging, before, after, delta)
+      : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     askAgain(judging)
     return
@@ -157,9 +160,11 @@ interface Decisions {
   /** The dots that were decided earlier. */
   known: CausalContext
   hasLowered: boolean
+  /** True if no other server can decide about these entries meanwhile. */
+  readonly isExclusive: boolean
 }
 
-function decideEach(judging: Judging, entries: readonly Entry[]): void {
+export function decideEach(judging: Judging, entries: readonly Entry[], isHeld = false): void {
   const { context, settings, from, of } = judging
   const { type } = settings[of]
   const { ledger } = context.outbox[of]
@@ -173,8 +178,9 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     reasons: [],
     known: emptyContext(),
     hasLowered: false,
+    isExclusive: isHeld || !hasEqualServers(context, settings),
   }
-  let stop: 'unsettled' | 'missing' | Reason | undefined
+  let stop: 'unsettled' | 'missing' | 'holds' | Reason | undefined
   const lengths = runLengths(type, entries)
   let at = 0
   while (at < entries.length && stop === undefined) {
@@ -188,7 +194,8 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
         : acceptRun(judging, made, entries.slice(at, lengths.endOf(at)))
       lengths.accepted(at, at + count)
       at += count
-      if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
+      if (!made.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
+      else if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
       if (problem !== undefined && stop === undefined) lengths.voided(at++)
     } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
       merge(type, made.pass.now, entry.delta)
@@ -198,7 +205,8 @@ function decideEach(judging: Judging, entries: readonly Entry[]): void {
     else throw new DecodeError('malformed', 0, 'whole changes', 'a part of one')
   }
   commit(judging, made)
-  if (made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].holds))) {
+  if (stop === 'holds') askForHolds(judging, entries.slice(at))
+  else if (made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].unsavedVoids))) {
     const parked = { changes: made.parked, before: made.replica, after: made.pass.now }
     setLink(context, from, of, { isBlocked: true, parked, ...(stop && { resend: 'due' }) })
   } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, entries.slice(at))
@@ -218,7 +226,8 @@ interface Step {
 /** Rebases the first entries that are new. Returns the reason instead if the first one cannot be rebased. */
 function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): readonly Step[] | string {
   const { type } = judging.settings[judging.of]
-  const { voids } = judging.context.outbox[judging.of].ledger
+  const { ledger, servers } = judging.context.outbox[judging.of]
+  const { voids } = ledger
   const steps: Step[] = []
   let { pass } = made
   for (const entry of entries) {
@@ -228,6 +237,7 @@ function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): 
     const form = rebased(type, pass, entry)
     if (typeof form === 'string') return steps.length === 0 ? form : steps
     const delta = withFittingStamps(judging, pass.now, form.delta)
+    if (!made.isExclusive && (delta !== entry.delta || !contextsDisjoint(dots, servers.holds))) break
     made.hasLowered ||= delta.stamp < form.delta.stamp
     const settled = delta === form.delta ? form : { ...form, delta }
     // `was` must not differ from `now` by stamps alone.
@@ -274,7 +284,7 @@ function addSettled(made: Decisions, pass: Pass<Version>, change: Checked, waits
 function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data }: Rejection): Reason | undefined {
   const { context, settings, from, of } = judging
   const { type, isVolatile } = settings[of]
-  const { ledger, holds } = context.outbox[of]
+  const { ledger, unsavedVoids } = context.outbox[of]
   const dots = dotsOf(entry.delta)
   const isKnown = contextLeq(dots, ledger.voids)
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
@@ -285,19 +295,8 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   refuseForged(type, now, pass.now, delta)
   const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
   if (!isKnown) made.reasons.push({ dots, reason, data, sender: from, ...(written && { written }) })
-  addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, holds)))
+  addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, unsavedVoids)))
   return undefined
-}
-
-/**
- * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could use up those dots
- * anyway, by forwarding a change under them.
- */
-function mayVoid(judging: Judging, { delta }: Entry): boolean {
-  const { context, from } = judging
-  const { name } = replicaIdParts(authorOf(delta))
-  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
-  return isAuthor || permissionProblem(judging, []) === undefined
 }
 
 function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }: Decisions): void {
@@ -307,11 +306,11 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
   // After a jump of this clock, nobody should set theirs by it.
   if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
   if (reasons.length > 0) {
-    const { ledger, holds } = context.outbox[of]
+    const { ledger, unsavedVoids } = context.outbox[of]
     const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
     setClass(context, of, {
       ledger: { ...ledger, voids: joinContexts(ledger.voids, voids) },
-      holds: isVolatile ? holds : joinContexts(holds, voids),
+      unsavedVoids: isVolatile ? unsavedVoids : joinContexts(unsavedVoids, voids),
     })
     keepReasons(context, of, reasons)
     markDirty(context, settings[of], true)
@@ -323,8 +322,8 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
   addAwaited(context, settings, from, of, delta === undefined ? known : joinContexts(known, dotsOf(delta)))
 }
 
-/** Publishes the holds that a write has saved, and merges the entries behind them. */
-export function releaseHolds(
+/** Publishes the voids that a write has saved, and merges the entries behind them. */
+export function releaseVoids(
   context: StepContext,
   settings: OutboxSettings,
   of: DataClass,
@@ -339,8 +338,8 @@ export function releaseHolds(
 function resume(judging: Judging): void {
   const { context, settings, from, of } = judging
   const { parked, resend } = contactOf(context, from)[of]
-  const { holds } = context.outbox[of]
-  if (parked === undefined || parked.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), holds))) return
+  const { unsavedVoids } = context.outbox[of]
+  if (parked === undefined || parked.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), unsavedVoids))) return
   setLink(context, from, of, { parked: undefined })
   const { changes, after } = stillAllowed(judging, parked)
   if (changes.length > 0) {
@@ -370,4 +369,13 @@ function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> 
     version = after
   }
   return { changes, after: version }
+}
+
+/** Decides about entries that all servers hold. */
+export function decideHeld(judging: Judging, { entries }: Waiting): void {
+  const { context, from, of } = judging
+  setLink(context, from, of, { round: undefined, isBlocked: false })
+  guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => decideEach(judging, entries, true))
+  const { parked, resend } = contactOf(context, from)[of]
+  if (parked === undefined && resend === 'due') askAgain(judging)
 }

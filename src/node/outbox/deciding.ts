@@ -1,9 +1,24 @@
 /**
- * The code of an authority. A store loads it when it opens with that role, or with its first submit.
+ * The code of an authority or an edge. A store loads it when it opens with that role, or with its first submit.
  */
 
-import { receiveChanges, receiveSubmit, releaseHolds } from './decide'
-import { receiveRepair } from './repair'
+import { decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './decide'
+import { checkAtEdge } from './edge-check'
+import { compareWith, receiveFromEqual, receiveNotice } from './equal-servers'
+import { advanceHolds, repeatHolds } from './holds'
+import { receiveRepair, resumeRepairs } from './repair'
 import type { Deciding } from './settings'
 
-export const deciding: Deciding = { receiveChanges, receiveSubmit, releaseHolds, receiveRepair }
+export const deciding: Deciding = {
+  receiveChanges,
+  receiveSubmit,
+  releaseVoids,
+  receiveRepair,
+  resumeRepairs,
+  checkAtEdge,
+  compareWith,
+  receiveFromEqual,
+  receiveNotice,
+  advanceHolds: (context, settings, of) => advanceHolds(context, settings, of, decideHeld),
+  repeatHolds,
+}

@@ -1,37 +1,73 @@
 /**
- * Starts and ends sync with the peers that have no outbox, and refuses those that would need one.
+ * Starts and ends plain anti-entropy with equals and with peers of earlier releases. It refuses those that would need an outbox.
  */
 
 import { contextsDisjoint } from '../../core/clock/causal-context'
 import { isEmpty } from '../field-set'
-import type { ClassMessage } from '../node-message'
+import { votersOf } from '../members'
+import type { NodeEffect } from '../node-event'
+import type { ClassMessage, DataClass } from '../node-message'
 import { classes } from '../node-message'
+import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
-import { editionOf } from '../replicated/edition'
-import { fieldsOf } from '../replicated/partial-state'
-import { contactOf, setContact } from './context'
+import { tellMachines } from '../replicated/part'
+import { copyFor, fieldsOf } from '../replicated/partial-state'
+import { contactOf, isEqualServer, post, setContact } from './context'
 import type { OutboxSettings } from './settings'
+import { closeSink, hiddenFrom } from './source'
 
-/** Starts or ends the sync of stores that have no outbox. */
+/** Starts or ends the sync of a store without an outbox with a peer that has none either. */
 export function updateDirect(context: StepContext, settings: OutboxSettings, name: string): void {
-  const { role, decides } = context.outbox
-  const { hello, event, isDirect, isSink } = contactOf(context, name)
-  // Every peer of one of several servers becomes `direct` when it receives that role.
-  const theirs = role === 'direct' && decides ? role : hello?.role
-  const isWanted =
-    role === 'authority'
-      ? theirs === 'direct'
-      : role !== 'follower' &&
-        (theirs === 'direct' || theirs === 'equal' || (theirs === 'authority' && role === 'direct'))
+  const { role } = context.outbox
+  const contact = contactOf(context, name)
+  const { hello, event, isDirect, isSink } = contact
+  const isWanted = hello?.role === 'earlier' || hello?.role === role
   if (isWanted === isDirect) return
-  const hidesFields = classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))
-  if (isWanted && role === 'authority' && !event.hasOutbox && hidesFields) {
-    refuseEarlier(context, name, 'may not read all fields')
-    return
+  if (isDirect || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+  setContact(context, name, { isDirect: false, isSink: false })
+  if (!isWanted) return
+  if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
+    if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields')
+    else if (isMember(context, name))
+      context.effects.push({ kind: 'disconnect', peer: name, reason: 'A member must be allowed to read all fields.' })
+  } else if (isEqualServer(context.outbox, contact)) settings.deciding().compareWith(context, settings, name)
+  else {
+    setContact(context, name, { isDirect: true })
+    tellMachines(context, settings, { kind: 'connected', peer: name, role: event.role })
   }
-  setContact(context, name, { isDirect: isWanted, isSink: false })
-  if (isDirect || isSink) settings.direct.disconnected(context, name, false)
-  if (isWanted) settings.direct.connected(context, event)
+}
+
+const isMember = ({ members }: StepContext, name: string): boolean => votersOf(members).includes(name)
+
+/**
+ * A class has gained a field that this schema lacks, so `read` lists hide more than before. Their peers get nothing of this step, and
+ * start over.
+ */
+export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
+  const names = [...context.outbox.contacts].flatMap(([name, { isSink, isDirect }]) =>
+    (isSink || isDirect) && !copyFor(context, of, name) && !isEmpty(hiddenFrom(context, settings[of], name))
+      ? name
+      : [],
+  )
+  const kept = context.effects.splice(0).flatMap((effect): NodeEffect | [] => {
+    if (effect.kind === 'send') return 'sync' in effect.message && names.includes(effect.to) ? [] : effect
+    if (effect.kind !== 'broadcast') return effect
+    const isKept = (_: unknown, at: number): boolean => !names.includes(effect.to[at] as string)
+    return { ...effect, to: effect.to.filter(isKept), lives: effect.lives.filter(isKept) }
+  })
+  context.effects.push(...kept)
+  for (const name of names) startOver(context, settings, name)
+}
+
+/** Ends the sync with a peer that gets data from this store. It starts again with a comparison. */
+export function startOver(context: StepContext, settings: OutboxSettings, name: string): void {
+  const { isSink, isDirect } = contactOf(context, name)
+  if (isSink) post(context, name, { kind: 'again' })
+  if (isSink) closeSink(context, settings, name)
+  if (!isDirect) return
+  tellMachines(context, settings, { kind: 'disconnected', peer: name })
+  setContact(context, name, { isDirect: false })
+  updateDirect(context, settings, name)
 }
 
 /** Disconnects a client of a release without the outbox. Its data stays on its disk. */

@@ -26,6 +26,8 @@ export interface Entry {
   readonly isVoid: boolean
   /** True if it depends on a rejected change in this store's version. That asks the authority for a void. */
   readonly isVetoed?: boolean
+  /** True if an edge has passed it on from another of its clients. This store's permissions say nothing about it. */
+  readonly isForeign?: boolean
   /** The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries. */
   readonly saw?: CausalContext | undefined
 }
@@ -48,6 +50,7 @@ const undoesFlag = 2
 const followsFlag = 4
 const isVetoedFlag = 8
 const sawFlag = 16
+const isForeignFlag = 32
 /** The longest change that takes the short form, in dots. Longer ones gain nothing by it. */
 const shortDotsMax = 256
 
@@ -70,11 +73,12 @@ export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShort
     let last: Last
     // Consecutive short forms share one buffer. Allocating one for each would double the time.
     let shorts = byteWriter([], new Uint8Array(32 * entries.length))
-    to.head.list(entries, ({ delta, undoes, isVoid, isVetoed, saw }) => {
+    to.head.list(entries, ({ delta, undoes, isVoid, isVetoed, isForeign, saw }) => {
       const longer = mayShorten && last ? withNext(type, shorts, last, delta) : undefined
       to.head.uint(
         (isVoid ? isVoidFlag : 0) |
           (isVetoed ? isVetoedFlag : 0) |
+          (isForeign ? isForeignFlag : 0) |
           (saw ? sawFlag : 0) |
           (undoes ? undoesFlag : 0) |
           (longer ? followsFlag : 0),
@@ -135,6 +139,7 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
         undoes,
         isVoid: (flags & isVoidFlag) !== 0,
         isVetoed: (flags & isVetoedFlag) !== 0,
+        isForeign: (flags & isForeignFlag) !== 0,
         saw,
       }
     })

@@ -1,23 +1,37 @@
 /**
  * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have none either.
  */
-import { contextsDisjoint, emptyContext, sameContexts, subtractContexts } from '../../core/clock/causal-context'
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
 import { type Replica, replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { type FieldSet, noFields, sameFields } from '../field-set'
+import { noFields } from '../field-set'
 import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { tell } from '../replicated/class-data'
+import { tell, write } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { setLacks } from '../replicated/hidden-fields'
+import { replaced } from '../replicated/disk'
+import { setLacks } from '../replicated/lacks'
+import { tellMachines } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
 import {
   contactOf,
   followerOf,
+  isSecondServer,
+  isServer,
   keepReasons,
   markDirty,
   post,
+  publishedLedger,
   raiseContacted,
   setClass,
   setContact,
@@ -39,11 +53,12 @@ export function restartMachine(context: StepContext, settings: ClassSettings, ve
   context.moment = { ...context.moment, random: (context.moment.random + 1) >>> 0 }
 }
 
-/** Tells both sync machines that a peer has come or gone. */
-export function tellMachines(context: StepContext, settings: OutboxSettings, peer: string, isConnected: boolean): void {
-  const role = peer === context.outbox.upstream ? 'server' : undefined
-  for (const of of classes)
-    tell(context, settings[of], isConnected ? { kind: 'connected', peer, role } : { kind: 'disconnected', peer })
+/** Replaces confirmed state, on disk too. The sync machine forgets its peers. */
+export function replaceConfirmed(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
+  const { of } = settings
+  context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
+  restartMachine(context, settings, replica)
+  write(context, settings)
 }
 
 /** Ends a follower's sync with a peer in both directions. Its entries will be sent again. */
@@ -52,12 +67,18 @@ export function endLink(context: StepContext, settings: OutboxSettings, name: st
   const { source, isSink, hello } = contact
   if (source !== undefined && hello?.role === 'follower') post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
-  if (source !== undefined || isSink) tellMachines(context, settings, name, false)
+  if (source !== undefined || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
   // The authority may decide about submitted entries while this store does not listen.
   for (const of of classes)
-    if (hello?.role === 'authority' && contact[of].count > 0 && followerOf(context, of).hasPending)
+    if (isServer(context.outbox, contact) && contact[of].count > 0 && followerOf(context, of).hasPending)
       setFollower(context, of, { isExact: false })
-  const restarted = (of: DataClass) => ({ ...contact[of], next: undefined, isSplit: false, awaits: newLink.awaits })
+  const restarted = (of: DataClass) => ({
+    ...contact[of],
+    next: undefined,
+    isSplit: false,
+    awaits: newLink.awaits,
+    accepted: emptyContext(),
+  })
   const links = { eventual: restarted('eventual'), causal: restarted('causal') }
   setContact(context, name, { source: undefined, isSink: false, queue: [], ...links })
 }
@@ -77,20 +98,29 @@ export function cancelResets(context: StepContext, settings: OutboxSettings): vo
 }
 
 export function claimOf(context: StepContext, settings: ClassSettings): Claim {
-  const { ledger, follower } = context.outbox[settings.of]
+  const { follower } = context.outbox[settings.of]
   if (follower?.reset !== undefined) return { seen: emptyContext(), ledger: emptyLedger, lacks: noFields }
-  return { seen: context[settings.of].sync.replica.seen, ledger, lacks: lacksOf(context, settings) }
+  return {
+    seen: context[settings.of].sync.replica.seen,
+    ledger: publishedLedger(context, settings.of),
+    lacks: lacksOf(context, settings),
+  }
 }
 
 /** Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab. */
 export function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boolean {
-  return outbox.contacted === 'directly' && (options.dials || outbox.hasMetServer)
+  return outbox.contacted === 'directly' && (options.dials > 0 || outbox.hasMetServer)
 }
 
 /** Asks a peer for confirmed state. For the upstream, all links must be ended. */
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
   const { upstream } = context.outbox
-  const isAuthority = contactOf(context, name).hello?.role === 'authority'
+  const contact = contactOf(context, name)
+  // A client of unrelated servers has the changes of each. Only an import makes it ask for a repair.
+  const isMutual =
+    name !== upstream ||
+    ([...context.outbox.contacts.keys()].some(other => isSecondServer(context, other)) &&
+      classes.every(of => !hasDots(followerOf(context, of).unverified)))
   // A new session has nothing queued that the upstream could take for a submit.
   if (name === upstream)
     for (const of of classes) {
@@ -101,7 +131,7 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
     }
   const round = context.outbox.round + 1
   // The usual answer is `open`, so the handshake does not wait for it.
-  const isGreeted = isAuthority && !hasRepaired
+  const isGreeted = name === upstream && contact.hello?.role === 'authority' && !hasRepaired
   setOutbox(context, { round })
   setContact(context, name, { source: { round, isOpen: false, isGreeted } })
   postInOrder(context, settings, name, {
@@ -112,9 +142,9 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
       causal: isGreeted ? greeting(context, settings.causal, name) : 0,
     },
     claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
-    isMutual: upstream === undefined,
+    isMutual,
     // A store with a server of its own keeps its data until that server has seen it.
-    canReset: isAuthority || (name === upstream && !hasOwnServer(context, settings)),
+    canReset: name === upstream && (isServer(context.outbox, contact) || !hasOwnServer(context, settings)),
     hasRepaired,
   })
 }
@@ -130,13 +160,27 @@ function greeting(context: StepContext, settings: ClassSettings, peer: string): 
   return context[settings.of].sync.session
 }
 
+/** Asks who has saved some dots, now and on each later connection. */
+export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalContext): void {
+  const {
+    upstream,
+    [of]: { follower },
+  } = context.outbox
+  if (follower === undefined || contextLeq(dots, follower.wanted)) return
+  setFollower(context, of, { wanted: joinContexts(follower.wanted, dots) })
+  // The server reports about entries anyway.
+  if (upstream !== undefined && !contextLeq(subtractContexts(dots, follower.wanted), follower.outbox.dots))
+    post(context, upstream, { kind: 'await', of, dots })
+}
+
 export function receiveAnswer(
   context: StepContext,
   settings: OutboxSettings,
   from: string,
   answer: BodyOf<'answer'>,
 ): void {
-  const { source, hello } = contactOf(context, from)
+  const contact = contactOf(context, from)
+  const { source } = contact
   if (source?.round !== answer.round || source.isOpen) return
   const { verdicts } = answer
   if (classes.some(of => verdicts[of].action !== 'open')) {
@@ -147,14 +191,19 @@ export function receiveAnswer(
     settings.serving().openMutual(context, settings, from, verdicts)
     return
   }
-  if (hello?.role === 'authority') setOutbox(context, { hasMetServer: true })
-  const isCloser = raiseContacted(context, hello?.role === 'authority' ? 'directly' : 'through a neighbor')
+  const isDirectly = isServer(context.outbox, contact)
+  if (isDirectly) setOutbox(context, { hasMetServer: true })
+  const isCloser = raiseContacted(context, isDirectly ? 'directly' : 'through a neighbor')
   for (const of of classes) {
     openClass(context, settings, of, verdicts[of])
     if (isCloser) markDirty(context, settings[of], true)
   }
   setContact(context, from, { source: { ...source, isOpen: true } })
-  if (!source.isGreeted) tellMachines(context, settings, from, true)
+  for (const of of classes) {
+    const { wanted } = followerOf(context, of)
+    if (hasDots(wanted)) post(context, from, { kind: 'await', of, dots: wanted })
+  }
+  if (!source.isGreeted) tellMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
 }
 
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {
@@ -165,15 +214,11 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
     return
   }
-  adoptLacks(context, settings, of, lacks)
+  setLacks(context, settings, of, lacks)
   adoptLedger(context, settings, of, ledger)
   if (!hasDots(unverified)) return
   setFollower(context, of, { unverified: emptyContext() })
   markDirty(context, settings[of], true)
-}
-
-export function adoptLacks(context: StepContext, settings: OutboxSettings, of: DataClass, lacks: FieldSet): void {
-  if (!sameFields(lacks, lacksOf(context, settings[of]))) setLacks(context, settings, of, lacks)
 }
 
 /** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */

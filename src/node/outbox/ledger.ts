@@ -19,7 +19,7 @@ import { readText } from '../wire/blobs'
 import { readContext, writeContext } from '../wire/sync-codec'
 
 export interface Ledger {
-  /** The dots of rejected changes. A void dot that is not seen yet is a hold: a promise never to accept it. */
+  /** The dots of rejected changes. A void dot that is not seen yet waits for its blank. */
   readonly voids: CausalContext
   /** By field, the seen dots whose content is unknown. */
   readonly missing: ReadonlyMap<string, CausalContext>

@@ -1,6 +1,7 @@
 /**
  * The bytes of the outbox protocol's messages.
  */
+
 import type { CausalContext } from '../../core/clock/causal-context'
 import { type FieldSet, fieldSet } from '../field-set'
 import { classes } from '../node-message'
@@ -8,7 +9,7 @@ import type { MessageCodec } from '../part'
 import { type BlobReader, type BlobWriter, readFlag, readText } from '../wire/blobs'
 import { readContext, writeContext } from '../wire/sync-codec'
 import { type Ledger, readLedger, writeLedger } from './ledger'
-import type { Body, BodyOf, ByClass, Claim, OutboxMessage, Reason, Role, Verdict } from './messages'
+import type { Body, BodyOf, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './messages'
 
 /** Writes and reads one value. */
 interface Format<Value> {
@@ -70,12 +71,15 @@ const lacks: Format<FieldSet> = {
 const reason = /* @__PURE__ */ recordOf<Omit<Reason, 'sender' | 'written'>>({ dots, reason: text, data: texts })
 export const reasons: Format<readonly Reason[]> = /* @__PURE__ */ listOf(reason)
 
+const claims = /* @__PURE__ */ byClass(/* @__PURE__ */ recordOf<Claim>({ seen: dots, ledger, lacks }))
+const hold = { of, round: number, dots, path: texts, asked: texts }
+
 type BodyFormats = { readonly [Kind in Body['kind']]: Formats<Omit<BodyOf<Kind>, 'kind'>> }
 
 /** The position of a kind is its number on the wire, so new kinds go last. */
 const formats: BodyFormats = {
   hello: {
-    role: oneOf<Role>(['authority', 'follower', 'equal', 'direct']),
+    role: oneOf<Hello['role']>(['authority', 'follower', 'equal']),
     decides: flag,
     expectsServer: flag,
     path: texts,
@@ -84,7 +88,7 @@ const formats: BodyFormats = {
   },
   follow: {
     round: number,
-    claims: byClass(recordOf<Claim>({ seen: dots, ledger, lacks })),
+    claims,
     sessions: byClass(number),
     isMutual: flag,
     canReset: flag,
@@ -106,15 +110,19 @@ const formats: BodyFormats = {
   again: {},
   unfollow: {},
   submit: { of, isRestart: flag, isJoined: flag, version: dots, standing: dots, bytes },
-  repair: { of, unverified: dots, ledger, lacks, bytes },
+  repair: { of, unverified: dots, isPassedOn: flag, ledger, lacks, bytes },
   voids: { of, dots, reasons },
   taken: { of, dots },
   resend: { of, isSplit: flag },
   drop: { of, reason },
   await: { of, dots },
-  saved: { of, dots },
+  saved: { of, dots, by: listOf(recordOf<SavedBy>({ name: text, dots })) },
   clock: { wallMs: number },
   chunk: { isFirst: flag, isLast: flag, bytes },
+  accepted: { of, dots },
+  compare: { claims, isAsking: flag },
+  hold,
+  held: { ...hold, by: text },
 }
 
 const kinds: readonly Body['kind'][] = Object.keys(formats) as Body['kind'][]

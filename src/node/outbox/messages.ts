@@ -3,18 +3,20 @@
  *
  * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections compress.
  */
+
 import type { CausalContext } from '../../core/clock/causal-context'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
 import type { FieldSet } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { Ledger } from './ledger'
 
 /**
- * - `authority`: the only store that decides about changes.
- * - `follower`: keeps its changes in the outbox until an authority has saved them.
+ * - `authority`: decides about changes, alone or with its equal servers.
+ * - `follower`: keeps its changes in the outbox until an authority has saved them. One with clients is an *edge*.
  * - `equal`: has given up its outbox, because no peer knows of a server. Its changes are final at once.
- * - `direct`: is one of several servers, or their client. It merges changes first, and replays them after a rejection (`node/rebase/`).
  */
-export type Role = 'authority' | 'follower' | 'equal' | 'direct'
+export type Role = 'authority' | 'follower' | 'equal'
 
 export interface OutboxMessage {
   readonly to: 'outbox'
@@ -26,10 +28,11 @@ export type ByClass<Part> = Readonly<Record<DataClass, Part>>
 /** Announces a store's role. It is sent on connecting and after each change. */
 export interface Hello {
   readonly kind: 'hello'
-  readonly role: Role
+  /** `earlier` is assumed for a peer of a release without the outbox. */
+  readonly role: Role | 'earlier'
   readonly decides: boolean
   readonly expectsServer: boolean
-  /** A follower's upstream stores, starting with the authority. Empty while it reaches none. */
+  /** A follower's upstream stores, starting with the highest. Empty while it reaches no server. */
   readonly path: readonly string[]
   /** The fields that it may not read. */
   readonly lacks: ByClass<FieldSet>
@@ -51,7 +54,7 @@ export interface Follow {
   readonly claims: ByClass<Claim>
   /** The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the dots. */
   readonly sessions: ByClass<number>
-  /** True between neighbors that reach no authority, and follow each other. */
+  /** True if the sender may have more than the receiver: it is a neighbor without a server, or a client of several. */
   readonly isMutual: boolean
   /** True if the sender gives up its confirmed state when the two disagree. */
   readonly canReset: boolean
@@ -92,14 +95,55 @@ export interface Submit {
   readonly bytes: Uint8Array
 }
 
-/** Confirmed state that the receiver lacks. */
+/** Confirmed state that the receiver lacks. An equal server sends its whole state. */
 export interface Repair extends Omit<Claim, 'seen'> {
   readonly kind: 'repair'
   readonly of: DataClass
   /** The dots that came without a ledger. A void among them is not listed as one. */
   readonly unverified: CausalContext
+  /** True if it comes from another server of the sender, and must be taken whole or not at all. */
+  readonly isPassedOn: boolean
   readonly bytes: Uint8Array
 }
+
+/** Asks an equal server not to decide about some dots alone. */
+export interface Hold {
+  readonly kind: 'hold'
+  readonly of: DataClass
+  readonly round: number
+  readonly dots: CausalContext
+  /** The server that asks, and those that have passed the message on. */
+  readonly path: readonly string[]
+  /** The servers that get it from one of those. */
+  readonly asked: readonly string[]
+}
+
+/** The server `by` has saved a hold. The answer travels back along the path. */
+export interface Held extends Omit<Hold, 'kind'> {
+  readonly kind: 'held'
+  readonly by: string
+  /** The dots of the hold that it had decided already. */
+  readonly dots: CausalContext
+}
+
+export interface SavedBy {
+  readonly name: string
+  readonly dots: CausalContext
+}
+
+/** What a server learns from the stream of its relay engine. */
+export type Notice =
+  /** Another server's voids. They precede their blanks, or come with a whole version. */
+  | {
+      readonly kind: 'voids'
+      readonly of: DataClass
+      readonly dots: CausalContext
+      readonly version?: Delta<AnyCrdt> | undefined
+    }
+  /** Another server asks for a hold, or the stream has saved some changes. */
+  | { readonly kind: 'hold' | 'saved'; readonly of: DataClass; readonly dots: CausalContext }
+  /** The other servers have had the time to read this one's holds up to a round. */
+  | { readonly kind: 'held'; readonly round: number }
 
 export type Body =
   | Hello
@@ -126,7 +170,14 @@ export type Body =
   | { readonly kind: 'drop'; readonly of: DataClass; readonly reason: Reason }
   /** Asks for `saved` about dots that were not submitted to the authority. */
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
-  | { readonly kind: 'saved'; readonly of: DataClass; readonly dots: CausalContext }
+  /** The only server has saved these dots, or a majority of the members. Then `by` says which member has which. */
+  | { readonly kind: 'saved'; readonly of: DataClass; readonly dots: CausalContext; readonly by: readonly SavedBy[] }
+  /** An edge has allowed and saved these entries. */
+  | { readonly kind: 'accepted'; readonly of: DataClass; readonly dots: CausalContext }
+  /** Equal servers sync if their claims agree. */
+  | { readonly kind: 'compare'; readonly claims: ByClass<Claim>; readonly isAsking: boolean }
+  | Hold
+  | Held
   /** The authority has lowered stamps that were too far ahead of its time. */
   | { readonly kind: 'clock'; readonly wallMs: number }
   /** A part of the bytes of a long message. */

@@ -2,32 +2,53 @@
  * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle alone.
  */
 
-import { contextLeq, contextsDisjoint, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
+import { authorOf } from '../../replica/settle'
 import { sameFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { agree, joinLedgers } from './agreement'
-import { addIrreversible, confirmedOf, contactOf, followerOf, markDirty, post, setFollower, setLink } from './context'
+import {
+  addIrreversible,
+  confirmedOf,
+  contactOf,
+  followerOf,
+  isServer,
+  markDirty,
+  ownerOf,
+  post,
+  savedOf,
+  setFollower,
+  setLink,
+} from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
 import { limitError, limitsFor, refuseForged, submittedEntries } from './incoming'
-import { hasDots } from './ledger'
+import { commonDots, hasDots } from './ledger'
 import type { Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
-import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
-import { answerFollow } from './source'
+import { answerFollow, canAnswer } from './source'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
   const { of, isRestart, version, standing, bytes } = submit
   const { type } = settings[of]
-  const link = contactOf(context, from)[of]
+  const contact = contactOf(context, from)
+  const link = contact[of]
+  const isFromEdge = isServer(context.outbox, contact)
   if ((link.isBlocked && !isRestart) || submit.isJoined) return
   const confirmed = confirmedOf(context, of)
   if (!contextLeq(version, confirmed.seen)) {
@@ -37,36 +58,91 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   const { ledger, reasons, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
   let { shown, outbox } = before
-  let received = emptyContext()
-  // The sender has not settled, and its entries build on a void change.
-  let isBlocked = !contextsDisjoint(standing, ledger.voids)
-  for (const entry of isBlocked ? [] : submittedEntries(type, bytes, limitsFor(context, settings, from, of))) {
-    const dots = dotsOf(entry.delta)
+  let [received, provisional] = [emptyContext(), emptyContext()]
+  // The sender has not settled, and its entries build on a void or vetoed change.
+  const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
+  let needs = context.outbox.decides && hasDots(vetoed) ? vetoed : undefined
+  let isBlocked = needs !== undefined || !contextsDisjoint(standing, ledger.voids)
+  for (const sent of isBlocked ? [] : submittedEntries(type, bytes, limitsFor(context, settings, from, of))) {
+    const dots = dotsOf(sent.delta)
+    let entry =
+      isFromEdge && ownerOf(authorOf(sent.delta)) !== ownerOf(context.self) ? { ...sent, isForeign: true } : sent
     const isHeld = contextLeq(dots, outbox.dots)
     const isVoidHere = !contextsDisjoint(dots, ledger.voids) || !contextsDisjoint(dots, outbox.voids)
     // One of the two has not settled yet. It will, and then the sender restarts.
-    isBlocked = isVoidHere ? !entry.isVoid : entry.isVoid && isHeld
-    if (isBlocked) break
+    const isUnsettled = isVoidHere ? !entry.isVoid : entry.isVoid && isHeld
+    isBlocked = isUnsettled
+    if (isUnsettled) {
+      // The authority may also accept it, if it got there another way.
+      if (context.outbox.decides || isFromEdge) needs ??= contextLeq(dots, confirmed.seen) ? undefined : dots
+      break
+    }
     const isKnown = isHeld || isDecided(type, confirmed.seen, ledger, entry.delta)
     isBlocked = !isKnown && !contextsDisjoint(dots, before.doubtful)
     if (isBlocked) {
       const { reason = 'The server refused the change.', data = [] } =
         reasons.findLast(each => contextLeq(dots, each.dots)) ?? {}
       post(context, from, { kind: 'drop', of, reason: { dots, reason, data } })
+      if (isFromEdge) needs = dots
       break
     }
+    if (!isKnown && context.outbox.decides) {
+      const checked = settings
+        .deciding()
+        .checkAtEdge({ context, settings, from, of }, shown, entry, needs !== undefined)
+      if (checked?.isVoid !== entry.isVoid) needs ??= dots
+      if (checked === undefined) break
+      entry = checked
+    }
     received = joinContexts(received, dots)
+    if (isFromEdge || entry.isForeign) provisional = joinContexts(provisional, dots)
     if (isKnown) continue
     shown = withChange(context, settings, of, shown, entry)
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
-  setLink(context, from, of, { isBlocked, needs: undefined, received: joinContexts(link.received, received) })
-  if (hasDots(received)) post(context, from, { kind: 'taken', of, dots: received })
+  setLink(context, from, of, {
+    isBlocked: isBlocked || needs !== undefined,
+    needs,
+    received: joinContexts(link.received, received),
+  })
+  if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
   if (outbox === before.outbox) return
   const isExact = before.isExact && !hasDots(ledger.voids) && !hasDots(outbox.voids)
   setFollower(context, of, { shown, outbox, hasPending: true, isExact })
-  markDirty(context, settings[of], context.outbox[of].irreversible !== irreversible)
+  markDirty(
+    context,
+    settings[of],
+    context.outbox[of].irreversible !== irreversible || outbox.voids !== before.outbox.voids,
+  )
+  if (!context.outbox.decides) addProvisional(context, settings, of, provisional)
+}
+
+/** Records that an edge has accepted some entries. */
+export function addProvisional(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  dots: CausalContext,
+): void {
+  const { outbox, provisional: before } = followerOf(context, of)
+  const provisional = joinContexts(before, commonDots(dots, outbox.dots))
+  if (provisional === before) return
+  setFollower(context, of, { provisional })
+  markDirty(context, settings[of], true)
+}
+
+/** Sends `accepted` to a follower: as an edge for the entries that it has saved, and otherwise for those that the edge above has. */
+export function sendAccepted(context: StepContext, { options }: OutboxSettings, name: string, of: DataClass): void {
+  const { event, hello, [of]: link } = contactOf(context, name)
+  const { outbox, provisional } = followerOf(context, of)
+  const isClient = event.role === 'client' || (options.authorizes && !hello?.decides)
+  const open = subtractContexts(commonDots(link.received, outbox.dots), link.accepted ?? emptyContext())
+  const refused = joinContexts(outbox.voids, context.outbox[of].irreversible)
+  const dots = subtractContexts(commonDots(open, isClient ? savedOf(context, of) : provisional), refused)
+  if (!hasDots(dots)) return
+  setLink(context, name, of, { accepted: joinContexts(commonDots(link.accepted ?? dots, outbox.dots), dots) })
+  post(context, name, { kind: 'accepted', of, dots })
 }
 
 type Shown = ReturnType<typeof confirmedOf>
@@ -89,9 +165,9 @@ function withChange(
 
 /** Answers a neighbor's `follow` once this store can, and asks for its entries again once their confirmed state has arrived. */
 export function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
-  const { upstream } = context.outbox
-  const { asked } = contactOf(context, name)
-  if (asked !== undefined && name !== upstream && (upstream === undefined || isFollowing(context)))
+  const { asked, eventual, causal } = contactOf(context, name)
+  // A timer looks after a repair that waits.
+  if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))
     answerFollow(context, settings, name, asked)
   for (const of of classes) {
     const { needs } = contactOf(context, name)[of]

@@ -1,21 +1,37 @@
 /**
- * Adds the outbox protocol to the part of eventual and causal data. It passes each event to the follower's or the authority's steps, or on
- * to the plain part.
+ * The part of eventual and causal data, which every node has. It passes each event to the steps of the node's role.
  */
 
+import { ok } from '../../core/base/outcome'
 import { subtractContexts } from '../../core/clock/causal-context'
+import { reply } from '../effects'
 import { votersOf } from '../members'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
+import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
+import { editionOf } from '../old-storage/edition'
 import type { Part, StepContext, Timer } from '../part'
-import { replicatedPart } from '../replicated/part'
-import type { Replicated } from '../replicated/peers'
+import { findWriters } from '../replicated/handover'
+import type { ReplicatedTimer } from '../replicated/part'
+import {
+  joinsOf,
+  loadClasses,
+  replicatedTimerOut,
+  requestReplicated,
+  savedUpTo,
+  scheduleCompaction,
+  tellMachines,
+  tellMembers,
+} from '../replicated/part'
+import { refuseMovedFields } from '../schema/moved-fields'
 import { connected, forget } from './contacts'
+import type { OfNode } from './context'
 import {
   contactOf,
   followerOf,
   markDirty,
+  ownerOf,
   raiseContacted,
   setClass,
   setContact,
@@ -23,34 +39,36 @@ import {
   shownOf,
   startTimer,
 } from './context'
-import { cancelResets, endLinks } from './follow'
+import { askWhoSaved, cancelResets, endLinks } from './follow'
 import { hasDots } from './ledger'
 import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
-import { checkpoint, guarded, type Message, type Plain, receive, showJoined } from './receive'
+import { checkpoint, guarded, type Message, receive, showJoined } from './receive'
 import { loadOutbox } from './records'
 import { announce, arrange, firstRole } from './roles'
-import type { OutboxCode, OutboxSettings } from './settings'
+import type { OutboxSettings } from './settings'
 import { startFollower, trimOutbox } from './shown'
 import { checkStall, watchStall } from './stall'
-import type { OutboxOptions, OutboxState, TimerName } from './state'
+import type { OutboxState, TimerName } from './state'
 import { submitAll } from './submit'
 import { takeOverFrom } from './takeover'
 import { importEntries, importVoids, settledHere } from './transfer'
 
-export function outboxPart(replicated: Replicated, options: OutboxOptions, code: OutboxCode): Part {
-  const plain = replicatedPart(replicated, (context, event) => start(context, settings, event)) as Plain
-  const settings: OutboxSettings = { ...replicated, ...code, options, direct: plain }
+export function replicatedPart(settings: OutboxSettings): Part {
   const part: Part<unknown, Message, ReplicatedRequest> = {
-    ...plain,
+    name: 'replicated',
     codec: outboxCodec,
-    addresses: [...plain.addresses, 'outbox'],
-    request: (context, event) => request(context, settings, plain, event),
+    addresses: [...classes, 'outbox'],
+    requests: ['change', 'join', 'offer', 'attest', 'relayed', 'await', 'save', 'flush', 'leave', 'rewrite'],
+    start: (context, event) => start(context, settings, event),
+    request: (context, event) => request(context, settings, event),
     message: (context, from, message) =>
-      guarded(context, from, message, () => receive(context, settings, plain, from, message)),
+      guarded(context, from, message, () => receive(context, settings, from, message)),
     timer: (context, timer) =>
-      timer[0] === 'outbox' ? timerOut(context, settings, timer) : plain.timer(context, timer as never),
-    saved: (context, token) => saved(context, settings, plain, token),
+      timer[0] === 'outbox'
+        ? timerOut(context, settings, timer)
+        : replicatedTimerOut(context, settings, timer as ReplicatedTimer),
+    saved: (context, token) => saved(context, settings, token),
     connected: (context, event) => connected(context, settings, event),
     disconnected(context, peer) {
       forget(context, settings, peer)
@@ -58,19 +76,19 @@ export function outboxPart(replicated: Replicated, options: OutboxOptions, code:
     },
     pressed(context, peer, isSlow) {
       if (context.outbox.contacts.has(peer)) setContact(context, peer, { isSlow })
-      plain.pressed(context, peer, isSlow)
+      tellMachines(context, settings, { kind: 'pressed', peer, isSlow })
     },
     membersChanged(context) {
       arrange(context, settings)
-      plain.membersChanged(context)
+      tellMembers(context, settings)
     },
-    followUp: context => showJoined(context, settings) || plain.followUp(context),
+    followUp: context => showJoined(context, settings) || followUp(context, settings),
     afterEvent(context, before) {
-      plain.afterEvent(context, before)
+      if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
       afterEvent(context, settings, before)
     },
     // The next node of a follower reads this one's state when it starts.
-    handOver: (state, nowMs) => (state.outbox.role === 'follower' ? [] : plain.handOver(state, nowMs)),
+    handOver: state => (state.outbox.role === 'follower' ? [] : joinsOf(state)),
   }
   return part as Part
 }
@@ -78,43 +96,58 @@ export function outboxPart(replicated: Replicated, options: OutboxOptions, code:
 function start(context: StepContext, settings: OutboxSettings, event: NodeStart): void {
   const { options } = settings
   const previous = event.previous?.outbox.role === 'follower' ? event.previous : undefined
-  const role = firstRole(context, settings)
-  const decides = options.decides || options.isRelayed || votersOf(context.members).includes(context.self)
-  setOutbox(context, { role, decides, expectsServer: options.dials || previous?.outbox.expectsServer === true })
+  loadClasses(context, settings, event)
   const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
+  const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
+  const decides = options.decides || options.isRelayed || wasEdge || votersOf(context.members).includes(context.self)
+  const isEdge = decides && (options.dials > 0 || wasEdge)
+  const expectsServer =
+    context.outbox.expectsServer || options.dials > 0 || isEdge || previous?.outbox.expectsServer === true
+  setOutbox(context, { decides, isEdge, expectsServer })
+  const role = firstRole(context, settings)
+  setOutbox(context, {
+    role,
+    earlierOwners: previous ? [...previous.outbox.earlierOwners, ownerOf(previous.self)] : [],
+  })
   if (previous !== undefined) raiseContacted(context, previous.outbox.contacted)
   const isCloser = options.hasPeers && raiseContacted(context, 'none')
-  for (const { of, outbox, unverified, doubtful } of stored) {
+  for (const { of, ...found } of stored) {
+    if (editionOf(context[of].sync.replica.seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
+      // The data of the previous node may have to be set aside, and cannot wait for code.
+      const code = settings.oldStorage()
+      if (role === 'authority') code.restoreWriters(context, settings[of], event)
+    }
     const { disk } = context.outbox[of]
-    if (role !== 'follower' && unverified === undefined && disk.records.length === 0 && previous === undefined) continue
+    if (role !== 'follower' && found.unverified === undefined && disk.records.length === 0 && previous === undefined)
+      continue
     // The record goes with the first write, so that opening a storage writes nothing.
-    if (isCloser || unverified === undefined) setClass(context, of, { disk: { ...disk, isLedgerDirty: true } })
-    startFollower(context, settings[of], outbox, unverified ?? context[of].sync.replica.seen, doubtful)
+    if (isCloser || found.unverified === undefined) setClass(context, of, { disk: { ...disk, isLedgerDirty: true } })
+    startFollower(context, settings[of], found)
     setClass(context, of, { disk: { ...context.outbox[of].disk, saved: shownOf(context, of).seen } })
     if (previous !== undefined) takeOverFrom(context, settings, of, previous)
     if (role === 'follower') continue
     settings.serving().endFollower(context, settings[of])
     markDirty(context, settings[of], true)
   }
+  refuseMovedFields(context, { eventual: settings.eventual.type, causal: settings.causal.type }, event)
+  findWriters(context, event)
 }
 
-function request(
-  context: StepContext,
-  settings: OutboxSettings,
-  plain: Plain,
-  event: RequestEvent<ReplicatedRequest>,
-): void {
-  const { kind } = event.request
-  if (event.request.kind === 'join') join(context, settings, plain, event, event.request)
-  else plain.request(context, event)
-  if (kind === 'flush' && context.outbox.role === 'follower') submitAll(context, settings)
+function request(context: StepContext, settings: OutboxSettings, event: RequestEvent<ReplicatedRequest>): void {
+  const { request: asked, operation } = event
+  if (asked.kind === 'join') join(context, settings, event, asked)
+  else if (asked.kind === 'await') askWhoSaved(context, asked.of, asked.dots)
+  else if (asked.kind === 'relayed') {
+    settings.deciding().receiveNotice(context, settings, asked.notice)
+    reply(context, operation, ok({ kind: 'changed', operation: undefined }))
+  } else requestReplicated(context, settings, event)
+  if (asked.kind === 'flush' && context.outbox.role === 'follower') submitAll(context, settings)
 }
 
 /** An import that fails changes nothing. */
 function join(
   context: StepContext,
   settings: OutboxSettings,
-  plain: Plain,
   event: RequestEvent<ReplicatedRequest>,
   { of, exported }: Extract<ReplicatedRequest, { kind: 'join' }>,
 ): void {
@@ -125,11 +158,11 @@ function join(
   }
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
   if (exported !== undefined) importVoids(context, settings, of, exported.voids)
-  plain.request(context, event)
-  const reply = context.effects.at(-1)
-  if (reply?.kind === 'reply' && reply.outcome.kind !== 'ok') {
+  requestReplicated(context, settings, event)
+  const last = context.effects.at(-1)
+  if (last?.kind === 'reply' && last.outcome.kind !== 'ok') {
     restore()
-    context.effects.push(reply)
+    context.effects.push(last)
     return
   }
   showJoined(context, settings)
@@ -137,14 +170,14 @@ function join(
   arrange(context, settings)
 }
 
-function saved(context: StepContext, settings: OutboxSettings, plain: Plain, token: number): void {
+function saved(context: StepContext, settings: OutboxSettings, token: number): void {
   const before = context.outbox
-  plain.saved(context, token)
+  savedUpTo(context, settings, token)
   if (before.role === 'follower' && before.contacted === 'no peers')
     for (const of of classes) trimOutbox(context, settings[of])
   for (const of of before.role === 'authority' ? classes : []) {
-    const holds = subtractContexts(before[of].holds, context.outbox[of].holds)
-    if (hasDots(holds)) settings.deciding().releaseHolds(context, settings, of, holds)
+    const voids = subtractContexts(before[of].unsavedVoids, context.outbox[of].unsavedVoids)
+    if (hasDots(voids)) settings.deciding().releaseVoids(context, settings, of, voids)
   }
 }
 
@@ -152,16 +185,32 @@ function timerOut(context: StepContext, settings: OutboxSettings, timer: Timer):
   const name = timer[1] as TimerName
   const { timers, role } = context.outbox
   setOutbox(context, { timers: { ...timers, [name]: false } })
-  if (name === 'saved') settings.serving().reportSaved(context)
+  if (name === 'saved') settings.serving().reportSaved(context, settings)
+  else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
+  else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
+  else if (name === 'submit') submitAll(context, settings)
   else if (role !== 'follower') return
   else if (name === 'role') arrange(context, settings)
-  else if (name === 'submit') submitAll(context, settings)
   else checkStall(context, settings)
 }
 
+function followUp(context: StepContext, settings: OutboxSettings): boolean {
+  const gained = context.gained.shift()
+  if (gained?.delta) settings.peers().growCopies(context, settings[gained.of], gained.delta)
+  else if (gained) settings.serving().hideUnknown(context, settings, gained.of)
+  return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
+}
+
+function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
+  const { waiting, asked } = context.outbox[of].servers
+  return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
+}
+
+const fewContacts = 16
+
 function afterEvent(context: StepContext, settings: OutboxSettings, before: NodeState): void {
   const { role, awaiting, contacts } = context.outbox
-  if (awaiting.length > 0 && classes.some(of => durableOf(context, of) !== durableOf(before, of)))
+  if (awaiting.length > 0 && classes.some(of => hasSavedMore(context, before, of)))
     startTimer(context, 'saved', settings.batchMs)
   if (role !== 'follower' || contacts.size === 0 || isIdle(context.outbox, before.outbox)) return
   // A neighbor that follows this store proves that the code is loaded.
@@ -187,8 +236,10 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
     const sentMs = upstream === undefined ? undefined : contactOf(context, upstream)[of].sentMs
     return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
   })
-  if (isBurst) startTimer(context, 'submit', gatherMs)
-  else if (!context.outbox.timers.submit) submitAll(context, settings)
+  // An edge looks at all its clients once for many events. The end of that timer is no such event.
+  if (isBurst || (contacts.size > fewContacts && context.outbox !== before.outbox && !before.outbox.timers.submit))
+    startTimer(context, 'submit', gatherMs)
+  else if (!context.outbox.timers.submit && contacts.size <= fewContacts) submitAll(context, settings)
   if (context.outbox !== before.outbox) watchStall(context)
 }
 
@@ -206,5 +257,13 @@ function isIdle(now: OutboxState, before: OutboxState): boolean {
   )
 }
 
-const durableOf = (node: Pick<NodeState, 'outbox' | 'eventual' | 'causal'>, of: (typeof classes)[number]) =>
-  node.outbox[of].follower?.durable ?? node[of].disk.saved
+function hasSavedMore(now: OfNode, before: OfNode, of: DataClass): boolean {
+  const [next, last] = [now.outbox[of], before.outbox[of]]
+  if (next.follower !== undefined)
+    return next.follower.durable !== last.follower?.durable || next.follower.savedBy !== last.follower.savedBy
+  return (
+    now[of].disk.saved !== before[of].disk.saved ||
+    now[of].sync.matrix !== before[of].sync.matrix ||
+    next.servers !== last.servers
+  )
+}

@@ -41,11 +41,11 @@ export interface Pending {
   readonly count: number
 }
 
-/** Lists the undecided changes in order. It decodes a page only if some of its entries are decided. */
-export function* pendingOf(node: Reading, { of, type }: OfClass): Generator<Pending> {
+/** Lists the undecided changes in order, without those in `except`. It decodes a page only if some of its entries are decided. */
+export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyContext()): Generator<Pending> {
   const { ledger } = node.outbox[of]
   const { outbox } = followerOf(node, of)
-  const { seen } = confirmedOf(node, of)
+  const seen = joinContexts(confirmedOf(node, of).seen, except)
   function* undecided(entries: Iterable<Entry>): Generator<Pending> {
     for (const { delta } of entries) if (!isDecided(type, seen, ledger, delta)) yield { delta, count: 1 }
   }

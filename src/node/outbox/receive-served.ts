@@ -3,45 +3,56 @@
  */
 
 import { once } from '../../core/base/memo'
-import { joinContexts } from '../../core/clock/causal-context'
+import { contextLeq, joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { forget } from './contacts'
-import { contactOf, post, setContact, setLink, setOutbox } from './context'
-import { commonDots } from './ledger'
+import { contactOf, followerOf, post, setContact, setLink, setOutbox } from './context'
 import type { Body } from './messages'
-import { passRepair, receiveEntries } from './neighbors'
+import { addProvisional, passRepair, receiveEntries } from './neighbors'
 import { showJoined } from './receive'
 import { assumedHello } from './roles'
+import { addAwaited } from './saved-reports'
 import type { OutboxSettings } from './settings'
-import { addAwaited, answerFollow, closeSink } from './source'
+import { answerFollow, closeSink } from './source'
 import { type Contact, newContact } from './state'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
+/** A client sends no `hello`. */
+function isFollower(context: StepContext, name: string): boolean {
+  if (contactOf(context, name).hello === undefined) setContact(context, name, { hello: clientHello() })
+  return contactOf(context, name).hello?.role === 'follower'
+}
+
 export function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
-  if (contactOf(context, from).hello?.role !== 'follower') return
+  if (contactOf(context, from).hello?.role === 'authority')
+    settings.deciding().receiveFromEqual(context, settings, from, body)
+  if (!isFollower(context, from)) return
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
   else if (body.kind === 'submit') settings.deciding().receiveSubmit({ context, settings, from, of: body.of }, body)
   else if (body.kind === 'repair') settings.deciding().receiveRepair({ context, settings, from, of: body.of }, body)
   else if (body.kind === 'await' && contactOf(context, from).isSink)
-    addAwaited(context, settings, from, body.of, commonDots(body.dots, context[body.of].sync.replica.seen))
+    addAwaited(context, settings, from, body.of, body.dots)
 }
 
 export function receiveAsNeighbor(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  const { upstream } = context.outbox
+  if (!isFollower(context, from)) return
+  const { upstream, decides } = context.outbox
   const contact = contactOf(context, from)
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
   else if (body.kind === 'taken')
     setLink(context, from, body.of, { received: joinContexts(contact[body.of].received, body.dots) })
+  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, body.of, body.dots)
   else if (body.kind === 'unfollow') closeSink(context, settings, from)
   else if (body.kind === 'submit') receiveEntries(context, settings, from, body)
   else if (body.kind === 'repair') {
-    passRepair(context, settings, from, body)
+    if (decides) settings.deciding().receiveRepair({ context, settings, from, of: body.of }, body)
+    else passRepair(context, settings, from, body)
     showJoined(context, settings)
   } else if (body.kind === 'await' && upstream !== undefined) {
     addAwaited(context, settings, from, body.of, body.dots)
-    post(context, upstream, body)
+    // An edge asks about its whole outbox anyway.
+    if (!decides || !contextLeq(body.dots, followerOf(context, body.of).outbox.dots)) post(context, upstream, body)
   }
 }
 

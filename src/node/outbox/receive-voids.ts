@@ -2,7 +2,7 @@
  * Adds new voids from a source to the ledger of a follower.
  */
 
-import { contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextsDisjoint, joinContexts, sameContexts, subtractContexts } from '../../core/clock/causal-context'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { followerOf, keepReasons, setFollower } from './context'
@@ -20,7 +20,10 @@ export function receiveVoids(
   const before = reset?.ledger ?? context.outbox[of].ledger
   if (!contextsDisjoint(subtractContexts(dots, before.voids), context[of].sync.replica.seen)) return false
   const ledger = { ...before, voids: joinContexts(before.voids, dots) }
-  if (reasons.length > 0) keepReasons(context, of, reasons)
+  // An edge knows better than its server why it has vetoed an entry.
+  const vetoes = context.outbox.isEdge ? context.outbox[of].reasons : []
+  const news = reasons.filter(({ dots }) => !vetoes.some(veto => sameContexts(veto.dots, dots)))
+  if (news.length > 0) keepReasons(context, of, news)
   if (reset === undefined) adoptLedger(context, settings, of, ledger)
   else setFollower(context, of, { reset: { ...reset, ledger } })
   return true

@@ -2,25 +2,24 @@
  * Routes a peer's message by this store's role, and by what that peer is to it.
  */
 
-import { emptyContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../core/clock/causal-context'
+import { emptyContext, joinContexts } from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
-import { type ClassMessage, classes, type ReplicatedMessage } from '../node-message'
+import { type ClassMessage, classes } from '../node-message'
 import type { StepContext } from '../part'
-import { hearMessage, type replicatedPart } from '../replicated/part'
-import { lacksOf } from '../replicated/partial-state'
+import { hearMessage } from '../replicated/part'
 import { markNeedsUpgrade } from '../sync/receive-changes'
 import type { SyncState } from '../sync/sync-state'
-import { confirmedOf, contactOf, followerOf, setContact, setFollower, setLink } from './context'
-import { endLinks, receiveAnswer, restartMachine } from './follow'
+import { confirmedOf, contactOf, followerOf, post, setContact, setFollower, setLink } from './context'
+import { endLink, endLinks, receiveAnswer, restartMachine } from './follow'
 import type { Body, OutboxMessage } from './messages'
 import { arrange, greet } from './roles'
 import type { OutboxSettings } from './settings'
 import { dropSaved, showConfirmed } from './shown'
 import type { Contact } from './state'
 
-export type Plain = Required<ReturnType<typeof replicatedPart>>
-export type Message = ReplicatedMessage | OutboxMessage
+export type Message = ClassMessage | OutboxMessage
 
 /** Returns a function that takes back all that the step does from now on. */
 export function checkpoint(context: StepContext): () => void {
@@ -54,33 +53,21 @@ export function guarded(context: StepContext, from: string, message: Message, ru
   }
 }
 
-export function receive(
-  context: StepContext,
-  settings: OutboxSettings,
-  plain: Plain,
-  from: string,
-  message: Message,
-): void {
-  const { role, contacts, upstream } = context.outbox
+export function receive(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
+  const { role, contacts } = context.outbox
   const contact = contacts.get(from)
   if (message.to === 'outbox') {
     if (contact?.event.hasOutbox) receiveBody(context, settings, from, message.body)
-  } else if (from === context.self || (message.to === 'retired' && (contact?.isSink || from === upstream)))
-    plain.message(context, from, message)
-  else if (contact?.isDirect) {
-    const isEarlier = role === 'authority' && !contact.event.hasOutbox && 'sync' in message
-    if (!(isEarlier && settings.serving().refusesEarlier(context, from, message))) plain.message(context, from, message)
-  } else if (message.to === 'withheld') {
-    const { of } = message
-    const isOpen = role === 'follower' && from === upstream && contact?.source?.isOpen
-    // The class has gained a field that this store may not read.
-    if (isOpen && !(followerOf(context, of).reset?.lacks ?? lacksOf(context, settings[of])).isInverse)
-      refollow(context, settings)
-  } else if (contact === undefined || !('sync' in message)) return
-  else if (role === 'follower') receiveSync(context, settings, from, contact, message)
+  } else if (contact === undefined) {
+    // A network that may lose messages has no connections, and only equals can use it.
+    if (!settings.isReliable && role !== 'follower') hearMessage(context, settings, from, message)
+  } else if (contact.isDirect) {
+    if (contact.event.hasOutbox || !settings.serving().refusesEarlier(context, from, message))
+      hearMessage(context, settings, from, message)
+  } else if (role === 'follower') receiveSync(context, settings, from, contact, message)
   else if (contact.isSink && message.sync.kind === 'changes')
     settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
-  else if (contact.isSink && !hasData(message)) plain.message(context, from, message)
+  else if (contact.isSink && !hasData(message)) hearMessage(context, settings, from, message)
 }
 
 const hasData = ({ sync: { kind } }: ClassMessage): boolean =>
@@ -95,10 +82,7 @@ function receiveSync(
 ): void {
   if (!contact.source?.isOpen && (!contact.isSink || hasData(message))) return
   hearMessage(context, settings, from, message)
-  // Confirmed state cannot be rejected; the machine has stopped that stream.
-  context.rejected.length = 0
   showJoined(context, settings)
-  if (message.to === 'eventual') for (const part of context.parts) part.peerHeard?.(context, from)
 }
 
 /** Updates what the application sees after confirmed state has grown. Returns false if it has not. */
@@ -122,11 +106,6 @@ export function showJoined(context: StepContext, settings: OutboxSettings): bool
   return true
 }
 
-function refollow(context: StepContext, settings: OutboxSettings): void {
-  endLinks(context, settings)
-  arrange(context, settings)
-}
-
 function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   const { role } = context.outbox
   const contact = contactOf(context, from)
@@ -135,8 +114,12 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
     if (isRenewed) settings.serving().connectAgain(context, settings, contact)
     setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
-    if (isRenewed || (body.isAsking && contact.event.role !== undefined && role !== 'direct'))
-      greet(context, settings, from)
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
+    // What was sent to it under its previous role means nothing now.
+    if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
+      if (from === context.outbox.upstream) endLinks(context, settings)
+      else endLink(context, settings, from)
+    }
     arrange(context, settings, from)
   } else if (body.kind === 'chunk') {
     const whole =
@@ -157,7 +140,7 @@ function receiveAsFollower(
 ): void {
   const { upstream } = context.outbox
   const isOpen = contact.source?.isOpen === true
-  const isAuthority = isOpen && contact.hello?.role === 'authority'
+  const isUpstream = isOpen && from === upstream
   if (body.kind === 'answer') {
     receiveAnswer(context, settings, from, body)
     arrange(context, settings)
@@ -171,10 +154,18 @@ function receiveAsFollower(
     arrange(context, settings)
   } else if (body.kind === 'resend')
     setLink(context, from, body.of, { next: undefined, isSplit: body.isSplit, received: emptyContext() })
-  else if (body.kind === 'saved' && isOpen && from === upstream) dropSaved(context, settings[body.of], body.dots)
-  else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
-  else if (body.kind === 'clock' && isAuthority) {
+  else if (body.kind === 'saved' && isUpstream) {
+    const { savedBy } = followerOf(context, body.of)
+    const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
+    if (body.by.length > 0)
+      setFollower(context, body.of, {
+        savedBy: body.by.map(({ name, dots }) => ({ name, dots: joinContexts(known(name), dots) })),
+      })
+    dropSaved(context, settings[body.of], body.dots)
+  } else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
+  else if (body.kind === 'clock' && isUpstream) {
+    for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
     context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
     for (const of of classes) if (followerOf(context, of).hasPending) setFollower(context, of, { isExact: false })
-  } else if (contact.hello?.role === 'follower') settings.serving().receiveAsNeighbor(context, settings, from, body)
+  } else if (contact.hello?.role !== 'authority') settings.serving().receiveAsNeighbor(context, settings, from, body)
 }

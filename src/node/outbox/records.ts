@@ -4,6 +4,7 @@
  * `<class>/ledger` holds the ledger, and what a follower knows about its server. `<class>/outbox/<number>` holds a page with its join, or
  * the recent entries of one write.
  */
+
 import { InvariantError } from '../../core/base/error'
 import { type CausalContext, emptyContext, subtractContexts } from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
@@ -19,7 +20,16 @@ import { noLimits, numbersOf } from '../replicated/load'
 import { schemasOf } from '../schema/state'
 import { type BlobReader, checked, opened } from '../wire/blobs'
 import { readContext, writeContext } from '../wire/sync-codec'
-import { followerOf, type OfNode, raiseContacted, setClass, setFollower, shownOf } from './context'
+import {
+  followerOf,
+  type OfNode,
+  raiseContacted,
+  setClass,
+  setFollower,
+  setOutbox,
+  setServers,
+  shownOf,
+} from './context'
 import { decodeEntries, encodeEntries } from './entry'
 import { hasDots, readLedger, writeLedger } from './ledger'
 import { reasons } from './message-codec'
@@ -28,6 +38,10 @@ import { contactLevels, type OutboxDisk } from './state'
 
 const ledgerMark = 0x6c656431
 const outboxMark = 0x6f757431
+/** A follower's provisional entries follow, or an authority's holds. */
+const hasMoreFlag = 4
+const isEdgeFlag = 8
+
 /** A follower's receipts keep this many reasons across a restart. */
 const storedReasons = 100
 
@@ -35,11 +49,14 @@ export const ledgerKey = (of: DataClass): string => `${of}/ledger`
 const outboxKey = (of: DataClass, number: number | ''): string => `${of}/outbox/${number}`
 
 export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Array {
-  const { ledger, repaired, irreversible, follower } = outbox[of]
+  const { ledger, repaired, irreversible, follower, servers } = outbox[of]
+  const more = follower?.provisional ?? servers.holds
   return checked(ledgerMark, to => {
     writeLedger(to.head, ledger)
     writeContext(to.head, repaired)
-    to.head.uint(follower === undefined ? 0 : hasDots(irreversible) ? 2 : 1)
+    const kind = follower === undefined ? 0 : (hasDots(irreversible) ? 2 : 1) | (outbox.isEdge ? isEdgeFlag : 0)
+    to.head.uint(kind | (hasDots(more) ? hasMoreFlag : 0))
+    if (hasDots(more)) writeContext(to.head, more)
     if (follower === undefined) return
     if (hasDots(irreversible)) writeContext(to.head, irreversible)
     to.head.uint(contactLevels.indexOf(outbox.contacted))
@@ -79,7 +96,7 @@ export function outboxRecords(
 /** Writes what has changed. The caller writes confirmed state in the same step. */
 export function writeOutbox(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
-  const { disk, follower, holds } = context.outbox[of]
+  const { disk, follower, unsavedVoids: voids, servers } = context.outbox[of]
   if (!disk.isDirty) return
   const { token } = context
   const outbox = follower === undefined ? emptyOutbox(Number.POSITIVE_INFINITY) : pagedEarly(context, settings)
@@ -95,11 +112,11 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   // Entries that were dropped before their first write are saved with confirmed state.
   const last = context.token > token ? context.token : context[of].disk.writing?.token
   const { seen } = shownOf(context, of)
-  const writing = last === undefined ? undefined : { token: last, seen, holds }
+  const writing = last === undefined ? undefined : { token: last, seen, voids, holds: servers.holds }
   const records = [...kept, ...added.map(({ number, content }) => ({ number, content }))]
   const next = disk.next + added.length
   setClass(context, of, {
-    disk: { isDirty: false, isLedgerDirty: false, writing, saved: writing ? disk.saved : seen, records, next },
+    disk: { ...disk, isDirty: false, isLedgerDirty: false, writing, saved: writing ? disk.saved : seen, records, next },
   })
 }
 
@@ -114,11 +131,11 @@ function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
 
 /** Records a finished write. Returns false if the write of this class is not among those up to `token`. */
 export function outboxSaved(context: StepContext, of: DataClass, token: number): boolean {
-  const { disk, holds } = context.outbox[of]
+  const { disk, unsavedVoids } = context.outbox[of]
   if (disk.writing === undefined || disk.writing.token > token) return false
   setClass(context, of, {
-    holds: subtractContexts(holds, disk.writing.holds),
-    disk: { ...disk, writing: undefined, saved: disk.writing.seen },
+    unsavedVoids: subtractContexts(unsavedVoids, disk.writing.voids),
+    disk: { ...disk, writing: undefined, saved: disk.writing.seen, holds: disk.writing.holds },
   })
   return true
 }
@@ -128,7 +145,8 @@ export interface Stored {
   readonly outbox: Outbox
   /** Undefined if the storage was not a follower's. */
   readonly unverified: CausalContext | undefined
-  readonly doubtful: CausalContext
+  readonly doubtful?: CausalContext
+  readonly provisional?: CausalContext
 }
 
 /**
@@ -160,17 +178,23 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
   const { disk } = context.outbox[of]
   if (numbers.length > 0) setClass(context, of, { disk: { ...disk, records, next: (numbers.at(-1) as number) + 1 } })
   const known = readRecord(context, start, ledgerKey(of), ledgerMark, from => readLedgerRecord(context, of, from))
-  return { outbox, unverified: undefined, doubtful: emptyContext(), ...known }
+  return { outbox, unverified: undefined, ...known }
 }
 
 function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader): Omit<Stored, 'outbox'> | undefined {
   const { head } = from
   setClass(context, of, { ledger: readLedger(head), repaired: readContext(head) })
   const kind = head.uint()
-  if (kind === 0) return undefined
-  if (kind > 1) setClass(context, of, { irreversible: readContext(head) })
+  const more = kind & hasMoreFlag ? readContext(head) : emptyContext()
+  if ((kind & 3) === 0) {
+    setServers(context, of, { holds: more })
+    setClass(context, of, { disk: { ...context.outbox[of].disk, holds: more } })
+    return undefined
+  }
+  if (kind & isEdgeFlag) setOutbox(context, { isEdge: true })
+  if (kind & 2) setClass(context, of, { irreversible: readContext(head) })
   raiseContacted(context, contactLevels[head.uint()] ?? 'none')
-  const known = { unverified: readContext(head), doubtful: readContext(head) }
+  const known = { unverified: readContext(head), doubtful: readContext(head), provisional: more }
   setClass(context, of, { reasons: reasons.read(from) })
   return known
 }

@@ -1,12 +1,12 @@
 /**
- * An authority takes back changes that it has lost, field by field.
+ * A server takes back changes that it has lost, field by field.
  *
  * Where the sender may not restore a field, the ledger records the dots as missing there. So the first follower to return does not
- * destroy what only another one may restore.
+ * destroy what only another one may restore. Where another server may still bring the changes, such a partial repair waits.
  */
 
+import { show } from '../../core/base/error'
 import {
-  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -14,113 +14,50 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
-import { authoredDots, isInitialWriter } from '../../core/clock/initial-writer'
+import { authoredDots } from '../../core/clock/initial-writer'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf, mapReplicas } from '../../core/clock/replica-map'
-import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, emptyDelta, emptyDeltaLog, makeDelta, type Replica, replicaOf } from '../../replica/replica'
-import { type AnyCrdt, namedSeen } from '../../types/contract'
+import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
 import { type FieldSet, hasField, noFields, sameFields, unite } from '../field-set'
+import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
+import { editionOf } from '../old-storage/edition'
+import { withoutEdition } from '../old-storage/retired-writers'
 import type { StepContext } from '../part'
-import { withoutEdition } from '../rebase/edition-versions'
-import { keepOwn, write } from '../replicated/class-data'
-import { replaced } from '../replicated/disk'
-import { editionOf } from '../replicated/edition'
+import { keepOwn } from '../replicated/class-data'
 import { newsFor } from '../sync/apply-delta'
-import { type FieldParts, fieldsAcross, namesHeld, placeAlong } from '../sync/leaf-fields'
-import { haveSameVerdicts } from './agreement'
+import { namesHeld, placeAlong } from '../sync/leaf-fields'
+import { haveSameMissing, haveSameVerdicts } from './agreement'
 import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
-import { contactOf, markDirty, ownerOf, post, setClass, setContact, setLink } from './context'
+import { contactOf, markDirty, ownerOf, post, setClass, setContact, setFollower, setLink, startTimer } from './context'
+import { startOver } from './direct-peers'
 import { dotsOf, type Entry } from './entry'
-import { restartMachine } from './follow'
+import type { Confirmed, Gain, Offer } from './field-join'
+import { contextIn, gainsOf, withGains } from './field-join'
+import { adoptLedger, endLinks, replaceConfirmed } from './follow'
+import { hasEqualServers } from './holds'
 import { limitsFor, refuseForged } from './incoming'
-import { commonDots, emptyLedger, hasDots, type Ledger, ledgerOf, missingAnywhere, missingIn } from './ledger'
+import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Reason, Repair } from './messages'
-import { isDecided, withoutDots } from './pending'
+import { isDecided, rebuildShown, withoutDots } from './pending'
+import { guarded, showJoined } from './receive'
+import { arrange, isFollowing } from './roles'
+import { otherVoters } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
-import { closeSink, lacksFor, publishVoids } from './source'
+import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
 
-/** Confirmed state with its ledger. */
-interface Held {
-  readonly replica: Replica<AnyCrdt>
-  readonly ledger: Ledger
-}
-
-/** What a follower offers. */
-interface Offer {
-  readonly delta: Delta<AnyCrdt>
-  readonly ledger: Ledger
-  readonly lacks: FieldSet
-  /** Dots that have no content in the fields `lacks`. */
-  readonly complete?: CausalContext
-}
-
-/** A field that an offer would change, and its state afterwards. */
-type Gain = FieldParts & { readonly next: unknown }
-
-const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
-  subtractContexts(seen, missingIn(ledger, field))
-
-/** Joins each field with its own contexts, and returns those that change. */
-function gainsOf(type: AnyCrdt, { replica, ledger }: Held, offer: Offer): readonly Gain[] {
-  const { delta } = offer
-  return fieldsAcross(type, replica.state, delta.state).flatMap(field => {
-    const [ours, theirs] = [
-      contextIn(replica.seen, ledger, field.name),
-      contextIn(delta.seen, offer.ledger, field.name),
-    ]
-    if (hasField(offer.lacks, field.name) || contextLeq(theirs, ours)) return []
-    const next: unknown = field.type.join(
-      field.parts[0],
-      field.parts[1],
-      ours,
-      delta.names ? namedSeen(theirs) : theirs,
-      null,
-    )
-    return next === field.parts[0] ? [] : [{ ...field, next }]
-  })
-}
-
-/** Returns the state with some gains. All dots of the offer count as seen, and are missing in the fields `refused`. */
-function withGains(type: AnyCrdt, held: Held, offer: Offer, gains: readonly Gain[], refused: FieldSet): Held {
-  const { replica, ledger } = held
-  const { delta } = offer
-  const untaken = unite(offer.lacks, refused)
-  const fields = fieldsAcross(type, replica.state, delta.state).map(({ name }) => name)
-  // The next edit of a field brings its initial content again, unless that counts as seen.
-  const isTaken = (id: string): boolean =>
-    !isInitialWriter(id) || fields.some(name => isInitialWriter(id, name) && !hasField(untaken, name))
-  const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
-  const seen = joinContexts(replica.seen, dots)
-  const chains = joinChains(replica.chains, marksWithin(delta.chains, delta.chains, dots), seen)
-  const state = gains.reduce((all, gain) => placeAlong(type, [gain]).put(all, gain.next), replica.state as unknown)
-  const ahead = subtractContexts(joinContexts(replica.ahead, gains.length > 0 ? delta.ahead : replica.ahead), seen)
-  const version = makeDelta<AnyCrdt>(false, seen, ahead, chains, Math.max(replica.stamp, latestStamp(chains)), state)
-  const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
-  const listed = [...fields, ...ledger.missing.keys(), ...offer.ledger.missing.keys(), ...untaken.names]
-  const known = new Set([...fields, ...ledger.missing.keys()])
-  const missingOf = (field: string | undefined): CausalContext => {
-    const ours = contextIn(replica.seen, ledger, field)
-    const isLeftOut = field === undefined ? untaken.isInverse : hasField(untaken, field)
-    const isHidden = field === undefined ? offer.lacks.isInverse : hasField(offer.lacks, field)
-    const theirs = isLeftOut ? (isHidden && offer.complete) || emptyContext() : contextIn(dots, offer.ledger, field)
-    const lacking = subtractContexts(seen, joinContexts(ours, theirs))
-    return mapReplicas(lacking, (runs, id) => (isInitialWriter(id) ? undefined : runs))
-  }
-  // A sender must not fill the ledger with the names of fields that nobody has.
-  const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
-  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: ledgerOf(voids, names, missingOf) }
-}
-
-const fieldsListedMax = 4096
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
 
-export function receiveRepair(judging: Judging, repair: Repair): void {
+/** @param isDue true for a repair that has waited long enough. */
+export function receiveRepair(judging: Judging, repair: Repair, isDue = false): void {
   const { context, settings, from, of } = judging
+  // An edge that is fetching its own state answers the next `follow` afterwards.
+  if (!canAnswer(context, from)) return
   const { type } = settings[of]
   const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
   const sent = decode(type, repair.bytes, limitsFor(context, settings, from, of))
@@ -128,25 +65,57 @@ export function receiveRepair(judging: Judging, repair: Repair): void {
   const delta = withFittingStamps(judging, held.replica, isSameEdition ? sent : withoutEdition(type, sent))
   const voids = joinContexts(repair.ledger.voids, commonDots(repair.unverified, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  const lacks = unite(repair.lacks, lacksFor(context, settings, from, of))
+  const lacks = unite(repair.lacks, lacksFor(context, settings[of], from))
   // A client of an earlier release could not change the fields that it lacked.
   const own = mapReplicas(repair.unverified, (runs, id) => (ownerOf(id) === ownerOf(from) ? runs : undefined))
   const offer = { delta, ledger, lacks, ...(sameFields(lacks, repair.lacks) && { complete: own }) }
   const gains = gainsOf(type, held, offer)
-  const refuseAll = (next: Held, reason: string): readonly [Held, Reason[]] => [
+  const refuseAll = (next: Confirmed, reason: string): readonly [Confirmed, Reason[]] => [
     hasTooManyWriters(judging, held, next) ? held : next,
     gains.length > 0 ? [{ dots: emptyContext(), reason, data: gains.map(({ name }) => name) }] : [],
   ]
   // A server that could not restore its retired writers would count them twice.
   const isRetired = !isSameEdition && editionOf(held.replica.seen) !== ''
+  const news = subtractContexts(delta.seen, held.replica.seen)
+  const { offered, deferred } = contactOf(context, from)[of]
+  const isRepeated =
+    context.outbox.role === 'follower' && offered !== undefined && hasDots(news) && contextLeq(news, offered)
   const refusal = permissionProblem(judging, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
   const disputed = disputedFields(judging, held, offer)
-  const [next, refusals] =
-    refusal !== undefined
+  let [next, refusals] = isRepeated
+    ? refuseAll(held, 'The server above this one has refused the changes.')
+    : refusal !== undefined
       ? refuseAll(isRetired ? held : withOwnMissing(judging, held, offer), refusal)
       : disputed === undefined
         ? refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
         : withAllowedGains(judging, held, offer, gains, disputed)
+  const isWhole =
+    refusals.length === 0 &&
+    contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger)) &&
+    contextLeq(authoredDots(news), next.replica.seen)
+  const waitMs =
+    isDue || isRepeated
+      ? 0
+      : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
+  if (repair.isPassedOn && !isWhole) {
+    refusePassedOn(judging, refusals)
+    return
+  }
+  setLink(context, from, of, {
+    deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? context.moment.monotonicMs + waitMs },
+  })
+  if (waitMs > 0) {
+    startTimer(context, 'repairs', lookMs)
+    return
+  }
+  // A stream cannot say that dots are missing. And a server that is away has them whole, unless they are an import.
+  const mustBeWhole = settings.options.isRelayed || (!hasDots(repair.unverified) && !reachesAll(context))
+  if (mustBeWhole && !haveSameMissing(next.ledger, held.ledger))
+    [next, refusals] = refuseAll(
+      held,
+      refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
+    )
+  if (context.outbox.role === 'follower') setLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
   // Initial content is checked only if all of it was taken. The sender has just the dots of that in its hidden fields.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
@@ -157,10 +126,57 @@ export function receiveRepair(judging: Judging, repair: Repair): void {
   adopt(judging, held, next, delta, repair.unverified)
 }
 
+/** Warns once per connection. Each later repair of that client has the refused changes too. */
+function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reason[]): void {
+  const before = contactOf(context, from).refusals
+  if (refusals.length === 0 || before[of]?.length) return
+  setContact(context, from, { refusals: { ...before, [of]: refusals } })
+  const text = `Store: ${show(from)} passes on changes from another server, and this one refuses them: ${refusals[0]?.reason} It receives no more ${of} data of that server through this client.`
+  context.effects.push({ kind: 'warning', text })
+}
+
+/** Returns true if a server syncs with all members, or an edge with its server. */
+function reachesAll(context: StepContext): boolean {
+  const { role, contacts } = context.outbox
+  return role === 'follower' ? isFollowing(context) : otherVoters(context).every(name => contacts.get(name)?.isDirect)
+}
+
+const lookMs = 100
+
+/** Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its connections. */
+function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
+  const isEdge = context.outbox.role === 'follower'
+  if (isWhole) return isEdge && reachesAll(context) && !hasDots(unverified) ? 2000 : 0
+  if (!isEdge && !hasEqualServers(context, settings)) return 0
+  return reachesAll(context) && (isEdge || otherVoters(context).length > 0) ? 2000 : 30_000
+}
+
+/** Answers the followers whose changes have arrived from another server, and applies the repairs that have waited long enough. */
+export function resumeRepairs(context: StepContext, settings: OutboxSettings): void {
+  for (const [from, contact] of context.outbox.contacts) {
+    if (!(contact.eventual.deferred ?? contact.causal.deferred)) continue
+    const { asked } = contact
+    startTimer(context, 'repairs', lookMs)
+    guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => {
+      for (const of of classes) {
+        const { deferred } = contact[of]
+        if (deferred === undefined) continue
+        if (asked && canAnswer(context, from) && !isAhead(context, settings, of, asked))
+          setLink(context, from, of, { deferred: undefined })
+        else if (deferred.untilMs <= context.moment.monotonicMs)
+          receiveRepair({ context, settings, from, of }, deferred.repair, true)
+      }
+      const { eventual, causal } = contactOf(context, from)
+      showJoined(context, settings)
+      if (asked && !(eventual.deferred ?? causal.deferred)) answerFollow(context, settings, from, asked)
+    })
+  }
+}
+
 /** Returns the fields of the changes that an offer has as accepted, and this authority has voided. Undefined stands for all. */
 function disputedFields(
   { context, of }: Judging,
-  { replica, ledger }: Held,
+  { replica, ledger }: Confirmed,
   offer: Offer,
 ): readonly string[] | undefined {
   const dots = commonDots(subtractContexts(ledger.voids, offer.ledger.voids), offer.delta.seen)
@@ -173,7 +189,12 @@ function disputedFields(
 }
 
 /** Returns the dots that stay missing in the fields that the sender may no longer read. Its ledger will not show them. */
-function hiddenRefusals(type: AnyCrdt, { replica, ledger }: Held, { delta, lacks }: Offer, lacked: FieldSet): Reason[] {
+function hiddenRefusals(
+  type: AnyCrdt,
+  { replica, ledger }: Confirmed,
+  { delta, lacks }: Offer,
+  lacked: FieldSet,
+): Reason[] {
   return namesHeld(type, delta.state)
     .filter(name => hasField(lacks, name) && !hasField(lacked, name))
     .map(name => ({
@@ -188,7 +209,7 @@ function hiddenRefusals(type: AnyCrdt, { replica, ledger }: Held, { delta, lacks
  * Records the accepted changes of a sender that may no longer write as missing. Otherwise its entries would be voided now, and the
  * repairs of all followers that have them would disagree.
  */
-function withOwnMissing({ settings, from, of }: Judging, held: Held, offer: Offer): Held {
+function withOwnMissing({ settings, from, of }: Judging, held: Confirmed, offer: Offer): Confirmed {
   const accepted = subtractContexts(subtractContexts(offer.delta.seen, offer.ledger.voids), held.replica.seen)
   const isOwn = (id: ReplicaId): boolean => ownerOf(id) === ownerOf(from) && getOf(accepted, id) !== undefined
   const seen = mapReplicas(offer.delta.seen, (runs, id) => (isOwn(id) ? runs : undefined))
@@ -196,7 +217,7 @@ function withOwnMissing({ settings, from, of }: Judging, held: Held, offer: Offe
   return withGains(settings[of].type, held, { ...offer, delta: { ...offer.delta, seen } }, [], allFields)
 }
 
-function hasTooManyWriters(judging: Judging, held: Held, next: Held): boolean {
+function hasTooManyWriters(judging: Judging, held: Confirmed, next: Confirmed): boolean {
   return (
     next.replica.seen.ids.length > Math.max(1.25 * judging.settings.limits.writersMax, held.replica.seen.ids.length)
   )
@@ -205,11 +226,11 @@ function hasTooManyWriters(judging: Judging, held: Held, next: Held): boolean {
 /** Checks the gains together, and on failure one by one. */
 function withAllowedGains(
   judging: Judging,
-  held: Held,
+  held: Confirmed,
   offer: Offer,
   gains: readonly Gain[],
   disputed: readonly string[],
-): readonly [Held, Reason[]] {
+): readonly [Confirmed, Reason[]] {
   const { type } = judging.settings[judging.of]
   const check = (some: readonly Gain[]) => {
     const refused = {
@@ -251,10 +272,11 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
     const fitting = withFittingStamps(judging, held.replica, delta)
     const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
     const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
-    const problem = isVoid
-      ? { reason: otherVerdicts, data: [] }
-      : (problemOf(judging, held.replica, next.replica, delta, false) ?? missingCause(type, held.ledger, delta))
-    if (isBlank || problem === undefined) held = next
+    const problem =
+      isVoid || settings.options.isRelayed
+        ? { reason: otherVerdicts, data: [] }
+        : (problemOf(judging, held.replica, next.replica, delta, false) ?? missingCause(type, held.ledger, delta))
+    if ((isBlank && !settings.options.isRelayed) || problem === undefined) held = next
     else {
       if (held !== before) break
       setLink(context, from, of, { isBlocked: true, resend: 'asked' })
@@ -266,22 +288,22 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   adopt(judging, before, held)
 }
 
-function blankFor(judging: Judging, { replica }: Held, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
   return safeBlank(judging, replicaOf(replica.id, withoutDots(replica, dotsOf(delta)), emptyDeltaLog()), delta).delta
 }
 
-/** Makes a repaired state the authority's. Only news without missing dots can travel by anti-entropy; otherwise all followers compare again. */
+/** Makes a repaired state the server's. Only news without missing dots can travel by anti-entropy; otherwise all followers compare again. */
 function adopt(
   { context, settings, of }: Judging,
-  before: Held,
-  after: Held,
+  before: Confirmed,
+  after: Confirmed,
   delta?: Delta<AnyCrdt>,
   unverified = emptyContext(),
 ): void {
   const { type } = settings[of]
   const { replica, ledger } = after
   const names = [undefined, ...before.ledger.missing.keys(), ...ledger.missing.keys()]
-  const isSame = names.every(field => sameContexts(missingIn(before.ledger, field), missingIn(ledger, field)))
+  const isSame = haveSameMissing(before.ledger, ledger)
   if (isSame && sameContexts(replica.seen, before.replica.seen)) return
   const voids = subtractContexts(ledger.voids, before.ledger.voids)
   // Other clients have unverified dots only from this server, so they agree with it until a field is filled.
@@ -289,37 +311,43 @@ function adopt(
   const filled = (replica.state === before.replica.state ? [] : names).map(field =>
     subtractContexts(missingIn(before.ledger, field), missingIn(ledger, field)),
   )
-  if (hasDots(voids) || !isSame) {
+  const { follower } = context.outbox[of]
+  if (follower !== undefined) adoptLedger(context, settings, of, ledger)
+  else if (hasDots(voids) || !isSame) {
     setClass(context, of, { ledger, repaired: [lost, ...filled].reduce(joinContexts, context.outbox[of].repaired) })
     markDirty(context, settings[of], true)
   }
   if (isSame) {
-    if (hasDots(voids)) publishVoids(context, of, voids)
+    if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
     const news =
       delta?.names && sameContexts(joinContexts(before.replica.seen, delta.seen), replica.seen)
         ? delta
         : newsFor(type, replica, before.replica)
     keepOwn(context, settings[of], merge(type, before.replica, news), news)
-  } else restartAuthority(context, settings, of, replica)
+  } else if (follower === undefined) restartAuthority(context, settings, of, replica)
+  else {
+    // An edge offers the result to its own server.
+    endLinks(context, settings)
+    setFollower(context, of, {
+      unverified: joinContexts(follower.unverified, subtractContexts(replica.seen, before.replica.seen)),
+      isExact: false,
+    })
+    markDirty(context, settings[of], true)
+    replaceConfirmed(context, settings[of], replica)
+    rebuildShown(context, settings[of])
+    arrange(context, settings)
+  }
   if (hasDots(lost)) warnOfLoss(context, ledger)
 }
 
-function restartAuthority(
+export function restartAuthority(
   context: StepContext,
   settings: OutboxSettings,
-  of: Judging['of'],
+  of: DataClass,
   replica: Replica<AnyCrdt>,
 ): void {
-  const { contacts } = context.outbox
-  for (const [name, { isSink, isDirect }] of contacts) {
-    if (isSink) post(context, name, { kind: 'again' })
-    if (isSink) closeSink(context, settings, name)
-    else if (isDirect) settings.direct.disconnected(context, name, false)
-  }
-  context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
-  restartMachine(context, settings[of], replica)
-  write(context, settings[of])
-  for (const [, { isDirect, event }] of contacts) if (isDirect) settings.direct.connected(context, event)
+  replaceConfirmed(context, settings[of], replica)
+  for (const name of context.outbox.contacts.keys()) startOver(context, settings, name)
 }
 
 function warnOfLoss(context: StepContext, { missing }: Ledger): void {

@@ -20,13 +20,14 @@ import { deltaOf, replicaOf } from '../../replica/replica'
 import { lifeIn, note } from '../effects'
 import { isEmpty, noFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
+import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { write, writerIn } from '../replicated/class-data'
 import { replaced } from '../replicated/disk'
-import { editionOf } from '../replicated/edition'
+import { setLacks } from '../replicated/lacks'
 import { fieldsAcross } from '../sync/leaf-fields'
-import { contactOf, followerOf, markDirty, ownerOf, setClass, setFollower, setLink } from './context'
-import { adoptLacks, claimOf, endLinks, follow } from './follow'
+import { contactOf, followerOf, isServer, markDirty, ownerOf, setClass, setFollower, setLink } from './context'
+import { claimOf, endLinks, follow } from './follow'
 import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
@@ -50,16 +51,19 @@ export function repairOrReset(
     const { replica } = context[of].sync
     const { ledger, lacks } = claimOf(context, settings[of])
     const { seen } = verdicts[of]
-    const { hello, [of]: link } = contactOf(context, from)
+    const contact = contactOf(context, from)
     // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it in turn for ever.
-    if (link.offered !== undefined && sameContexts(link.offered, replica.seen)) continue
-    if (hello?.role === 'follower') setLink(context, from, of, { offered: replica.seen })
+    if (!isServer(context.outbox, contact)) {
+      if (contact[of].offered !== undefined && sameContexts(contact[of].offered, replica.seen)) continue
+      setLink(context, from, of, { offered: replica.seen })
+    }
     const isWhole = !hasDots(seen) || hasDots(missingAnywhere(ledger)) || editionOf(replica.seen) !== ''
     const bytes = encodeQuickly(type, isWhole ? deltaOf(replica) : loggedChanges(type, replica, seen).delta)
     postInOrder(context, settings, from, {
       kind: 'repair',
       of,
       unverified: followerOf(context, of).unverified,
+      isPassedOn: false,
       ledger,
       lacks,
       bytes,
@@ -109,7 +113,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
       ),
     ),
   })
-  adoptLacks(context, settings, of, lacks)
+  setLacks(context, settings, of, lacks)
   if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
   else settleOutbox(context, settings, of, base)
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)

@@ -7,7 +7,7 @@ import { votersOf } from '../members'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
-import { contactOf, followerOf, post, setOutbox } from './context'
+import { contactOf, followerOf, isSecondServer, isServer, markDirty, post, setOutbox } from './context'
 import { cancelResets, endLink, endLinks, follow, hasOwnServer } from './follow'
 import { hasDots } from './ledger'
 import type { Hello, Role } from './messages'
@@ -15,31 +15,28 @@ import type { OutboxSettings } from './settings'
 import type { Contact } from './state'
 
 /** Stands for a `hello` that a peer does not need to send, or cannot. */
-export function assumedHello(role: Role, decides: boolean): Hello {
+export function assumedHello(role: Hello['role'], decides: boolean): Hello {
   const lacks = { eventual: noFields, causal: noFields }
   return { kind: 'hello', role, decides, expectsServer: false, path: [], lacks, isAsking: false }
 }
 
 /** Returns the role that a store has before it meets a peer. */
-export function firstRole({ self, members }: StepContext, { options, eventual }: OutboxSettings): Role {
-  const voters = votersOf(members)
-  if (options.isRelayed || voters.length > 1) return 'direct'
-  if (options.decides || voters.includes(self)) return options.dials ? 'direct' : 'authority'
+export function firstRole({ self, members, outbox }: StepContext, { options, eventual }: OutboxSettings): Role {
+  if (options.isRelayed || votersOf(members).includes(self)) return 'authority'
+  if (outbox.decides) return outbox.isEdge ? 'follower' : 'authority'
   // Its changes can never meet a server.
   return eventual.isVolatile && !options.hasPeers ? 'equal' : 'follower'
 }
 
 /** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
 function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
-  const { role, decides, expectsServer, contacts } = context.outbox
-  if (role === 'direct' || firstRole(context, settings) === 'direct') return 'direct'
-  if (role === 'authority') return changed?.hello?.decides && changed.event.role !== 'client' ? 'direct' : role
+  const { role, decides, isEdge, expectsServer, contacts } = context.outbox
+  if (settings.options.isRelayed || votersOf(context.members).includes(context.self)) return 'authority'
+  if (role === 'authority') return changed && !context.isRemoved && isAbove(context, changed) ? 'follower' : role
+  if (decides) return isEdge && !settings.serving().endsCycle(context, settings) ? 'follower' : 'authority'
   const hellos = Array.from(contacts.values(), ({ hello }) => hello)
-  const servers = hellos.filter(hello => hello?.decides)
-  if (decides) return servers.length > 0 || settings.options.dials ? 'direct' : 'authority'
-  if (servers.length > 0) return servers.length === 1 && servers[0]?.role === 'authority' ? 'follower' : 'direct'
-  if (hellos.some(hello => hello?.path.length)) return 'follower'
-  if (hellos.some(hello => hello?.role === 'direct')) return 'equal'
+  if (context.partial.lacks.length > 0 || hellos.some(hello => hello?.decides || hello?.path.length)) return 'follower'
+  if (!expectsServer && hellos.some(hello => hello?.role === 'earlier')) return 'equal'
   if (hellos.length === 0 || hellos.includes(undefined)) return role
   if (expectsServer) return 'follower'
   return role === 'equal' ||
@@ -49,6 +46,11 @@ function nextRole(context: StepContext, settings: OutboxSettings, changed: Conta
     : role
 }
 
+/** Returns true if a store has dialed a peer that does not follow it, or may read only some of its fields. */
+function isAbove({ self }: StepContext, { hello, event }: Contact): boolean {
+  return hello !== undefined && !hello.path.includes(self) && Boolean(event.isDialed || event.denied?.length)
+}
+
 /** Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced something. */
 export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
   const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
@@ -56,6 +58,15 @@ export function arrange(context: StepContext, settings: OutboxSettings, name?: s
   if (!decides && (changed?.event.role === 'client' || votersOf(context.members).includes(context.self)))
     setOutbox(context, { decides: true })
   if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
+  const { outbox } = context
+  if (
+    outbox.decides &&
+    !outbox.isEdge &&
+    (before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings))
+  ) {
+    setOutbox(context, { isEdge: true, expectsServer: true })
+    if (before === 'follower') for (const of of classes) markDirty(context, settings[of], true)
+  }
   const role = nextRole(context, settings, changed)
   if (role !== before) settings.serving().setRole(context, settings, role)
   // A peer must know the role before it gets `follow`, and the choice of sources changes the path.
@@ -68,6 +79,11 @@ export function arrange(context: StepContext, settings: OutboxSettings, name?: s
   for (const each of role !== before ? context.outbox.contacts.keys() : changed ? [name as string] : [])
     settings.serving().updateDirect(context, settings, each)
 }
+
+const expectsOwn = (context: StepContext, { options }: OutboxSettings): boolean =>
+  options.dials > 0 ||
+  context.outbox.hasMetServer ||
+  [...context.outbox.contacts.values()].some(({ event }) => event.isDialed)
 
 /** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
 function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
@@ -82,16 +98,28 @@ function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | 
 function chooseSources(context: StepContext, settings: OutboxSettings): void {
   const { contacts, upstream: before } = context.outbox
   const all = [...contacts]
-  const leaders = all.filter(([, { hello }]) => canLead(context, settings, hello)).map(([name]) => name)
-  const authority = all.find(([, { hello }]) => hello?.role === 'authority')?.[0]
-  const upstream = authority ?? leaders.find(name => name === before) ?? leaders[0]
+  // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer to an authority.
+  const rankOf = (contact: Contact): number => {
+    const { hello, event } = contact
+    if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
+    const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
+    return 2 + 3 * (event.writable ?? 0) + (hello?.role === 'authority' ? 2 : Number(reaches))
+  }
+  let [upstream, best]: [string | undefined, number] = [undefined, 0]
+  for (const [name, contact] of all) {
+    const rank = rankOf(contact)
+    if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
+  }
   if (upstream !== before) {
     endLinks(context, settings)
     cancelResets(context, settings)
     setOutbox(context, { upstream })
   }
-  for (const [name, { hello }] of all) {
-    const isWanted = upstream === undefined ? hello?.role === 'follower' && hello.path.length === 0 : name === upstream
+  for (const [name, { hello, event }] of all) {
+    const isWanted =
+      upstream === undefined
+        ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
+        : name === upstream || (isFollowing(context) && isSecondServer(context, name))
     const { source, isSink } = contactOf(context, name)
     if (isWanted && source === undefined) {
       if (name === upstream) endLinks(context, settings)
@@ -110,7 +138,10 @@ export function isFollowing(context: StepContext): boolean {
 
 function ownHello(context: StepContext, settings: OutboxSettings): Hello {
   const { role, decides, expectsServer, upstream } = context.outbox
-  const above = upstream === undefined || !isFollowing(context) ? undefined : contactOf(context, upstream).hello?.path
+  // An edge names its upstream before that has answered, so that a cycle of edges shows.
+  const path =
+    upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
+  const above = path?.slice(path.indexOf(context.self) + 1)
   const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
   return { kind: 'hello', role, decides, expectsServer, path: above ? [...above, upstream as string] : [], lacks, isAsking: false } // biome-ignore format: one line
 }
@@ -119,7 +150,13 @@ function ownHello(context: StepContext, settings: OutboxSettings): Hello {
 export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
   const { event, hasAsked } = contactOf(context, name)
   const { hasOutbox, role } = event
-  const assumed = hasAsked ? undefined : role === 'client' ? 'authority' : role === 'server' ? 'follower' : undefined
+  const assumed = hasAsked
+    ? undefined
+    : role === 'client'
+      ? 'authority'
+      : role === 'server' && !context.outbox.decides
+        ? 'follower'
+        : undefined
   if (hasOutbox && context.outbox.role !== assumed) post(context, name, { ...ownHello(context, settings), isAsking })
 }
 
@@ -131,6 +168,7 @@ export function announce(context: StepContext, settings: OutboxSettings, isNewRo
   const isSame =
     !isNewRole &&
     last?.expectsServer === hello.expectsServer &&
+    last.decides === hello.decides &&
     last.path.join('\n') === hello.path.join('\n') &&
     classes.every(of => sameFields(last.lacks[of], hello.lacks[of]))
   if (isSame) return

@@ -2,13 +2,15 @@
  * The code of a store that others follow: an authority, or a follower with neighbors. A store loads it on first use.
  */
 
-import { endFollower, hasOutgrown, setRole } from './change-role'
-import { refusesEarlier, updateDirect } from './direct-peers'
+import { endFollower, endsCycle, hasOutgrown, setRole } from './change-role'
+import { hideUnknown, refusesEarlier, updateDirect } from './direct-peers'
 import { receiveChunk } from './incoming'
-import { resumeNeighbor } from './neighbors'
+import { resumeNeighbor, sendAccepted } from './neighbors'
 import { connectAgain, receiveAsAuthority, receiveAsNeighbor } from './receive-served'
+import { reportSaved } from './saved-reports'
+import { passOn } from './second-server'
 import type { Serving } from './settings'
-import { openMutual, publishVoids, reportSaved } from './source'
+import { openMutual, publishVoids } from './source'
 
 export const serving: Serving = {
   receiveAsAuthority,
@@ -24,4 +26,8 @@ export const serving: Serving = {
   updateDirect,
   refusesEarlier,
   resumeNeighbor,
+  sendAccepted,
+  passOn,
+  hideUnknown,
+  endsCycle,
 }

@@ -7,31 +7,30 @@ import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { ClassMessage, DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import type { Part, StepContext } from '../part'
+import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import type { Replicated } from '../replicated/peers'
 import type { MessageOf } from '../sync/sync-message'
 import type { OfNode } from './context'
+import type { Entry } from './entry'
 import type { Ledger } from './ledger'
-import type { Body, BodyOf, Repair, Role, Submit } from './messages'
+import type { Body, BodyOf, Notice, Repair, Role, Submit } from './messages'
 import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
-import type { Contact, OutboxOptions } from './state'
+import type { Contact, Topology } from './state'
 
 /** The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats the step. */
 export interface OutboxCode {
   /** For a store that others follow: an authority, or a follower with neighbors. */
   readonly serving: () => Serving
-  /** For an authority. */
+  /** For an authority or an edge. */
   readonly deciding: () => Deciding
   /** For a follower after a rejection, or after its authority lost data. */
   readonly settling: () => Settling
 }
 
 export interface OutboxSettings extends Replicated, OutboxCode {
-  readonly options: OutboxOptions
-  /** The replicated part without the outbox. It runs the sync machines of every store but a follower. */
-  readonly direct: Required<Pick<Part, 'connected' | 'disconnected' | 'message'>>
+  readonly options: Topology
 }
 
 /** A follower's message about one class. */
@@ -68,7 +67,11 @@ export interface Serving {
   readonly updateDirect: Step<[name: string]>
   publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void
   endFollower(context: StepContext, settings: ClassSettings): void
-  reportSaved(context: StepContext): void
+  readonly reportSaved: Step<[]>
+  readonly sendAccepted: Step<[name: string, of: DataClass]>
+  readonly passOn: Step<[name: string]>
+  readonly hideUnknown: Step<[of: DataClass]>
+  readonly endsCycle: Step<[], boolean>
   refusesEarlier(context: StepContext, from: string, message: ClassMessage): boolean
   readonly resumeNeighbor: Step<[name: string]>
 }
@@ -77,7 +80,14 @@ export interface Deciding {
   receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
   receiveSubmit(judging: Judging, submit: Submit): void
   receiveRepair(judging: Judging, repair: Repair): void
-  readonly releaseHolds: Step<[of: DataClass, saved: CausalContext]>
+  checkAtEdge(judging: Judging, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
+  readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
+  readonly resumeRepairs: Step<[]>
+  readonly compareWith: Step<[name: string]>
+  readonly receiveFromEqual: Step<[from: string, body: Body]>
+  readonly receiveNotice: Step<[notice: Notice]>
+  readonly advanceHolds: Step<[of: DataClass], boolean>
+  readonly repeatHolds: Step<[]>
 }
 
 export interface Settling {

@@ -84,8 +84,8 @@ export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
 }
 
-export function blanked(type: AnyCrdt, { delta, saw }: Entry): Entry {
-  return { delta: blankDelta(type, delta), undoes: undefined, isVoid: true, saw }
+export function blanked(type: AnyCrdt, entry: Entry): Entry {
+  return { ...entry, delta: blankDelta(type, entry.delta), undoes: undefined, isVoid: true, isVetoed: false }
 }
 
 /**

@@ -29,8 +29,10 @@ import {
   confirmedOf,
   contactOf,
   followerOf,
+  isServer,
   keepReasons,
   markDirty,
+  ownerOf,
   post,
   setFollower,
   setLink,
@@ -127,7 +129,8 @@ export function dropEntry(
   const { upstream, hasMetServer } = context.outbox
   const [writer, first] = [reason.dots.ids[0], reason.dots.values[0]?.[0]]
   if (writer === undefined || first === undefined) return
-  const isOnlyRoute = contactOf(context, from).hello?.role === 'authority' || !(settings.options.dials || hasMetServer)
+  const isOnlyRoute =
+    isServer(context.outbox, contactOf(context, from)) || !(settings.options.dials > 0 || hasMetServer)
   if (!(from === upstream && isOnlyRoute) && replicaIdParts(writer).name !== from) return
   const { outbox, doubtful, shown } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
@@ -145,18 +148,20 @@ export function dropEntry(
   context.effects.push({ kind: 'warning', text })
 }
 
-/** A neighbor that is still connected reports its own changes. */
+/** A neighbor that is still connected reports its own changes, and so do the clients of an edge. */
 function report(
   context: StepContext,
   type: AnyCrdt,
   of: DataClass,
-  { delta }: Entry,
+  { delta, isForeign }: Entry,
   why: Reason,
   before: Delta<AnyCrdt>,
 ): void {
-  const { contacts, upstream } = context.outbox
+  const { contacts, upstream, earlierOwners } = context.outbox
   const writer = authorOf(delta)
-  if (contacts.has(replicaIdParts(writer).name)) return
+  const isOfOther =
+    (isForeign || context.outbox.decides) && ![ownerOf(context.self), ...earlierOwners].includes(ownerOf(writer))
+  if (isOfOther || contacts.has(replicaIdParts(writer).name)) return
   const peer =
     (upstream === undefined ? undefined : (contacts.get(upstream)?.hello?.path[0] ?? upstream)) ?? 'the server'
   context.effects.push({

@@ -1,8 +1,8 @@
 /**
  * Keeps what a follower's application sees equal to confirmed state joined with the outbox.
  */
+
 import {
-  type CausalContext,
   contextsDisjoint,
   emptyContext,
   highestOf,
@@ -20,8 +20,9 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { confirmedOf, followerOf, markDirty, setClass, setFollower } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
-import { joinOf, type Outbox, withoutFirst } from './pages'
+import { joinOf, withoutFirst } from './pages'
 import { pendingDots, rebuildShown } from './pending'
+import type { Stored } from './records'
 
 /** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
 export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
@@ -32,16 +33,27 @@ export function setReplica(context: StepContext, settings: ClassSettings, replic
 export function startFollower(
   context: StepContext,
   settings: ClassSettings,
-  outbox: Outbox,
-  unverified: CausalContext,
-  doubtful = emptyContext(),
+  { outbox, unverified, doubtful = emptyContext(), provisional = emptyContext() }: Stored,
 ): void {
   const { of } = settings
   const shown = context[of].sync.replica
   const [durable, noted] = [emptyContext(), emptyContext()]
   const isExact = !hasDots(outbox.dots)
   setClass(context, of, {
-    follower: { shown, outbox, hasPending: false, isExact, durable, unverified, doubtful, reset: undefined, noted },
+    follower: {
+      shown,
+      outbox,
+      hasPending: false,
+      isExact,
+      durable,
+      savedBy: [],
+      wanted: emptyContext(),
+      provisional,
+      unverified: unverified ?? shown.seen,
+      doubtful,
+      reset: undefined,
+      noted,
+    },
   })
   setReplica(context, settings, replicaOf(replicaId(context.self, 1), shown, shown.log))
   if (!isExact) rebuildShown(context, settings)
@@ -84,14 +96,14 @@ export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>
 /** Records what the authority has saved, and drops the entries that are decided and saved. */
 export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
   const { of } = settings
-  const { outbox, reset, durable: before } = followerOf(context, of)
+  const { outbox, reset, provisional, durable: before } = followerOf(context, of)
   const durable = joinContexts(before, saved)
   if (contextsDisjoint(durable, outbox.dots) && durable === before) return
   const done = reset
     ? emptyContext()
     : subtractContexts(commonDots(outbox.dots, durable), pendingDots(context, settings))
   const rest = hasDots(done) ? withoutFirst(outbox, done) : outbox
-  setFollower(context, of, { durable, outbox: rest })
+  setFollower(context, of, { durable, outbox: rest, provisional: commonDots(provisional, rest.dots) })
   if (rest !== outbox) markDirty(context, settings)
 }
 

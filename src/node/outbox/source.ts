@@ -2,36 +2,32 @@
  * Serves followers: compares their confirmed state with this store's, and tells them what is void and what is saved.
  */
 
+import { show } from '../../core/base/error'
 import {
   type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
-  joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { emptyReplicaMap } from '../../core/clock/replica-map'
-import { covers, type FieldSet, sameFields } from '../field-set'
+import { covers, type FieldSet, isEmpty, minus, noFields, sameFields, unite } from '../field-set'
+import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { fieldsOf, lacksOf } from '../replicated/partial-state'
+import { tell } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import { setLacks } from '../replicated/lacks'
+import { hearMessage, tellMachines } from '../replicated/part'
+import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { agree, joinLedgers, listedFields, withoutHidden } from './agreement'
-import {
-  contactOf,
-  followerOf,
-  type OfNode,
-  ownerOf,
-  post,
-  setContact,
-  setLink,
-  setOutbox,
-  startTimer,
-} from './context'
-import { adoptLacks, adoptLedger, claimOf, endLink, endLinks, tellMachines } from './follow'
-import { commonDots, emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
+import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
+import { adoptLedger, claimOf, endLink, endLinks } from './follow'
+import { emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
 import type { BodyOf, Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
+import type { Contact } from './state'
 import { newContact, newLink, type Source } from './state'
 
 /** Ends the sync with a peer that followed this store. */
@@ -39,38 +35,69 @@ export function closeSink(context: StepContext, settings: OutboxSettings, name: 
   const { isSink, source } = contactOf(context, name)
   setContact(context, name, { isSink: false, asked: undefined })
   if (!isSink) return
-  if (context.outbox.role === 'authority') {
-    setContact(context, name, { eventual: newLink, causal: newLink })
-    settings.direct.disconnected(context, name, false)
-  } else if (!source?.isOpen) tellMachines(context, settings, name, false)
+  if (context.outbox.role === 'authority') setContact(context, name, { eventual: newLink, causal: newLink })
+  if (!source?.isOpen) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+}
+
+export function canAnswer(context: StepContext, from: string): boolean {
+  const { upstream } = context.outbox
+  return upstream === undefined || (upstream !== from && isFollowing(context))
 }
 
 /** Answers `follow`. A follower that is still connecting to its own upstream answers later. */
 export function answerFollow(context: StepContext, settings: OutboxSettings, from: string, asked: Follow): void {
-  const { role, upstream } = context.outbox
   closeSink(context, settings, from)
-  if (role === 'follower' && upstream !== undefined && (upstream === from || !isFollowing(context))) {
+  if (!canAnswer(context, from)) {
     setContact(context, from, { asked })
     return
   }
   const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
-  if (eventual === undefined || causal === undefined) return
-  post(context, from, { kind: 'answer', round: asked.round, verdicts: { eventual, causal } })
+  if (eventual === undefined || causal === undefined) {
+    const text = `Store: ${show(from)} has data from another server, whose history or read list differs. It takes nothing from this one.`
+    if (context.outbox.role === 'authority') context.effects.push({ kind: 'warning', text })
+    return
+  }
+  const verdicts = { eventual, causal }
+  const contact = contactOf(context, from)
+  if (
+    classes.some(of => verdicts[of].action === 'reset' && contact[of].deferred && isAhead(context, settings, of, asked))
+  ) {
+    setContact(context, from, { asked })
+    return
+  }
+  post(context, from, { kind: 'answer', round: asked.round, verdicts })
   if (eventual.action !== 'open' || causal.action !== 'open') return
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
-  if (role === 'follower') tellMachines(context, settings, from, true)
-  else startSync(context, settings, from, asked)
+  for (const of of classes) startSync(context, settings, from, of, asked)
 }
 
-/** Connects an authority's sync machines to a follower, and gives them the handshakes that its `follow` stands for. */
-function startSync(context: StepContext, { direct }: OutboxSettings, from: string, { claims, sessions }: Follow): void {
-  direct.connected(context, { ...contactOf(context, from).event, role: 'client' })
-  for (const of of classes) {
-    // Only the disks of members count, and a follower is none.
-    const unsaved = { saved: emptyReplicaMap<number>(), epoch: 0 }
-    const sync = { kind: 'hello', session: sessions[of], heard: undefined, seen: claims[of].seen, ...unsaved } as const
-    if (sync.session !== 0) direct.message(context, from, { to: of, sync })
-  }
+/** Connects a sync machine to a follower. An authority also gives it the handshake that `follow` stands for. */
+function startSync(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, asked: Follow): void {
+  const { event, [of]: link } = contactOf(context, from)
+  const isAuthority = context.outbox.role === 'authority'
+  const told = { kind: 'connected', peer: from, role: isAuthority ? 'client' : event.role } as const
+  const hidden = hiddenFrom(context, settings[of], from)
+  if (link.deferred) setLink(context, from, of, { deferred: undefined })
+  // Loaded now, so that the first client of a server does not wait for a timer.
+  if (told.role === 'client') settings.sync.broadcast()
+  if (isEmpty(hidden)) tell(context, settings[of], told)
+  else settings.peers().joinCopy(context, settings[of], hidden, told)
+  const { seen } = asked.claims[of]
+  // Only the disks of members count, and a follower is none.
+  const sync = {
+    kind: 'hello',
+    session: asked.sessions[of],
+    heard: undefined,
+    seen,
+    saved: emptyReplicaMap<number>(),
+    epoch: 0,
+  } as const
+  if (isAuthority && sync.session !== 0) hearMessage(context, settings, from, { to: of, sync })
+}
+
+/** Returns true if a follower has content that this store lacks. */
+export function isAhead(context: StepContext, settings: OutboxSettings, of: DataClass, { claims }: Follow): boolean {
+  return hasMore(claims[of], claimOf(context, settings[of]))
 }
 
 /** Returns true if a claim has content that another one lacks. */
@@ -84,9 +111,15 @@ function hasMore(theirs: Claim, ours: Claim): boolean {
 }
 
 /** Returns the fields that a follower does not get from this store. */
-export function lacksFor(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): FieldSet {
-  if (context.outbox.role === 'follower') return lacksOf(context, settings[of])
-  return fieldsOf(context, settings[of], contactOf(context, name).event.hidden ?? [])
+export function lacksFor(context: StepContext, settings: ClassSettings, name: string): FieldSet {
+  return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
+}
+
+/** Returns the fields that this store has, and a peer may not read. */
+export function hiddenFrom(context: StepContext, settings: ClassSettings, name: string): FieldSet {
+  return hiddenFor(context, name).length === 0
+    ? noFields
+    : minus(lacksFor(context, settings, name), lacksOf(context, settings))
 }
 
 /** Returns undefined if the two cannot sync, and the follower keeps its data. */
@@ -98,28 +131,28 @@ function verdictOn(
   { claims, isMutual, canReset, hasRepaired }: Follow,
 ): Verdict | undefined {
   const theirs = claims[of]
-  const lacks = lacksFor(context, settings, from, of)
-  const ours = { ...claimOf(context, settings[of]), lacks }
-  const { ledger, holds } = context.outbox[of]
+  const lacks = lacksFor(context, settings[of], from)
+  const { ledger } = context.outbox[of]
+  const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   const isEmpty = !hasDots(ours.seen)
   const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [] }
-  const isAhead = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
+  const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) && (isEmpty || agree(theirs, ours, lacks))
     : canReset || covers(lacks, theirs.lacks)
-  if (fits && !isAhead && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
-    const voids = subtractContexts(ledger.voids, holds)
+  if (fits && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
+    const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
     return { ...verdict, action: 'open', ledger: withoutHidden({ ...ledger, voids }, lacks), reasons }
   }
   if (!canReset) return undefined
   // With missing dots, a difference would not do: the follower sends all that it has.
   const known = hasDots(missingAnywhere(ledger)) ? emptyContext() : ours.seen
-  if (isAhead && !hasRepaired) return { ...verdict, action: 'repair', seen: known }
+  if (hasNews && !hasRepaired) return { ...verdict, action: 'repair', seen: known }
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
 }
 
-/** Opens the sync with a neighbor that has agreed to it, while neither reaches an authority. */
+/** Opens the sync with a second server, or with a neighbor while neither reaches a server. */
 export function openMutual(
   context: StepContext,
   settings: OutboxSettings,
@@ -129,8 +162,8 @@ export function openMutual(
   const differing = classes.filter(of => !sameFields(verdicts[of].lacks, lacksOf(context, settings[of])))
   if (differing.length > 0) {
     // An empty store adopts the hidden fields of its neighbor. The other links have assumed the old ones.
-    if (differing.some(of => hasDots(context[of].sync.replica.seen))) return
-    for (const of of differing) adoptLacks(context, settings, of, verdicts[of].lacks)
+    if (context.outbox.upstream !== undefined || differing.some(of => hasDots(context[of].sync.replica.seen))) return
+    for (const of of differing) setLacks(context, settings, of, verdicts[of].lacks)
     endLinks(context, settings)
     return
   }
@@ -145,56 +178,29 @@ export function openMutual(
   for (const of of classes)
     adoptLedger(context, settings, of, joinLedgers(claimOf(context, settings[of]), verdicts[of].ledger))
   setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true } })
-  tellMachines(context, settings, from, true)
+  const role = context.outbox.upstream === undefined ? undefined : 'server'
+  tellMachines(context, settings, { kind: 'connected', peer: from, role })
 }
 
-/** Only the sender and the author learn why a change was rejected. */
-function reasonsFor({ outbox }: OfNode, of: DataClass, name: string, voids: CausalContext): readonly Reason[] {
+/** Only the sender, the author and equal servers learn why a change was rejected. */
+function reasonsFor(
+  { outbox, members }: StepContext,
+  of: DataClass,
+  name: string,
+  voids: CausalContext,
+): readonly Reason[] {
   if (!hasDots(voids)) return []
   const owner = ownerOf(name)
+  const isEqual = isEqualServer(outbox, outbox.contacts.get(name) as Contact) && votersOf(members).includes(name)
   return outbox[of].reasons.filter(
-    ({ dots, sender }) => (sender === name || dots.ids.some(id => ownerOf(id) === owner)) && contextLeq(dots, voids),
+    ({ dots, sender }) =>
+      (isEqual || sender === name || dots.ids.some(id => ownerOf(id) === owner)) && contextLeq(dots, voids),
   )
 }
 
-/** Sends new voids to all followers. It must precede their blanks. */
+/** Sends new voids to all followers and equal servers. It must precede their blanks. */
 export function publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void {
-  for (const [name, { isSink }] of context.outbox.contacts)
-    if (isSink) post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots) })
-}
-
-/** Returns the dots that the authority is known to have saved. */
-function durableIn(node: OfNode, of: DataClass): CausalContext {
-  return node.outbox.role === 'follower' ? followerOf(node, of).durable : node[of].disk.saved
-}
-
-/** Notes that a follower waits for some dots to be saved. */
-export function addAwaited(
-  context: StepContext,
-  settings: OutboxSettings,
-  name: string,
-  of: DataClass,
-  dots: CausalContext,
-): void {
-  if (!hasDots(dots)) return
-  const { awaiting } = context.outbox
-  setLink(context, name, of, { awaits: joinContexts(contactOf(context, name)[of].awaits, dots) })
-  if (!awaiting.includes(name)) setOutbox(context, { awaiting: [...awaiting, name] })
-  if (!contextsDisjoint(dots, durableIn(context, of))) startTimer(context, 'saved', settings.batchMs)
-}
-
-/** Sends `saved` to the followers that wait for it. */
-export function reportSaved(context: StepContext): void {
-  const awaiting = context.outbox.awaiting.filter(name => {
-    if (!context.outbox.contacts.has(name)) return false
-    for (const of of classes) {
-      const { awaits } = contactOf(context, name)[of]
-      const dots = commonDots(awaits, durableIn(context, of))
-      if (!hasDots(dots)) continue
-      post(context, name, { kind: 'saved', of, dots })
-      setLink(context, name, of, { awaits: subtractContexts(awaits, dots) })
-    }
-    return classes.some(of => hasDots(contactOf(context, name)[of].awaits))
-  })
-  setOutbox(context, { awaiting })
+  for (const [name, contact] of context.outbox.contacts)
+    if (contact.isSink || (isEqualServer(context.outbox, contact) && !contact.event.hidden?.length))
+      post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots) })
 }

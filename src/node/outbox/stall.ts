@@ -1,12 +1,14 @@
 /**
  * Watches the progress of a follower's sync. `restart.ts` acts when there is none.
  */
-import { countDots, subtractContexts } from '../../core/clock/causal-context'
+
+import { contextLeq, countDots, subtractContexts } from '../../core/clock/causal-context'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { followerOf, setOutbox, startTimer } from './context'
 import { hasDots } from './ledger'
 import type { OutboxSettings } from './settings'
+import type { Follower } from './state'
 
 const stallMs = 10_000
 const stallDoublingsMax = 5
@@ -15,7 +17,11 @@ const stallDoublingsMax = 5
 function progressOf(context: StepContext): string {
   const { contacts, upstream } = context.outbox
   const isAsking = [...contacts.values()].some(({ source }) => source?.isOpen === false)
-  const isWaiting = upstream !== undefined && classes.some(of => hasDots(followerOf(context, of).outbox.dots))
+  const { role, path } = (upstream !== undefined && contacts.get(upstream)?.hello) || {}
+  // An edge without its server can do no more than accept.
+  const isOpen = ({ outbox, provisional }: Follower): boolean =>
+    role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
+  const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
   if (!isAsking && !isWaiting) return ''
   const { queue = [], isSlow = false } = (upstream !== undefined && contacts.get(upstream)) || {}
   const decided = classes.map(of => {

@@ -3,6 +3,7 @@
  *
  * docs/internals/outbox.md explains the protocol.
  */
+
 import { once } from '../../core/base/memo'
 import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
@@ -13,15 +14,18 @@ import type { DataClass } from '../node-message'
 import type { Connected } from '../peer-event'
 import type { Entry } from './entry'
 import { emptyLedger, type Ledger } from './ledger'
-import type { Body, Follow, Hello, Reason, Role } from './messages'
+import type { Body, Follow, Hello, Hold, Reason, Repair, Role, SavedBy } from './messages'
 import type { Outbox, Page } from './pages'
 
-/** What the options of a store say about its role. */
-export interface OutboxOptions {
+/** What the options of a store say about its place among the others. */
+export interface Topology {
   /** True if it listens, or has `authorize` or `canApply`. */
   readonly decides: boolean
-  /** True if a transport connects it to a server. */
-  readonly dials: boolean
+  readonly authorizes: boolean
+  /** The number of transports that are declared to connect it to a server. */
+  readonly dials: number
+  /** True if a transport does not declare its role. */
+  readonly mayDial: boolean
   /** True if it has a relay engine. */
   readonly isRelayed: boolean
   readonly hasPeers: boolean
@@ -33,19 +37,23 @@ export type Contacted = (typeof contactLevels)[number]
 
 export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly role: Role
-  /** True if other stores must accept this store's verdicts. */
+  /** True if it checks the changes of others. */
   readonly decides: boolean
+  /** True if it also has a server of its own. The storage remembers this, because a transport may not declare its role. */
+  readonly isEdge: boolean
+  /** The owners of its earlier nodes. A tab without a name takes that of the storage. */
+  readonly earlierOwners: readonly string[]
   /** True if this store or a neighbor dials a server, or has met one. */
   readonly expectsServer: boolean
   readonly contacted: Contacted
-  /** True once this node has synced with an authority directly. */
+  /** True once this node has synced with a server directly. */
   readonly hasMetServer: boolean
   readonly contacts: OrderedMap<Contact>
   /** True once a peer has connected with which some fields are not shared. */
   readonly hidesFields: boolean
-  /** The peer from which a follower takes confirmed state: its authority, or a neighbor that reaches it. */
+  /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
   readonly upstream: string | undefined
-  /** Counts the `follow` messages of this node. */
+  /** Counts the `follow` and `hold` messages of this node. */
   readonly round: number
   /** The last `hello` that was announced. */
   readonly hello: Hello | undefined
@@ -57,12 +65,13 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly stall: { readonly mark: string; readonly count: number }
 }
 
-export type TimerName = 'submit' | 'saved' | 'stall' | 'role'
+export type TimerName = 'submit' | 'saved' | 'stall' | 'role' | 'holds' | 'repairs'
 
 export interface ClassOutbox {
   readonly ledger: Ledger
   /** An authority's voids that are not saved yet. No peer may learn them. */
-  readonly holds: CausalContext
+  readonly unsavedVoids: CausalContext
+  readonly servers: AmongServers
   /** Why the latest changes were rejected. */
   readonly reasons: readonly Reason[]
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
@@ -71,6 +80,31 @@ export interface ClassOutbox {
   readonly irreversible: CausalContext
   readonly follower: Follower | undefined
   readonly disk: OutboxDisk
+}
+
+/** What an authority keeps because of its equal servers (`holds.ts`). */
+export interface AmongServers {
+  /** The dots about which it has promised not to decide alone. */
+  readonly holds: CausalContext
+  readonly waiting: readonly Waiting[]
+  /** The holds of others that it has not answered yet. */
+  readonly asked: readonly Hold[]
+  /** The dots that the stream of its relay engine is known to have. */
+  readonly streamed: CausalContext
+}
+
+/** Entries that wait until all equal servers hold their dots. */
+export interface Waiting {
+  readonly from: string
+  readonly entries: readonly Entry[]
+  readonly dots: CausalContext
+  readonly round: number
+  readonly sinceMs: number
+  readonly asked: readonly string[]
+  readonly answered: readonly string[]
+  /** The dots that another server has decided. They must arrive first. */
+  readonly needs: CausalContext
+  readonly isReported?: boolean
 }
 
 export interface Follower {
@@ -83,6 +117,12 @@ export interface Follower {
   readonly isExact: boolean
   /** The dots that the authority has reported as saved since the last `follow`. */
   readonly durable: CausalContext
+  /** With several members, the dots that each is known to have saved. */
+  readonly savedBy: readonly SavedBy[]
+  /** The dots whose receipts want to know who has saved them. */
+  readonly wanted: CausalContext
+  /** The entries that an edge has accepted for the time being. */
+  readonly provisional: CausalContext
   /** Confirmed dots that no authority has vouched for: imports, and the data of an earlier release. */
   readonly unverified: CausalContext
   /** Dots that an authority has neither taken nor voided. Their receipts are `unknown`, unless a reason says more. */
@@ -108,8 +148,12 @@ export interface OutboxDisk {
   /** True if the outbox or the ledger record has changed since the last write. */
   readonly isDirty: boolean
   readonly isLedgerDirty: boolean
-  /** The write in progress, with the shown dots and the holds that it saves. */
-  readonly writing: { readonly token: number; readonly seen: CausalContext; readonly holds: CausalContext } | undefined
+  /** The write in progress, with the shown dots, the voids and the holds that it saves. */
+  readonly writing:
+    | ({ readonly token: number } & Readonly<Record<'seen' | 'voids' | 'holds', CausalContext>>)
+    | undefined
+  /** The holds that would survive a crash. */
+  readonly holds: CausalContext
   /** The shown dots that would survive a crash. Undefined without a disk, where nothing gets safer. */
   readonly saved: CausalContext | undefined
   /** The records of the outbox: a page, or recent entries up to a position. */
@@ -124,7 +168,7 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
   readonly hello: Hello | undefined
   /** True if it has asked for this store's role, and so does not assume one. */
   readonly hasAsked: boolean
-  /** True if the two sync as they did before the outbox. */
+  /** True if the two exchange their changes by anti-entropy alone: they are equals, or the peer is of an earlier release. */
   readonly isDirect: boolean
   /** Set while this node follows it. */
   readonly source: Source | undefined
@@ -168,13 +212,21 @@ export interface Link {
   /** The confirmed dots that a neighbor's blocked entries wait for. */
   readonly needs: CausalContext | undefined
   readonly parked: Parked | undefined
-  /** The confirmed dots of the last repair that this neighbor was sent. */
+  /** The round in which its entries wait for holds. */
+  readonly round?: number | undefined
+  /** Its repair, while another server may still bring the same changes. */
+  readonly deferred?: { readonly repair: Repair; readonly untilMs: number } | undefined
+  /** Its entries for which it was sent `accepted`. */
+  readonly accepted?: CausalContext
+  /** The dots that a majority has saved, and that it wants to hear about again once all members have. */
+  readonly awaitsAll?: CausalContext
+  /** The confirmed dots of the repairs between the two. */
   readonly offered?: CausalContext
   /** The dots that the peer wants to hear about once they are saved. */
   readonly awaits: CausalContext
 }
 
-/** Entries that are checked, and wait until the authority has saved a hold. */
+/** Entries that are checked, and wait until the authority has saved a void. */
 export interface Parked {
   /** Blanks, and the joins of the accepted entries between them. */
   readonly changes: readonly Checked[]
@@ -212,13 +264,22 @@ export const newContact: Omit<Contact, 'event' | 'hello' | 'hasAsked' | 'isSlow'
   causal: newLink,
 }
 
-/** The state of a node without the protocol, and of any node before its start. */
+/** The state of a node before its start. */
 export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): OutboxState => {
   const none = emptyContext()
-  const disk = { isDirty: false, isLedgerDirty: false, writing: undefined, saved: none, records: [], next: 1 }
+  const disk = {
+    isDirty: false,
+    isLedgerDirty: false,
+    writing: undefined,
+    saved: none,
+    holds: none,
+    records: [],
+    next: 1,
+  }
   const empty = {
     ledger: emptyLedger,
-    holds: none,
+    unsavedVoids: none,
+    servers: { holds: none, waiting: [], asked: [], streamed: none },
     reasons: [],
     repaired: none,
     irreversible: none,
@@ -228,8 +289,10 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
   return {
     eventual: empty,
     causal: empty,
-    role: 'direct',
+    role: 'equal',
     decides: false,
+    isEdge: false,
+    earlierOwners: [],
     expectsServer: false,
     contacted: 'no peers',
     hasMetServer: false,
@@ -239,7 +302,7 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
     round: 0,
     hello: undefined,
     awaiting: [],
-    timers: { submit: false, saved: false, stall: false, role: false },
+    timers: { submit: false, saved: false, stall: false, role: false, holds: false, repairs: false },
     stall: { mark: '', count: 0 },
   }
 })

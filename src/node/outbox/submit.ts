@@ -11,6 +11,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
 import { logItems } from '../../core/collections/log'
 import { encode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
@@ -26,7 +27,19 @@ import { briefOf } from '../sync/brief'
 import { bytesOf } from '../sync/item-size'
 import { namesHeld } from '../sync/leaf-fields'
 import { withBlobs } from '../wire/blobs'
-import { confirmedOf, contactOf, followerOf, ownerOf, post, setContact, setLink, startTimer } from './context'
+import {
+  confirmedOf,
+  contactOf,
+  followerOf,
+  isSecondServer,
+  isServer,
+  ownerOf,
+  post,
+  savedOf,
+  setContact,
+  setLink,
+  startTimer,
+} from './context'
 import { dotsOf, type Entry, encodeEntries } from './entry'
 import { hasDots } from './ledger'
 import { writeBody } from './message-codec'
@@ -34,7 +47,7 @@ import type { Body } from './messages'
 import { endOf, entriesOf, joinOf, type Page } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
-import type { Contact } from './state'
+import type { Contact, Follower } from './state'
 
 /** Longer messages travel in chunks of this size, so that other messages can pass. */
 const chunkBytesMax = 64 * 1024
@@ -63,11 +76,19 @@ export function postInOrder(context: StepContext, settings: OutboxSettings, name
   else post(context, name, body)
 }
 
-/** Returns true if a peer gets the entries of a class: the open authority, or a neighbor that may read all that this store may. */
-function getsEntries(context: StepContext, settings: ClassSettings, { hello, source }: Contact): boolean {
+/**
+ * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read all that this store
+ * may. An edge sends them only to clients that follow it.
+ */
+function getsEntries(context: StepContext, settings: ClassSettings, contact: Contact): boolean {
   const { of } = settings
-  if (hello?.role === 'follower') return covers(lacksOf(context, settings), hello.lacks[of])
-  return hello?.role === 'authority' && source?.isOpen === true && followerOf(context, of).reset === undefined
+  const { hello, source, event, isSink } = contact
+  if (isServer(context.outbox, contact))
+    return (
+      event.peer === context.outbox.upstream && source?.isOpen === true && followerOf(context, of).reset === undefined
+    )
+  if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
+  return covers(lacksOf(context, settings), hello.lacks[of])
 }
 
 function hasUnsent(context: StepContext, settings: ClassSettings, contact: Contact): boolean {
@@ -78,15 +99,22 @@ function hasUnsent(context: StepContext, settings: ClassSettings, contact: Conta
 
 /** Sends what is due. What exceeds the bytes of one step waits for the timer. */
 export function submitAll(context: StepContext, settings: OutboxSettings): void {
-  for (const [name, { isSlow }] of context.outbox.contacts) {
+  const { role, contacts, upstream } = context.outbox
+  for (const [name, { isSlow, isSink, source, queue }] of contacts) {
+    // Nothing else wakes an authority that sends its state to an equal.
+    if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
+    if (source?.isOpen && upstream !== undefined && [...contacts.keys()].some(other => isSecondServer(context, other)))
+      settings.serving().passOn(context, settings, name)
     let sent = sendQueue(context, name, 0)
-    for (const of of classes)
+    for (const of of role === 'follower' ? classes : []) {
+      if (isSink) settings.serving().sendAccepted(context, settings, name, of)
       while (sent < stepBytes && hasUnsent(context, settings[of], contactOf(context, name))) {
         const bytes = submitNext(context, settings, name, of)
         if (bytes === undefined) break
         sent = sendQueue(context, name, sent + bytes)
       }
+    }
     if (sent >= stepBytes) startTimer(context, 'submit', settings.batchMs)
   }
 }
@@ -178,9 +206,15 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
   const { of, type } = settings
   const { outbox } = followerOf(context, of)
   const { seen } = confirmedOf(context, of)
-  const { hello, [of]: link } = contactOf(context, name)
+  const contact = contactOf(context, name)
+  const { hello, [of]: link } = contact
   const isAuthority = hello?.role === 'authority'
-  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean => isAuthority && isAuthorOnline(context, seen)
+  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own permissions.
+  const saved = context.outbox.decides && contact.isSink ? savedOf(context, of) : undefined
+  const mustWait = ({ seen }: Delta<AnyCrdt>): boolean =>
+    saved
+      ? !contextLeq(seen, saved)
+      : isServer(context.outbox, contact) && isLeftToAuthor(context, of, seen, isAuthority)
   // The bytes of a page may be of an earlier schema version, which the authority would not know.
   const takesPages =
     isAuthority && !(link.isSplit && context.schema?.stored.some(text => text !== context.schema?.own.text))
@@ -220,12 +254,20 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
 }
 
 /**
- * Returns true if some changes come from another user's store that can submit them itself. The authority judges by the sender's
- * permissions, so it should hear from the author.
+ * Returns true if some changes of another user will probably reach the server without this store: their author is online, or an edge has
+ * them. The server judges by the sender's permissions, so it should get them from there. A stall ends the wait.
  */
-function isAuthorOnline({ self, outbox }: StepContext, { ids }: CausalContext): boolean {
-  if (outbox.contacts.size === 1 || outbox.stall.count > 0) return false
-  return ids.some(id => {
-    return ownerOf(id) !== ownerOf(self) && outbox.contacts.get(replicaIdParts(id).name)?.hello?.path.length === 1
+function isLeftToAuthor(
+  { self, outbox }: StepContext,
+  of: DataClass,
+  dots: CausalContext,
+  isAuthority: boolean,
+): boolean {
+  const { provisional } = outbox[of].follower as Follower
+  if ((outbox.contacts.size === 1 && !hasDots(provisional)) || outbox.stall.count > 0) return false
+  return dots.ids.some(id => {
+    const path = outbox.contacts.get(replicaIdParts(id).name)?.hello?.path ?? []
+    const isAtEdge = isAuthority && getOf(provisional, id) !== undefined
+    return ownerOf(id) !== ownerOf(self) && (isAtEdge || path.length === 1 || path.at(-1) === outbox.upstream)
   })
 }

@@ -8,9 +8,9 @@ import { deltaOf, replicaOf } from '../../replica/replica'
 import { sameFields } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
+import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { replaced, rewritten } from '../replicated/disk'
-import { editionOf } from '../replicated/edition'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { addIrreversible, confirmedOf, followerOf, keepReasons, markDirty, type OfNode, setFollower } from './context'
@@ -58,6 +58,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
     outbox,
     unverified,
     doubtful: joinContexts(ours.doubtful, theirs.doubtful),
+    provisional: joinContexts(ours.provisional, theirs.provisional),
     isExact: false,
   })
   rebuildShown(context, settings[of])

@@ -2,15 +2,13 @@
  * One class of data in the steps of a node: local changes, what its sync machine asks for, and when what is new is written.
  */
 
+import { show } from '../../core/base/error'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { type CausalContext, highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
-import { reconcileIn } from '../../replica/reconcile'
-import { type Delta, deltaOf, emptyDelta, type Replica, replica } from '../../replica/replica'
-import { view } from '../../replica/views/view'
+import { type Delta, emptyDelta, type Replica, replica } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
@@ -18,18 +16,17 @@ import { cancelTimer, note, persist, send, setTimer } from '../effects'
 import { votersOf } from '../members'
 import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
-import { addChange, confirmedOf, markDirty, setFollower, shownOf } from '../outbox/context'
+import { addChange, confirmedOf, isServer, markDirty, setFollower, shownOf } from '../outbox/context'
 import { outboxSaved, writeOutbox } from '../outbox/records'
 import type { StepContext } from '../part'
 import { schemasOf } from '../schema/state'
 import type { SyncEffect, SyncEvent, SyncView } from '../sync/sync'
 import type { ClassSettings } from './class-settings'
-import type { ClassState, Retired } from './class-state'
+import type { ClassState } from './class-state'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
-import { editionOf } from './edition'
-import { load, numbersOf } from './load'
+import { load } from './load'
 import { lacksOf, partialWith } from './partial-state'
-import { withoutFields } from './partial-type'
+import { withoutFields } from './without-fields'
 
 /** What happens to a sync machine, but for the moment of it. */
 export type Told = SyncEvent<AnyCrdt> extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
@@ -46,10 +43,7 @@ export function startClass(
   const writer = writerIn(context, of, context.life)
   const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
-  context[of] = { ...classOf(settings.machine.initial as SyncView<AnyCrdt>, disk), retired: storedPasts(of, records) }
-  // An import reads the retired parts, and cannot wait for the code that reads those of another version.
-  if (context[of].retired.pasts.size > 0 && context.schema?.stored.some(text => text !== context.schema?.own.text))
-    context.schema.translator()
+  context[of] = { ...emptyClass(settings), disk }
   for (const key of loaded.marks) persist(context, key, new Uint8Array())
   for (const key of loaded.useless) persist(context, key, undefined)
   if (loaded.kept.length > 0) {
@@ -69,25 +63,19 @@ export function startClass(
   if (loaded.isScattered) write(context, settings)
 }
 
-function storedPasts(of: DataClass, records: ReadonlyMap<string, Uint8Array>): ClassState<AnyCrdt>['retired'] {
-  const numbers = numbersOf(pastKey(of, ''), [...records.keys()])
-  if (numbers.length === 0) return nobodyRetired
-  return { ...nobodyRetired, pasts: new Map(numbers.map(each => [each, records.get(pastKey(of, each)) as Uint8Array])) }
-}
-
-/** The key of a record of what was parted from a version. */
-export function pastKey(of: DataClass, number: number | ''): string {
-  return `${of}/past/${number}`
-}
-
 /** The writer of a class in a life. */
 export function writerIn({ self }: StepContext, of: DataClass, life: number): ReplicaId {
   return replicaId(self, 2 * life + (of === 'causal' ? 1 : 0))
 }
 
+function followsServer({ outbox }: StepContext, name: string): boolean {
+  const contact = outbox.contacts.get(name)
+  return contact?.source !== undefined && isServer(outbox, contact)
+}
+
 /** The state of a class before the start. */
 export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] {
-  return classOf(machine.initial as SyncView<AnyCrdt>, emptyDisk())
+  return { sync: machine.initial as SyncView<AnyCrdt>, disk: emptyDisk(), compactedDots: 0, aside: [] }
 }
 
 /** Lets the sync machine hear something, made for this call, and does what it asks for. */
@@ -104,7 +92,6 @@ export function hear(context: StepContext, settings: ClassSettings, event: SyncE
   context[of] = classWith(context[of], step.state as SyncView<AnyCrdt>, disk)
   for (const effect of step.effects) {
     if (effect.kind === 'joined') keep(context, settings, effect.delta, effect.bytes)
-    else if (effect.kind === 'rejected') context.rejected.push({ of, told: effect })
     else carryOut(context, of, 'sync', effect)
   }
 }
@@ -114,20 +101,20 @@ export function carryOut(
   context: StepContext,
   of: DataClass,
   machine: MachineName,
-  effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' | 'rejected' }>,
+  effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' }>,
 ): void {
   switch (effect.kind) {
     case 'send':
-      if (!('to' in effect.message && isHeldBack(context[of].retired, effect.to)))
+      // A server gets a follower's data only as entries or as a repair.
+      if (!('bytes' in effect.message && effect.message.kind !== 'answer' && followsServer(context, effect.to)))
         send(context, effect.to, { to: of, sync: effect.message })
       break
-    case 'broadcast': {
-      const { to, lives, message } = effect
-      if (context[of].retired.coming === undefined) context.effects.push({ kind: 'broadcast', of, to, lives, message })
-      else
-        to.forEach((peer, i) => {
-          carryOut(context, of, machine, { kind: 'send', to: peer, message: { ...message, to: lives[i] as number } })
-        })
+    case 'broadcast':
+      context.effects.push({ kind: 'broadcast', of, to: effect.to, lives: effect.lives, message: effect.message })
+      break
+    case 'rejected': {
+      const text = `Store: ${show(effect.from)} has rejected a change that is final here, so it receives no more ${of} data until it reconnects. ${effect.reason} Give both stores the same rules, limits and time.`
+      context.effects.push({ kind: 'error', text })
       break
     }
     case 'timer':
@@ -145,38 +132,13 @@ export function carryOut(
   }
 }
 
-/**
- * Whether a peer gets no data yet, because it has taken this replica for new. A replica that receives the first data of another edition
- * restarts, and then all peers know its edition.
- */
-function isHeldBack({ coming, apart }: Retired, peer: string): boolean {
-  return coming !== undefined && coming.peer !== peer && (apart.has(peer) || editionOf(coming.seen) !== '')
-}
-
-/** The state of a class that begins. */
-export function classOf(sync: SyncView<AnyCrdt>, disk: ClassState<AnyCrdt>['disk']): ClassState<AnyCrdt> {
-  return { sync, disk, compactedDots: 0, retake: undefined, givenUp: none, row: undefined, told: none, retired: nobodyRetired } // biome-ignore format: one line
-}
-
-/** Nothing is written into it. */
-const none: readonly never[] = []
-const noEntries: ReadonlyMap<never, never> = new Map<never, never>()
-const nobodyRetired: ClassState<AnyCrdt>['retired'] = {
-  pasts: noEntries,
-  apart: noEntries,
-  isMet: false,
-  coming: undefined,
-  owed: undefined,
-  aside: none,
-}
-
 /** The same class with what changes most often. Written out, so that all share a hidden class. */
 function classWith(
-  { compactedDots, retake, givenUp, row, told, retired }: ClassState<AnyCrdt>,
+  { compactedDots, aside }: ClassState<AnyCrdt>,
   sync: SyncView<AnyCrdt>,
   disk: ClassState<AnyCrdt>['disk'],
 ): ClassState<AnyCrdt> {
-  return { sync, disk, compactedDots, retake, givenUp, row, told, retired }
+  return { sync, disk, compactedDots, aside }
 }
 
 /** What is new is written with what comes in the next moments, or behind the write that is under way. */
@@ -214,16 +176,16 @@ function noteCarried(context: StepContext, { of, type }: ClassSettings, { state 
   if (carriedIn(type, state as StructState).length > 0) noteUnknown(context, of)
 }
 
-/** Records that a class has unknown top-level fields. Peers with a `read` list move to a partial copy before the step sends anything. */
-export function noteUnknown(context: StepContext, of: DataClass): void {
-  const { withUnknown, peers } = context.partial
+/** Records that a class has unknown top-level fields. Peers with a `read` list must then follow again. */
+function noteUnknown(context: StepContext, of: DataClass): void {
+  const { withUnknown } = context.partial
   if (withUnknown.includes(of)) return
   context.partial = partialWith(context.partial, { withUnknown: [...withUnknown, of] })
-  if (peers.size > 0) context.gained.push({ of, delta: undefined })
+  if (context.outbox.hidesFields) context.gained.push({ of, delta: undefined })
 }
 
 /** Why a local change is refused; undefined if it is not. */
-type ProblemOf = (delta: Delta<AnyCrdt>, before: Delta<AnyCrdt>, after: Delta<AnyCrdt>) => string | undefined
+export type ProblemOf = (delta: Delta<AnyCrdt>, before: Delta<AnyCrdt>, after: Delta<AnyCrdt>) => string | undefined
 
 /**
  * A local change: all of it, or nothing when it throws or does nothing.
@@ -368,24 +330,5 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
 /** The classes of data of a node. */
 export type Classes = { readonly [Of in DataClass]: ClassSettings }
 
-/** A sync machine of a class: the main one, the one that fetches a snapshot, or that of the partial copy with this number. */
-export type MachineName = 'sync' | 'retake' | number
-
-/**
- * The replica with what only `ghost`, a removed member, had: as one change under fresh dots, so that nothing compacted returns.
- * Elements of sequences whose neighbours were compacted away are left out.
- *
- * Were the ghost joined, the view would be another one; the edits that lead to it are what the ghost has to offer. What it still shows of
- * dots that were seen here is removed by the join. To undo and redo its changes would not do: an undo looks for the rows of its
- * own writer, and a redo would write under a name that was given up.
- *
- * @param replica has taken in what the others have.
- */
-export function offerAgain<T extends AnyCrdt>(
-  type: T,
-  replica: Replica<T>,
-  ghost: Delta<T>,
-): readonly [Replica<T>, Delta<T>] {
-  const next = view(type, merge(type, deltaOf(replica), ghost))
-  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, {}), {})
-}
+/** A sync machine of a class: the main one, or that of the partial copy with this number. */
+export type MachineName = 'sync' | number

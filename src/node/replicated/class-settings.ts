@@ -21,8 +21,6 @@ export interface ClassSettings {
   readonly judge:
     | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
-  /** Whether changes of others are filtered here. */
-  readonly isFiltering: boolean
   readonly groupMs: number
   /** Whether nothing is kept: there is no disk. */
   readonly isVolatile: boolean

@@ -2,14 +2,9 @@
  * One class of data on a node: its synchronization, and what of it is on disk.
  */
 import type { CausalContext } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import type { VersionVector } from '../../core/clock/version-vector'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { FieldSet } from '../field-set'
-import type { Barred, Rejected } from '../sync/rejection'
-import type { PeerRole, SyncView } from '../sync/sync'
-import type { SyncMessage } from '../sync/sync-message'
+import type { SyncView } from '../sync/sync'
 
 /** The state of a class of data. */
 export interface ClassState<T extends AnyCrdt> {
@@ -18,92 +13,14 @@ export interface ClassState<T extends AnyCrdt> {
   readonly disk: ClassDisk<T>
   /** How many dots were stable when it was compacted last in this life. */
   readonly compactedDots: number
-  /** The copy of a peer that is fetched to take the place of the replica, if one is. */
-  readonly retake: Retake<T> | undefined
-  /** Changes of this replica that it gave up in this life, the latest of them. */
-  readonly givenUp: readonly GivenUp[]
-  /** The rejections in a row that this replica has given way to last. */
-  readonly row: RejectedRow | undefined
-  /** Changes of which the application was told that they are rejected. */
-  readonly told: readonly CausalContext[]
-  readonly retired: Retired
-}
-
-/** What is known about writers that an earlier release has retired. See `edition.ts`. */
-export interface Retired {
-  /** The retired parts, encoded, by the number of the edition that retired them. */
-  readonly pasts: ReadonlyMap<number, Uint8Array>
-  /** Connected peers with another edition, and their handshakes: they exchange no data with this replica. */
-  readonly apart: ReadonlyMap<string, Hello>
-  /** Whether a peer has connected since the start, and may have received changes. */
-  readonly isMet: boolean
-  /** The peer whose data a new replica receives first, and what that includes: until then it has the edition of these data. */
-  readonly coming: { readonly peer: string; readonly seen: CausalContext } | undefined
-  /** The restored version, which the next members must save before the joint epoch ends. */
-  readonly owed: VersionVector | undefined
   readonly aside: readonly Aside[]
 }
 
-/** A version of another edition that waits for its translation, and the fields that it lacks. See `deferred-merge.ts`. */
+/** A version that cannot be merged yet, and the fields that it lacks. See `old-storage/aside.ts`. */
 export interface Aside {
   readonly number: number
   readonly version: Delta<AnyCrdt>
   readonly lacks: readonly string[]
-}
-
-export type Hello = Extract<SyncMessage, { kind: 'hello' }>
-
-/** How many changes were rejected in a row for one reason, of the same fields. */
-export interface RejectedRow {
-  readonly about: string
-  readonly count: number
-}
-
-/** What is not made again on top of a copy. */
-export interface Dropped {
-  readonly rejected: Rejected | undefined
-  /** What the peer has made again itself. */
-  readonly again: CausalContext
-}
-
-/** A copy of a peer that is on its way. Until all of it is here, the replica is shown and edited as before. */
-export interface Retake<T extends AnyCrdt> {
-  readonly peer: string
-  /** The state of the sync machine that fetches it. */
-  readonly sync: SyncView<T>
-  /** What the peer has; undefined until it has said so. */
-  readonly goal: CausalContext | undefined
-  readonly dropped: Dropped
-  readonly fewer: Fewer | undefined
-  /** If the copy is of another edition. */
-  readonly edition?: OtherEdition<T> | undefined
-}
-
-/** The edition of a server that has retired writers known here. */
-export interface OtherEdition<T extends AnyCrdt> {
-  /** The server's handshake, and the changes it had then. */
-  readonly seen: CausalContext
-  readonly hello: Hello
-  readonly role: PeerRole | undefined
-  /** The last question: its number, and the changes whose writers it names. Then its answer: the retired part. */
-  readonly number: number
-  readonly asked: CausalContext
-  readonly past: Delta<T> | undefined
-  /** See `RetiredAnswer`. */
-  readonly needed: CausalContext
-}
-
-/** What is special about a copy with other fields than the replica has. */
-export interface Fewer {
-  /** Fields that it lacks: what is here of them is not taken over. */
-  readonly fields: FieldSet
-  /** Changes that are here without some fields of the copy: it must have them before it takes the replica's place. */
-  readonly awaited: CausalContext
-}
-
-/** A change that is here no more. Without a reason it was made again; `again` names the new one, if anything was left to do. */
-export interface GivenUp extends Barred {
-  readonly again: { readonly id: ReplicaId; readonly counter: number } | undefined
 }
 
 /** What of a class is on disk, and what is on its way there. */

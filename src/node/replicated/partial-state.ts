@@ -1,7 +1,6 @@
 /**
- * What a node remembers of peers with which it does not share all fields, and who of all machines synchronizes with a peer.
+ * The fields that this node may not read, and the partial copies that it sends to peers with a `read` list.
  */
-
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
@@ -9,53 +8,29 @@ import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite
 import { membersKey } from '../members'
 import type { DataClass } from '../node-message'
 import type { OutboxState } from '../outbox/state'
-import type { PeerKnowledge, PeerRole, SyncMachine, SyncView } from '../sync/sync'
-import type { ClassState, Retake } from './class-state'
-import type { PartialType } from './partial-type'
+import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/sync'
+import type { ClassState } from './class-state'
 
-/** What is known of peers that lack some fields, and of what this node lacks itself. Lists of fields may hold rules (`field-set.ts`). */
+/** Lists of fields may hold rules (`field-set.ts`). */
 export interface PartialState {
-  /** Fields that this node does not get: its server does not let it read them. Ascending. */
+  /** The fields that confirmed state lacks, because the server does not let this node read them. Ascending. */
   readonly lacks: readonly string[]
-  /** Writers, by replica id, that never change some fields, with these fields. Also ranges of changes (`whole-changes.ts`). */
-  readonly writers: ReadonlyMap<string, readonly string[]>
-  /** The peers with which some fields are not shared, or that have not said yet what they lack. */
-  readonly peers: ReadonlyMap<string, PartialPeer>
-  /** What the last peer said that decides which fields this node can read. */
-  readonly rights: Rights | undefined
+  /** The fields that the last server to connect does not let this node read. */
+  readonly denied: readonly string[]
   /** By their numbers. */
   readonly copies: ReadonlyMap<number, PartialCopy>
-  /** How many copies there were in this life. */
+  /** Counts the copies since the start. */
   readonly count: number
-  /** The classes with top-level fields that this schema lacks: they were carried since the start, or a peer withholds them. */
+  /** The classes that have carried top-level fields which this schema lacks. */
   readonly withUnknown: readonly DataClass[]
 }
 
-/** Which fields a peer does not let this node read. */
-export interface Rights {
-  readonly peer: string
-  readonly role: PeerRole | undefined
-  readonly denied: readonly string[]
-}
-
-/** A peer with which not everything is shared. */
-export interface PartialPeer {
-  readonly role: PeerRole | undefined
-  /** The fields that one of the two does not let the other read. */
-  readonly denied: readonly string[]
-  /** The fields that the peer lacks. */
-  readonly lacks: readonly string[]
-  /** All fields that one of the two does not get from the other. Ascending. */
-  readonly hidden: readonly string[]
-  /** Whether nothing is synchronized with it yet: it has not said whether it knows of partial copies. */
-  readonly isSilent: boolean
-}
-
-/** A class of data without some fields, and its synchronization with all peers that share just this. */
+/** A class without some fields, and the machine that sends it to all peers with that `read` list. */
 export interface PartialCopy {
   readonly number: number
   readonly of: DataClass
-  readonly type: PartialType
+  readonly hidden: FieldSet
+  readonly type: AnyCrdt
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machine: SyncMachine<AnyCrdt, any>
   readonly sync: SyncView<AnyCrdt>
@@ -64,15 +39,7 @@ export interface PartialCopy {
 
 /** Everything is shared with everybody. */
 export const emptyPartial: () => PartialState = /* @__PURE__ */ once(() => {
-  return {
-    lacks: [],
-    writers: new Map(),
-    peers: new Map(),
-    rights: undefined,
-    copies: new Map(),
-    count: 0,
-    withUnknown: [],
-  }
+  return { lacks: [], denied: [], copies: new Map(), count: 0, withUnknown: [] }
 })
 
 /** A node, or one in the middle of a step. */
@@ -84,10 +51,9 @@ export function copyFor({ partial: { copies } }: OfNode, of: DataClass, peer: st
   return undefined
 }
 
-/** The machine that synchronizes a class of data with a peer: that of the whole, of a copy, or that which fetches one. */
+/** Returns the machine that syncs a class with a peer: the main one, or that of a copy. */
 export function syncWith(node: OfNode, of: DataClass, peer: string): SyncView<AnyCrdt> {
-  const { retake, sync } = node[of]
-  return retake?.peer === peer ? retake.sync : (copyFor(node, of, peer)?.sync ?? sync)
+  return (copyFor(node, of, peer) ?? node[of]).sync
 }
 
 /** The peers of a class of data, whatever is shared with them. The same map while there are no partial copies and nothing changes. */
@@ -102,13 +68,8 @@ export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKn
 }
 
 /** The fields that are not shared with a peer. Look into the list with `isHidden`. */
-export function hiddenFor(
-  { partial, outbox }: Pick<OfNode, 'partial'> & { readonly outbox: OutboxState },
-  peer: string,
-): readonly string[] {
-  return (
-    partial.peers.get(peer)?.hidden ?? (outbox.hidesFields ? outbox.contacts.get(peer)?.event.hidden : none) ?? none
-  )
+export function hiddenFor({ outbox }: { readonly outbox: OutboxState }, peer: string): readonly string[] {
+  return (outbox.hidesFields && outbox.contacts.get(peer)?.event.hidden) || none
 }
 
 const none: readonly string[] = []
@@ -150,21 +111,6 @@ export function holdsHidden(groups: Groups, key: string, hidden: readonly string
 /** The state with some parts changed. */
 export function partialWith(state: PartialState, parts: Partial<PartialState>): PartialState {
   return { ...state, ...parts }
-}
-
-/** Whether two ascending lists are equal. */
-export function isSame(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((name, i) => name === b[i])
-}
-
-/** What the peer is to this node. */
-export function roleOf({ peer, sync, edition }: Retake<AnyCrdt>): PeerRole | undefined {
-  return edition === undefined ? sync.peers.get(peer)?.role : edition.role
-}
-
-export function roleAt(node: OfNode, of: DataClass, peer: string): PeerRole | undefined {
-  const { retake } = node[of]
-  return retake?.peer === peer ? roleOf(retake) : syncWith(node, of, peer).peers.get(peer)?.role
 }
 
 /** The fields that are stored under a key. */

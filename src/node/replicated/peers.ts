@@ -1,31 +1,47 @@
 /**
- * The code of a store that syncs without an outbox: a server, or one of several equal peers. A store loads it on first use.
+ * The code of a store that sends confirmed state to others: a server, or one of several equal peers. A store loads it on first use.
  */
 
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
 import { areAble } from '../member-quorums'
-import type { Rebasing } from '../rebase/rebase'
+import type { NodeStart } from '../node-event'
+import type { StepContext } from '../part'
 import type { SyncExtensions } from '../sync/extensions'
 import { receiveAnyOrder } from '../sync/receive-early'
 import { rejections } from '../sync/rejections'
+import type { ClassSettings } from './class-settings'
 import { compactClass } from './compaction'
-import { followFirst, isApart, setApart } from './edition-handshake'
 import { judge } from './judge'
+import type { offerAgain } from './offer'
+import { growCopies, joinCopy, tellCopy } from './partial-copies'
+import type { ReplicatedSettings } from './settings'
 
 export const peers = {
-  isApart,
-  setApart,
-  followFirst,
   compactClass,
   rejections,
   receiveAnyOrder,
   judge,
   areAble,
+  joinCopy,
+  tellCopy,
+  growCopies,
 } as const
 
-/** The code of replicated data that is loaded on first use. */
-export interface ReplicatedCode extends Pick<Rebasing, 'rebase'> {
-  readonly sync: SyncExtensions
-  readonly peers: () => typeof peers
+/** Opens the storages of release 0ea9a66 that have retired writers. */
+export interface OldStorage {
+  restoreWriters(context: StepContext, settings: ClassSettings, start: NodeStart): void
+  loadAside(context: StepContext, settings: ClassSettings, start: NodeStart): void
+  setAside(context: StepContext, settings: ClassSettings, version: Delta<AnyCrdt>, lacks: readonly string[]): void
+  mergeAside(context: StepContext, settings: ClassSettings): void
 }
 
-export type Replicated = Rebasing & ReplicatedCode
+/** The code of replicated data that is loaded on first use. A getter throws until then, and the caller repeats the step. */
+export interface ReplicatedCode {
+  readonly sync: SyncExtensions
+  readonly peers: () => typeof peers
+  readonly offer: () => typeof offerAgain
+  readonly oldStorage: () => OldStorage
+}
+
+export type Replicated = ReplicatedSettings & ReplicatedCode

@@ -64,7 +64,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
       )
     }
     const isReliable = how.isReliable === true
-    return { of, type, machine: machineOf(type), machineOf, judge: ruleFor(of, type), isFiltering: changeFilter !== undefined, groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
+    return { of, type, machine: machineOf(type), machineOf, judge: ruleFor(of, type), groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
   }
   return {
     eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),

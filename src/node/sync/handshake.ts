@@ -10,7 +10,7 @@ import type { Context, Times } from './extensions'
 import { outboxEnd, outboxPosition } from './outbox'
 import { seenWith, sendOrBatch } from './send'
 import { acknowledged, outStream, streamWith } from './stream'
-import type { SyncEffect, SyncView } from './sync'
+import type { SyncEffect } from './sync'
 import type { MessageOf } from './sync-message'
 import {
   after,
@@ -22,7 +22,6 @@ import {
   releaseSnapshot,
   type SyncState,
   stateWith,
-  unknownPeer,
   withNewRow,
   withPeer,
   withRow,
@@ -43,11 +42,6 @@ export function sendHandshake<T extends AnyCrdt>(state: SyncState<T>, name: stri
   // It may have been the first to have what is not saved here yet, and waits for that.
   const told = isAllSaved(state) ? met : stateWith(met, { authors: authorsWith(met, [name]) })
   return { state: told, effects: [{ kind: 'send', to: name, message }] }
-}
-
-/** The answer to the handshake of a peer that is not synchronized with. It needs no answer itself. */
-export function handshakeReply(view: SyncView<AnyCrdt>, { session }: Hello): Hello {
-  return { ...helloTo(view as SyncState<AnyCrdt>, unknownPeer), heard: session }
 }
 
 /** Returns the `hello` for a peer, reusing the last one if it is equal. */

@@ -46,7 +46,7 @@ export function decodeMembers(bytes: Uint8Array): Members {
   return opened(bytes, membersMark, readMembers)
 }
 
-/** Decodes a record that others rely on. Returns undefined and reports the record if it is damaged. */
+/** Decodes a record. Returns undefined and reports the record if it is damaged. */
 export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
   try {
     return decode()

@@ -8,20 +8,12 @@
 import { invariant } from '../../core/base/error'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
-import type {
-  ClassMessage,
-  DeniedMessage,
-  MembersMessage,
-  NodeMessage,
-  PartialMessage,
-  WithheldMessage,
-} from '../node-message'
+import type { ClassMessage, DeniedMessage, MembersMessage, NodeMessage } from '../node-message'
 import type { MessageCodec } from '../part'
 import { readName, writeName } from './ask-name'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readBlobs, readFlag, readText, withBlobs, writeText } from './blobs'
 import { readMembers, writeMembers } from './members-codec'
-import { readPartial, writePartial } from './partial-codec'
 import { readPart, readRejected, readSync, writePart, writeRejected, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
@@ -34,7 +26,7 @@ const kindsMax = 32
 /** Numbers 0 to 6 for eventual data, and 7 to 13 for causal data. */
 const syncKinds = ['hello', 'changes', 'ack', 'fragment', 'had', 'ask', 'answer'] as const
 
-/** Numbers 14 to 30: a name, and the kind of message if the part has several numbers. */
+/** Numbers 14 to 30: a name, and the kind of message if the part has several numbers. Only 0ea9a66 sends `partial` and `retired`. */
 const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['strong', 'ask'],
   ['strong', 'answer'],
@@ -149,13 +141,11 @@ function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void
 }
 
 /** The other messages that need no codec of a part. */
-type CommonMessage = PartialMessage | WithheldMessage | MembersMessage | DeniedMessage
+type CommonMessage = MembersMessage | DeniedMessage
 
 /** Returns false for any other message. */
 function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
-  if (message.to === 'partial') writePartial(writeKind(to, 'partial').head, message)
-  else if (message.to === 'withheld') writeKind(to, 'withheld').head.uint(message.of === 'causal' ? 1 : 0)
-  else if (message.to === 'members') {
+  if (message.to === 'members') {
     if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
     else writeMembers(writeKind(to, 'members'), message.members)
   } else if (message.kind === 'denied' && (message.to === 'strong' || message.to === 'quorum')) {
@@ -167,8 +157,6 @@ function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
 }
 
 function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
-  if (name === 'partial') return readPartial(from.head)
-  if (name === 'withheld') return { to: 'withheld', of: readFlag(from) ? 'causal' : 'eventual' }
   if (name === 'rejected') return readRejected(from)
   if (name === 'part') return readPart(from)
   if (name === 'members') return { to: 'members', members: readMembers(from) }

@@ -50,6 +50,8 @@ export interface LinkedPeer {
   readonly given?: Grant | undefined
   /** This node's permissions at the peer. Undefined if the peer sent none. */
   readonly received?: Grant | undefined
+  /** True if this store has dialed it, on this connection or another one. */
+  readonly isDialed?: boolean
   /** True if its release has the outbox protocol. */
   readonly hasOutbox?: boolean
 }
@@ -209,7 +211,7 @@ class NodeLinks implements Links, LinkContext {
   }
 
   peers(): readonly LinkedPeer[] {
-    return [...this.open.keys()].sort().map(name => peerOf(this.to(name) as Link))
+    return [...this.open.keys()].sort().map(name => this.peerOf(this.to(name) as Link))
   }
 
   disconnect(peer: string, reason: string): void {
@@ -228,7 +230,7 @@ class NodeLinks implements Links, LinkContext {
       // What `authorize` answers now may be older than this.
       else each.close('permissions have changed')
     }
-    if (given !== undefined && this.open.has(peer)) this.events.permitted?.(peerOf(this.to(peer) as Link))
+    if (given !== undefined && this.open.has(peer)) this.events.permitted?.(this.peerOf(this.to(peer) as Link))
     return links.length > 0
   }
 
@@ -297,7 +299,7 @@ class NodeLinks implements Links, LinkContext {
     // A spread would reserve room for 17 links.
     this.open.set(name, same.concat(link))
     this.events.opened?.(link.connection)
-    this.events.connected(peerOf(link))
+    this.events.connected(this.peerOf(link))
     if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')
   }
 
@@ -311,7 +313,7 @@ class NodeLinks implements Links, LinkContext {
   }
 
   permitted(link: Link): void {
-    if (this.to(helloOf(link).name) === link) this.events.permitted?.(peerOf(link))
+    if (this.to(helloOf(link).name) === link) this.events.permitted?.(this.peerOf(link))
   }
 
   get failed(): LinkEvents['failed'] {
@@ -337,7 +339,7 @@ class NodeLinks implements Links, LinkContext {
     if (before.at(-1) !== link) return
     events.disconnected(name, reason, link.heardMs())
     const next = left.at(-1)
-    if (next !== undefined) events.connected(peerOf(next))
+    if (next !== undefined) events.connected(this.peerOf(next))
   }
 
   private refuse(connection: Connection, reason: string, code: CloseCode): ConnectionHandlers {
@@ -345,6 +347,23 @@ class NodeLinks implements Links, LinkContext {
     this.events.refused?.(connection.label, reason)
     this.events.ended?.(connection, { reason, code, wasOpen: false, isFault: false, isTheirs: false })
     return { frame: () => {}, closed: () => {} }
+  }
+
+  private peerOf(link: Link): LinkedPeer {
+    const { name, life } = helloOf(link)
+    const { label, isIncoming } = link.connection
+    const role = isIncoming === undefined ? undefined : isIncoming ? 'client' : 'server'
+    const isDialed = this.open.get(name)?.some(({ connection }) => connection.isIncoming === false) === true
+    return {
+      name,
+      life,
+      label,
+      role,
+      isDialed,
+      given: link.given(),
+      received: link.received(),
+      hasOutbox: link.level >= 3,
+    }
   }
 
   private isFull(): boolean {
@@ -365,13 +384,6 @@ class NodeLinks implements Links, LinkContext {
 const hasLater = (name: string): string => `two stores must not have one name, and a later ${name} is connected`
 
 const helloOf = (link: Link): Hello => link.hello() as Hello
-
-const peerOf = (link: Link): LinkedPeer => {
-  const { name, life } = helloOf(link)
-  const { label, isIncoming } = link.connection
-  const role = isIncoming === undefined ? undefined : isIncoming ? 'client' : 'server'
-  return { name, life, label, role, given: link.given(), received: link.received(), hasOutbox: link.level >= 3 }
-}
 
 const isPromise = (answer: Admission | Promise<Admission> | undefined): answer is Promise<Admission> =>
   typeof (answer as { readonly then?: unknown } | undefined)?.then === 'function'

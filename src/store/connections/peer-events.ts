@@ -16,6 +16,7 @@ import type { StoreLimits, StoreOptions } from '../options'
 import type { Plan } from '../plan'
 import type { Rights } from '../rights'
 import type { OutsideEvent, Shell } from '../shell'
+import { includes } from './grant'
 import type { LinkEnd } from './link'
 import type { LinkEvents, LinkedPeer } from './links'
 import type { Refusals } from './refusals'
@@ -149,7 +150,7 @@ class PeerEvents implements LinkEvents {
   }
 
   private meet(peer: LinkedPeer): void {
-    const { name, role } = peer
+    const { name, role, hasOutbox, isDialed } = peer
     const hidden = hiddenOf(peer, this.parts.plan)
     const denied = deniedBy(peer, this.parts.plan)
     this.hiddenFrom?.delete(name)
@@ -159,7 +160,9 @@ class PeerEvents implements LinkEvents {
     }
     this.instance.expect(name)
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
-    this.instance.shell.push({ kind: 'connected', peer: name, hasOutbox: peer.hasOutbox, ...about })
+    const write = peer.received?.write ?? true
+    const writable = this.parts.plan.written.filter(field => includes(write, field.name)).length
+    this.instance.shell.push({ kind: 'connected', peer: name, hasOutbox, isDialed, writable, ...about })
   }
 }
 

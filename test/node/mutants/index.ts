@@ -6,7 +6,6 @@ import { clientCluster } from '../support/client-cluster'
 import { nodeCluster } from '../support/node-cluster'
 import { permissionCluster } from '../support/permission-cluster'
 import { quorumCluster } from '../support/quorum-cluster'
-import { ruleCluster } from '../support/rule-cluster'
 import { weakCluster } from '../support/weak-cluster'
 import { ageMutants } from './ages'
 import { contendedMutants } from './contended'
@@ -15,8 +14,6 @@ import { nodeMutants } from './nodes'
 import { permissionMutants } from './permissions'
 import { quorumMutants } from './quorum-data'
 import { quorumRecoveryMutants, recoveryMutants } from './recovery'
-import { rejectionMutants } from './rejections'
-import { retiringMutants } from './retiring'
 import { sessionMutants } from './sessions'
 import { weakMutants } from './weak'
 
@@ -43,6 +40,5 @@ export const allMistakes: readonly Mistake[] = [
   })),
   ...permissionMutants.map(about => ({ ...about, scenario: permissionCluster(about.name, about) })),
   ...ageMutants.map(about => ({ ...about, scenario: agingCluster(about.name, about) })),
-  ...[...rejectionMutants, ...retiringMutants].map(about => ({ ...about, scenario: ruleCluster(about.name, about) })),
   ...sessionMutants.map(about => ({ ...about, scenario: clientCluster(about.name, about) })),
 ]

@@ -48,10 +48,7 @@ export const permissionMutants: readonly (Found & PermissionOptions)[] = [
     machine: (machine: Machine, id: string): Machine => ({
       initial: machine.initial,
       step(state, event) {
-        const isTold =
-          event.kind === 'message' &&
-          (event.message.to === 'eventual' || event.message.to === 'causal') &&
-          event.message.sync.kind === 'rejected'
+        const isTold = event.kind === 'message' && event.message.to === 'outbox' && event.message.body.kind === 'voids'
         return isTold && !isServer(id) ? { state, effects: [] } : machine.step(state, event)
       },
     }),

@@ -7,17 +7,23 @@ import { decodeMessage, encodeMessage } from './full-node'
 /** A stack takes longer to make than all else that is done with a damaged message. */
 const damaged = new Error('damaged')
 
-export const checkedWire = {
-  encode(message: NodeMessage): Uint8Array {
-    const body = encodeMessage(message)
+/** Adds a checksum to the bytes of `encode`. The simulator decodes only damaged messages. */
+export const withChecksum = <Message>(
+  encode: (message: Message) => Uint8Array,
+  decode: (body: Uint8Array) => Message,
+) => ({
+  encode(message: Message): Uint8Array {
+    const body = encode(message)
     const bytes = new Uint8Array(body.length + 4)
     bytes.set(body, 4)
     putUint32(bytes, 0, checksum(body, 0, body.length, 1))
     return bytes
   },
-  decode(bytes: Uint8Array): NodeMessage {
+  decode(bytes: Uint8Array): Message {
     const body = bytes.subarray(4)
     if (uint32At(bytes, 0) !== checksum(body, 0, body.length, 1)) throw damaged
-    return decodeMessage(body)
+    return decode(body)
   },
-}
+})
+
+export const checkedWire = withChecksum<NodeMessage>(encodeMessage, decodeMessage)

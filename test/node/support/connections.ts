@@ -1,7 +1,7 @@
 // Nodes with connections as stores have them: each keeps the order of its messages, has a delay and codecs of its own, and loses what is on
 // its way when it ends. Either end learns that by itself, and may have a new connection by then.
 
-import { type CausalContext, emptyContext } from 'meldkit'
+import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
 import type { DataClass } from '../../../src/node/node-message'
 import type { Broadcast } from '../../../src/node/sync/sync'
 import { type LastShort, lastShort } from '../../../src/node/wire/connection-codec'
@@ -65,8 +65,8 @@ export interface ConnectionsOptions {
   readonly wrap?: (machine: NodeMachine, name: string) => NodeMachine
   /** Makes the codec of one end of a connection, in place of the right one. */
   readonly codec?: (from: string, to: string, isShort: boolean, last: LastShort) => ConnectionCodec
-  /** Whether a node knows the short forms of messages. */
-  readonly knowsShort?: (name: string) => boolean
+  /** Returns true for a node of an earlier release, which knows neither the outbox nor the short forms of messages. */
+  readonly isEarlier?: (name: string) => boolean
   /** The fields that a client may not read. */
   readonly hidden?: (client: string) => readonly string[]
   readonly diskMs?: number
@@ -79,7 +79,7 @@ export function connections({
   options,
   wrap = machine => machine,
   codec = (_from, _to, isShort, last) => connectionCodec(isShort, last, 'kept'),
-  knowsShort = () => true,
+  isEarlier = () => false,
   hidden: hiddenFrom = () => [],
   diskMs = 3,
   stepped,
@@ -119,7 +119,9 @@ export function connections({
     }
     if (effect.kind === 'send') {
       const { to, message } = effect
-      const changes = 'sync' in message && message.sync.kind === 'changes' ? message.sync : undefined
+      // A follower submits entries in the same form.
+      const isSubmit = state.outbox.role === 'follower' && state.outbox.contacts.get(to)?.hello?.role === 'authority'
+      const changes = !isSubmit && 'sync' in message && message.sync.kind === 'changes' ? message.sync : undefined
       send(running, name, to, codec => codec.encode(message), changes && [message.to as DataClass, changes, changes.to])
     } else if (effect.kind === 'broadcast') {
       const { of, message } = effect
@@ -141,20 +143,22 @@ export function connections({
     } else if (effect.kind === 'cancel') timers.delete(effect.timer)
     else if (effect.kind === 'persist') {
       const { key, value, token } = effect
-      const writing = dataClasses.flatMap(of => {
-        const { writing } = state[of].disk
-        return writing?.token === token ? [[of, writing.seen] as const] : []
-      })
+      const writing = dataClasses.flatMap(of =>
+        [state[of].disk.writing, state.outbox[of].disk.writing].flatMap(write =>
+          write?.token === token ? [[of, write.seen] as const] : [],
+        ),
+      )
       after(
         diskMs,
         ifAlive(() => {
           if (value === undefined) disks.get(name)?.delete(key)
           else disks.get(name)?.set(key, value)
-          for (const [of, seen] of writing) durable.get(name)![of] = seen
+          for (const [of, seen] of writing) durable.get(name)![of] = joinContexts(durable.get(name)![of], seen)
           happen(name, { kind: 'persisted', token })
         }),
       )
     } else if (effect.kind === 'disconnect') problems.push(`${name} refuses ${effect.peer}: ${effect.reason}`)
+    else if (effect.kind === 'error') problems.push(`${name} reports: ${effect.text}`)
     else if (effect.kind === 'note') notes.set(effect.note, (notes.get(effect.note) ?? 0) + 1)
   }
 
@@ -212,7 +216,10 @@ export function connections({
     end.isMet = true
     running.wires.set(other.name, wire)
     const hidden = hiddenFrom(end.role === 'server' ? end.name : other.name)
-    happen(end.name, { kind: 'connected', peer: other.name, hidden, ...(end.role && { role: end.role }) })
+    const hasOutbox = !isEarlier(end.name) && !isEarlier(other.name)
+    // A node that dials becomes a follower, which an earlier release never does.
+    const isDialed = end.role === 'server' && !isEarlier(end.name)
+    happen(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed })
   }
 
   const closed = (wire: Wire, end: End) => {
@@ -232,19 +239,19 @@ export function connections({
 
   const endOf = (name: string, to: string, role: Role): End => {
     const { life, last } = nodes.get(name)!
-    return { name, role, life, codec: codec(name, to, knowsShort(name) && knowsShort(to), last), lastMs: 0, isMet: false, isOpen: true, heard: [] } // biome-ignore format: one line
+    return { name, role, life, codec: codec(name, to, !isEarlier(name) && !isEarlier(to), last), lastMs: 0, isMet: false, isOpen: true, heard: [] } // biome-ignore format: one line
   }
 
   const world = {
-    /** Starts a node with its disk. */
-    start(name: string, members: readonly string[]) {
+    /** Starts a node with its disk, perhaps in place of a `previous` one that ran without it. */
+    start(name: string, members: readonly string[], previous?: NodeState) {
       const machine = wrap(node(options(name))({ id: name }) as unknown as NodeMachine, name)
       if (!disks.has(name)) {
         disks.set(name, new Map())
         durable.set(name, { eventual: emptyContext(), causal: emptyContext() })
       }
       nodes.set(name, { machine, life: ++lives, last: lastShort(), timers: new Map(), wires: new Map(), state: machine.initial }) // biome-ignore format: one line
-      happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [] })
+      happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [], previous })
     },
     /** Ends a node at once. What it sent last may still arrive. */
     stop(name: string) {

@@ -25,21 +25,27 @@ import type { WeakTimes, WithWeak } from '../../../src/guarantees/weak/state'
 import { node as kernel, type NodeCode } from '../../../src/node/node'
 import type * as events from '../../../src/node/node-event'
 import type { CancelRequest, ReplicatedRequest } from '../../../src/node/node-event'
-import type { MembersMessage, ReplicatedMessage } from '../../../src/node/node-message'
+import type { ClassMessage, MembersMessage } from '../../../src/node/node-message'
 import type * as states from '../../../src/node/node-state'
+import { oldStorage } from '../../../src/node/old-storage/old-storage'
+import { deciding } from '../../../src/node/outbox/deciding'
+import { outboxCodec } from '../../../src/node/outbox/message-codec'
+import type { OutboxMessage } from '../../../src/node/outbox/messages'
+import { serving } from '../../../src/node/outbox/serving'
+import { settling } from '../../../src/node/outbox/settling'
+import type { Topology } from '../../../src/node/outbox/state'
 import type { MessageCodec } from '../../../src/node/part'
-import { rebase } from '../../../src/node/rebase/rebase'
+import { offerAgain } from '../../../src/node/replicated/offer'
 import { peers } from '../../../src/node/replicated/peers'
 import { schemaCodec } from '../../../src/node/schema/part'
 import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
-import { retiredCodec } from '../../../src/node/wire/retired-codec'
 import * as wire from '../../../src/node/wire/wire'
 import type { AnyCrdt } from '../../../src/types/contract'
-import { oldServer, type Retiring } from './old-server'
 
 export type NodeMessage =
-  | ReplicatedMessage
+  | ClassMessage
+  | OutboxMessage
   | MembersMessage
   | StrongMessage
   | QuorumMessage
@@ -69,8 +75,9 @@ export type NodeMachine<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt
 >
 
 export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt>
-  extends states.NodeOptions<E, C>,
-    Retiring {
+  extends Omit<states.NodeOptions<E, C>, 'topology'> {
+  /** By default it decides about changes itself, so that it also syncs over a network that loses messages. */
+  readonly topology?: Partial<Topology>
   readonly strong: readonly string[]
   readonly weak?: readonly WeakTimes[]
   readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
@@ -81,6 +88,18 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   /** Changes the code that the node gets. */
   readonly code?: (all: NodeCode) => NodeCode
 }
+
+const ownServer: Topology = {
+  decides: true,
+  authorizes: false,
+  dials: 0,
+  mayDial: false,
+  isRelayed: false,
+  hasPeers: true,
+}
+
+/** The topology of a client, whose changes wait in its outbox. */
+export const asClient: Partial<Topology> = { decides: false, dials: 1 }
 
 export function node<E extends AnyCrdt, C extends AnyCrdt>(
   options: NodeOptions<E, C>,
@@ -95,20 +114,25 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
     changeFilter,
     code = all => all,
   } = options
-  return (options.retireMin === undefined ? kernel : oldServer)(
-    options,
+  const whole = { ...options, topology: { ...ownServer, ...options.topology } }
+  return kernel(
+    whole,
     code({
       parts: [
         membershipPart(options.sync?.isReliable === true, changeFilter, peers.areAble),
         weakPart(weak, changeFilter),
         agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
-        quorumPart(quorum, options, operationsMax),
+        quorumPart(quorum, whole, operationsMax),
         agePart(bounds),
-        ...(options.recovers ? [recoveryPart(options, true)] : []),
+        ...(options.recovers ? [recoveryPart(whole, true)] : []),
       ],
       findPart: () => undefined,
       sync: allExtensions,
-      rebase: () => rebase,
+      oldStorage: () => oldStorage,
+      offer: () => offerAgain,
+      serving: () => serving,
+      deciding: () => deciding,
+      settling: () => settling,
       peers: () => peers,
     }),
   ) as never
@@ -122,9 +146,17 @@ const byName = new Map<string, MessageCodec>(
     age: ageCodec,
     recovery: recoveryCodec,
     schema: schemaCodec,
+    outbox: outboxCodec,
   }),
 )
-const codecs: wire.Codecs = name => (name === 'retired' ? (retiredCodec as never) : byName.get(name))
+const codecs: wire.Codecs = name => byName.get(name)
+
+/** Returns a broadcast as one `send` effect for each peer, and any other effect as it is. */
+export function unicasts(effect: NodeEffect): readonly Exclude<NodeEffect, { kind: 'broadcast' }>[] {
+  if (effect.kind !== 'broadcast') return [effect]
+  const { of, message, lives } = effect
+  return effect.to.map((to, i) => ({ kind: 'send', to, message: { to: of, sync: { ...message, to: lives[i]! } } }))
+}
 
 export const encodeMessage = (message: NodeMessage) => wire.encodeMessage(message, codecs)
 export const decodeMessage = (bytes: Uint8Array, limits: Limits = {}) =>

@@ -3,7 +3,7 @@
 import { type AnyCrdt, type Outcome, operationId } from 'meldkit'
 import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeRequest, NodeState } from './full-node'
-import { decodeMessage, encodeMessage, node } from './full-node'
+import { decodeMessage, encodeMessage, node, unicasts } from './full-node'
 
 type Happening = NodeEvent extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
 
@@ -24,6 +24,8 @@ export interface Network {
   readonly run: (ms: number) => void
   /** Connects a client to a server; what they say waits for the next step or run. */
   readonly connect: (client: string, server: string) => void
+  /** Connects two peers without roles, such as tabs or members. */
+  readonly meet: (one: string, other: string) => void
   /** Lets one message arrive, or one write be done. */
   readonly step: () => void
   /** Lets something else happen to a node, and what follows from it. */
@@ -53,6 +55,13 @@ export interface Network {
 /** The name of a pair in `cutPairs` and `latencyMs`. */
 export const pairOf = (a: string, b: string) => [a, b].sort().join(' ')
 
+const briefIn = (message: NodeMessage) =>
+  'sync' in message && message.sync.kind === 'changes' ? message.sync.brief : undefined
+
+/** Returns all that a message holds, as far as it is text. */
+export const textOf = (message: NodeMessage): string =>
+  Buffer.concat([encodeMessage(message), briefIn(message)?.bytes ?? new Uint8Array()]).toString('latin1')
+
 /** A network of nodes of one schema. */
 export function network<E extends AnyCrdt, C extends AnyCrdt>(
   options: NodeOptions<E, C>,
@@ -79,12 +88,13 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
     const wallMs = now + (skewMs.get(name) ?? 0)
     const step = machine.step(states.get(name)!, { ...event, wallMs, monotonicMs: now, random } as NodeEvent)
     states.set(name, step.state)
-    for (const effect of step.effects) carry(name, effect)
+    for (const effect of step.effects.flatMap(unicasts)) carry(name, effect)
   }
 
   const carry = (name: string, effect: NodeEffect) => {
     if (effect.kind === 'send') {
-      const message = decodeMessage(encodeMessage(effect.message))
+      // Only the codec of a connection writes the brief form of a change.
+      const message = briefIn(effect.message) ? effect.message : decodeMessage(encodeMessage(effect.message))
       sent.push({ from: name, to: effect.to, message })
       const pair = pairOf(name, effect.to)
       if (!cut.has(name) && !cut.has(effect.to) && !cutPairs.has(pair))
@@ -127,8 +137,13 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
       if (next !== undefined) happen(next.to, next.event)
     },
     connect(client, server) {
-      happen(server, { kind: 'connected', peer: client, role: 'client' })
-      happen(client, { kind: 'connected', peer: server, role: 'server' })
+      happen(server, { kind: 'connected', peer: client, role: 'client', hasOutbox: true })
+      happen(client, { kind: 'connected', peer: server, role: 'server', hasOutbox: true })
+    },
+    meet(one, other) {
+      happen(one, { kind: 'connected', peer: other, hasOutbox: true })
+      happen(other, { kind: 'connected', peer: one, hasOutbox: true })
+      drain()
     },
     start(name, members, own) {
       const machine = wrap(node(own ?? (options as unknown as NodeOptions))({ id: name }) as unknown as NodeMachine)

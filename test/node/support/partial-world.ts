@@ -3,10 +3,11 @@
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
 import { fieldSet } from '../../../src/node/field-set'
-import { partialType, partOf } from '../../../src/node/replicated/partial-type'
-import type { NodeMachine, NodeMessage } from './full-node'
-import { encodeMessage } from './full-node'
-import { type Network, network } from './pair'
+import { shownOf } from '../../../src/node/outbox/context'
+import { withoutFields } from '../../../src/node/replicated/without-fields'
+import type { NodeMachine } from './full-node'
+import { asClient } from './full-node'
+import { type Network, network, textOf } from './pair'
 
 export const fields = ['a', 'b', 'c'] as const
 export type Field = (typeof fields)[number]
@@ -63,8 +64,9 @@ export interface WorldOptions {
 }
 
 export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): PartialWorld {
-  const sync = isFar ? { largeEntries: 1, outboxMax: 2 } : {}
-  const net = network({ ...boards, strong: [], compactMs: 3000, compactDots: 5, sync }, wrap)
+  const sync = { isReliable: true, ...(isFar && { largeEntries: 1, outboxMax: 2 }) }
+  const options = { ...boards, strong: [], compactMs: 3000, compactDots: 5, sync }
+  const net = network(options, wrap)
   const rights = firstRights()
   const links = new Set<string>()
   const written = new Map<string, readonly string[]>()
@@ -75,6 +77,8 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
   const leaks: string[] = []
   const own = (key: string, word: string) => mine.set(key, [...(mine.get(key) ?? []), word])
   const isServer = (name: Name) => (servers as readonly string[]).includes(name)
+  const start = (name: Name) =>
+    net.start(name, servers, { ...options, topology: isServer(name) ? { authorizes: true } : asClient } as never)
   const pair = (one: string, other: string) => [one, other].sort().join(' ')
   const lacks = (name: string) => rights[name] ?? []
   let [count, looked] = [0, 0]
@@ -90,11 +94,11 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     }
   }
   const opened = (name: Name, peer: Name) => {
-    if (isServer(name) === isServer(peer)) return [name, { kind: 'connected', peer }] as const
-    if (name === liar) return [name, { kind: 'connected', peer, role: 'server' }] as const
+    if (isServer(name) === isServer(peer)) return [name, { kind: 'connected', hasOutbox: true, peer }] as const
+    if (name === liar) return [name, { kind: 'connected', hasOutbox: true, peer, role: 'server' }] as const
     const client = isServer(name) ? peer : name
     const role = isServer(name) ? 'client' : 'server'
-    return [name, { kind: 'connected', peer, role, hidden: namesOf(lacks(client)) }] as const
+    return [name, { kind: 'connected', hasOutbox: true, peer, role, hidden: namesOf(lacks(client)) }] as const
   }
   const disconnect = (one: Name, other: Name) => {
     look()
@@ -118,7 +122,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
   }
   const linked = (name: Name) => [...servers, ...clients].filter(other => links.has(pair(name, other)))
   const contentOf = (name: Name, of: Of, field: Field): unknown =>
-    (view(boards[of] as never, net.state(name)[of].sync.replica as never) as never)[`${of} ${field}`]
+    (view(boards[of] as never, shownOf(net.state(name), of) as never) as never)[`${of} ${field}`]
   const shown = (name: Name, of: Of, field: Field): readonly string[] => {
     const value = contentOf(name, of, field)
     const words =
@@ -138,7 +142,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
 
   for (const name of [...servers, ...clients]) {
     for (const other of [...servers, ...clients]) if (name < other) net.cutPairs.add(pair(name, other))
-    net.start(name, ['one', 'two'])
+    start(name)
   }
   return {
     net,
@@ -170,7 +174,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
       net.run(2)
       for (const peer of peers) disconnect(name, peer)
       net.stop(name)
-      net.start(name, ['one', 'two'])
+      start(name)
       for (const peer of peers) connect(name, peer)
     },
     write(name, of, into) {
@@ -216,14 +220,8 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     shown,
     sure: words => words.filter(word => !unsure.has(word)),
     bytes(name, of, without) {
-      const { replica } = net.state(name)[of].sync
-      const type = partialType(boards[of], fieldSet(namesOf(without)))
-      return Buffer.from(encode(type.part, partOf(type, replica))).toString('hex')
+      const replica = withoutFields(boards[of], shownOf(net.state(name), of), fieldSet(namesOf(without)))
+      return Buffer.from(encode(boards[of], replica as never)).toString('hex')
     },
   }
-}
-
-/** All that a message says, as far as it is text. */
-function textOf(message: NodeMessage): string {
-  return Buffer.from(encodeMessage(message)).toString('latin1')
 }

@@ -1,5 +1,6 @@
 // Servers with rules, and clients that try everything: n1 to n3 are the members. n4 may change the field `left`, n5 `right` and say what
 // it does, all others may only read. Whoever makes something puts its name on it, so that nobody needs to know how it came somewhere.
+// Connections are ordered and lossless (`links.ts`), so all nodes run the outbox protocol.
 
 import {
   addWinsSet,
@@ -23,17 +24,19 @@ import {
 } from 'meldkit'
 import type { History } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { hasSeen } from '../../../src/core/clock/causal-context'
+import { hasSeen, subtractContexts } from '../../../src/core/clock/causal-context'
 import { champEntries } from '../../../src/core/collections/champ'
 import { shownOf } from '../../../src/guarantees/weak/state'
 import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
 import { votersOf } from '../../../src/node/members'
 import type { DataClass } from '../../../src/node/node-message'
+import { shownOf as replicaShownBy } from '../../../src/node/outbox/context'
+import { missingIn } from '../../../src/node/outbox/ledger'
 import { receiptIn } from '../../../src/node/replicated/receipts'
-import { lossy } from '../../support/lossy'
-import { checkedWire } from './checked-wire'
-import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'
-import { node } from './full-node'
+import { atomicWrite, damagedIn, emptySnapshot, latestIn, type Persist, type Snapshot } from './atomic-disk'
+import type { NodeEffect, NodeEvent, NodeMachine, NodeRequest, NodeState } from './full-node'
+import { node, unicasts } from './full-node'
+import { type Frame, frameWire, links, linkTimer } from './links'
 
 export const Fields = openStruct({ left: addWinsSet<string>(), right: addWinsSet<string>() })
 type Side = 'left' | 'right'
@@ -63,8 +66,10 @@ type Request = { readonly way: (typeof ways)[number]; readonly of: DataClass; re
 /** What was made, as far as it must stay. */
 type Answer = { readonly made: string; readonly of: DataClass; readonly side: Side } | null
 
-type Event = ProtocolEvent<NodeMessage, Request, Uint8Array>
-type Effect = ProtocolEffect<NodeMessage, Answer, Uint8Array>
+type Event = ProtocolEvent<Frame, Request, Snapshot>
+type Effect = ProtocolEffect<Frame, Answer, Snapshot>
+
+type Untimed<Timed> = Timed extends unknown ? Omit<Timed, 'wallMs' | 'monotonicMs' | 'random'> : never
 
 interface Waiting {
   readonly asked: OperationId
@@ -74,7 +79,8 @@ interface Waiting {
 
 export interface PermissionState {
   readonly node: State
-  readonly connected: readonly string[]
+  /** The storage with the writes that are under way. */
+  readonly disk: Snapshot
   /** Changes that must stay, once they are saved. */
   readonly waiting: readonly Waiting[]
   readonly nowMs: number
@@ -84,8 +90,6 @@ export interface PermissionOptions {
   readonly faults?: readonly FaultKind[]
   /** Whether disks forget and nodes leave for good: then what only they had is gone. */
   readonly isRisky?: boolean
-  /** Whether nothing may be left of a change that was forbidden in one of its fields, also where its maker may change the others. */
-  readonly areWhole?: boolean
   /** What a mutant changes. */
   readonly changeFilter?: ChangeFilter
   readonly machine?: (machine: NodeMachine<Data, Data>, id: string) => NodeMachine<Data, Data>
@@ -95,12 +99,14 @@ export interface PermissionOptions {
 interface Known {
   /** Where an element was added, by its text, and with which dot: one whose dot was seen and that is not there was removed. */
   readonly made: Map<string, { readonly of: DataClass; readonly side: Side; readonly id: ReplicaId; readonly counter: number }> // biome-ignore format: one line
-  /** Whether a change that is forbidden in one of its fields must be gone from the others as well. */
-  readonly areWhole: boolean
 }
 
+/** The confirmed state of a node, joined with its outbox. */
+const shownBy = (state: State, of: DataClass) =>
+  replicaShownBy(state as unknown as NodeState, of) as unknown as State[DataClass]['sync']['replica']
+
 const elementsOf = (state: State, of: DataClass, side: Side): ReadonlySet<string> =>
-  view(Fields, state[of].sync.replica)[side]
+  view(Fields, shownBy(state, of))[side]
 
 /** Who may remove something or change the members adds something instead: then whatever goes was removed by somebody who may not. */
 const asked = (request: Request, self: string): Request => {
@@ -160,71 +166,94 @@ function permissionNode(
     strong: ['r'],
     quorum: { q: quorum(register<string | null>(null)) },
     weak: [{ name: 'here', expireMs: 400, gatherMs: 5, isRepeated: true, writersMax: 100 }],
-    ...(isServer(id) && { changeFilter }),
+    sync: { isReliable: true },
+    ...(isServer(id)
+      ? { changeFilter, topology: { authorizes: true } }
+      : { topology: { decides: false, dials: servers.length } }),
   })({ id })
   const machine = wrap(right, id)
+  /** Passes an event to the node, within the current step. */
+  let tell: (event: Untimed<NodeEvent<Data, Data>>) => void
+  let epoch = 0
+  const connections = links({
+    connected(peer) {
+      // Clients connect to servers, and not to each other.
+      const role = isServer(peer) ? (isServer(id) ? undefined : 'server') : 'client'
+      tell({ kind: 'connected', peer, role, hasOutbox: true })
+    },
+    disconnected: peer => tell({ kind: 'disconnected', peer }),
+    message: (from, message) => tell({ kind: 'message', from, message }),
+  })
   return {
-    initial: { node: machine.initial, connected: [], waiting: [], nowMs: 0 },
+    initial: { node: machine.initial, disk: emptySnapshot, waiting: [], nowMs: 0 },
     step(before, event) {
-      const { wallMs, monotonicMs, random } = event
-      const now = { wallMs, monotonicMs, random }
+      const { wallMs, monotonicMs } = event
       const effects: Effect[] = []
-      let state = before.node
-      let waiting = event.kind === 'start' ? [] : before.waiting
-      const hear = (told: NodeEvent<Data, Data>): void => {
-        const next = machine.step(state, told)
-        state = next.state
-        for (const effect of lossy(next.effects)) {
-          if (effect.kind === 'disconnect' || effect.kind === 'rejected') continue
-          if (effect.kind !== 'reply') {
-            effects.push(effect)
-            continue
-          }
-          const { operation, outcome } = effect
-          // Of what others must agree on nobody waits for the answer.
-          if (event.kind !== 'request' || event.operation !== operation) continue
-          const changed =
-            outcome.kind === 'ok' && outcome.value.kind === 'changed' ? outcome.value.operation : undefined
-          const request = event.kind === 'request' ? asked(event.request, id) : undefined
-          if (request?.way === 'add' && changed !== undefined) {
-            const { of, side, number } = request
-            const text = `${id}:${number}`
-            const dot = operationIdParts(changed)
-            if (mayChange(id, side)) {
-              known.made.set(text, { of, side, id: dot.replica as ReplicaId, counter: dot.number })
-              waiting = [...waiting, { asked: operation, operation: changed, answer: { made: text, of, side } }]
-              continue
-            }
-          }
+      const refused: string[] = []
+      const writes: Persist[] = []
+      let { node: state, disk, waiting } = before
+      let { random } = event
+
+      function answer({ operation, outcome }: Extract<NodeEffect, { kind: 'reply' }>): void {
+        // Of what others must agree on nobody waits for the answer.
+        if (event.kind !== 'request' || event.operation !== operation) return
+        const changed = outcome.kind === 'ok' && outcome.value.kind === 'changed' ? outcome.value.operation : undefined
+        const { way, of, side, number } = asked(event.request, id)
+        if (way !== 'add' || changed === undefined || !mayChange(id, side)) {
           effects.push({ kind: 'reply', operation, outcome: outcome.kind === 'ok' ? ok(null) : outcome })
+          return
+        }
+        const text = `${id}:${number}`
+        const dot = operationIdParts(changed)
+        known.made.set(text, { of, side, id: dot.replica as ReplicaId, counter: dot.number })
+        waiting = [...waiting, { asked: operation, operation: changed, answer: { made: text, of, side } }]
+      }
+
+      tell = told => {
+        random = (Math.imul(random, 1_664_525) + 1_013_904_223) >>> 0
+        const next = machine.step(state, Object.assign({}, told, { wallMs, monotonicMs, random }))
+        state = next.state
+        for (const effect of next.effects.flatMap(unicasts)) {
+          if (effect.kind === 'send') connections.send(effect.to, effect.message)
+          else if (effect.kind === 'persist') writes.push(effect)
+          else if (effect.kind === 'reply') answer(effect)
+          else if (effect.kind === 'disconnect') refused.push(effect.peer)
+          else if (effect.kind === 'error') throw new Error(effect.text)
+          else if (effect.kind !== 'rejected' && effect.kind !== 'warning') effects.push(effect)
         }
       }
-      let connected = event.kind === 'start' ? [] : before.connected
-      if (event.kind === 'request' && ['strong', 'quorum', 'members'].includes(event.request.way))
-        effects.push({ kind: 'reply', operation: event.operation, outcome: ok(null) })
-      if (event.kind === 'request') hear({ ...event, request: requestOf(asked(event.request, id), id, state) })
-      else if (event.kind === 'start') hear({ ...event, members: servers })
-      else if (event.kind !== 'members') hear(event)
-      if (event.kind === 'start' || event.kind === 'members') {
-        // Clients connect to servers, and not to each other.
-        const others = event.members.filter(name => name !== id && (isServer(id) || isServer(name)))
-        for (const peer of connected) if (!others.includes(peer)) hear({ kind: 'disconnected', peer, ...now })
-        for (const peer of others)
-          if (!connected.includes(peer))
-            hear({
-              kind: 'connected',
-              peer,
-              role: isServer(peer) ? (isServer(id) ? undefined : 'server') : 'client',
-              ...now,
-            })
-        connected = others
+
+      if (event.kind === 'request') {
+        if (['strong', 'quorum', 'members'].includes(event.request.way))
+          effects.push({ kind: 'reply', operation: event.operation, outcome: ok(null) })
+        tell({ ...event, request: requestOf(asked(event.request, id), id, state) })
+      } else if (event.kind === 'start') {
+        connections.restart()
+        disk = latestIn(event.records)
+        tell({ ...event, members: servers, records: disk.records, damaged: damagedIn(event.damaged) })
+      } else if (event.kind === 'message') connections.receive(event.from, event.message)
+      else if (event.kind === 'timer' && event.timer === linkTimer) connections.tick()
+      else if (event.kind !== 'members') tell(event)
+      // A list of an earlier epoch may arrive late.
+      if (event.kind === 'start' || (event.kind === 'members' && event.epoch > epoch)) {
+        epoch = event.epoch
+        connections.keep(event.members.filter(name => name !== id && (isServer(id) || isServer(name))))
+      }
+      for (const peer of refused) connections.reconnect(peer)
+      if (writes.length > 0) {
+        const write = atomicWrite(disk, writes)
+        disk = write.value
+        effects.push(write)
       }
       waiting = waiting.filter(({ asked: client, operation, answer }) => {
         if (!receiptIn(state as unknown as NodeState, operation).isSaved) return true
         effects.push({ kind: 'reply', operation: client, outcome: ok(answer) })
         return false
       })
-      return { state: { node: state, connected, waiting, nowMs: monotonicMs }, effects }
+      return {
+        state: { node: state, disk, waiting, nowMs: monotonicMs },
+        effects: [...effects, ...connections.flush()],
+      }
     },
   }
 }
@@ -233,22 +262,24 @@ function permissionNode(
 export function forbiddenAt(
   self: string,
   { node: state, nowMs }: PermissionState,
-  { made, areWhole }: Known,
+  { made }: Known,
 ): string | undefined {
   for (const of of classes) {
     for (const side of ['left', 'right'] as const) {
       const elements = elementsOf(state, of, side)
       for (const text of elements) {
         const author = text.split(/[ :]/).at(-2) as string
-        const isPart = areWhole && text.startsWith('both ')
-        if (author !== self && !isServer(author) && !(!isPart && mayChange(author, side)))
+        // No client may change both fields, and a transaction is void as a whole.
+        const isPart = text.startsWith('both ')
+        if (author !== self && !isServer(author) && (isPart || !mayChange(author, side)))
           return `${self} has ${text} in the ${of} field ${side}`
       }
       if (!isServer(self)) continue
+      // A server that has lost a change lists it as missing until a peer that may write the field returns it.
+      const seen = subtractContexts(state[of].sync.replica.seen, missingIn(state.outbox[of].ledger, side))
       for (const [text, dot] of made) {
         const isGone = dot.of === of && dot.side === side && !elements.has(text)
-        if (isGone && hasSeen(state[of].sync.replica.seen, dot.id, dot.counter))
-          return `${text} was removed from ${of} ${side} of ${self}`
+        if (isGone && hasSeen(seen, dot.id, dot.counter)) return `${text} was removed from ${of} ${side} of ${self}`
       }
     }
   }
@@ -272,8 +303,8 @@ export function forbiddenAt(
 export function permissionCluster(
   name: string,
   about: PermissionOptions,
-): Scenario<PermissionState, NodeMessage, Request, Answer, Uint8Array> {
-  const known: Known = { made: new Map(), areWhole: about.areWhole === true }
+): Scenario<PermissionState, Frame, Request, Answer, Snapshot> {
+  const known: Known = { made: new Map() }
   const looked = new Map<string, readonly unknown[]>()
   return {
     name,
@@ -282,7 +313,7 @@ export function permissionCluster(
     durationMs: 1000,
     faults: about.faults ?? usualFaults,
     mayBeUnknown: true,
-    wire: checkedWire,
+    wire: frameWire,
     protocol({ id }) {
       // The first node of a run.
       if (id === 'n1') {
@@ -305,8 +336,8 @@ export function permissionCluster(
     always(cluster, stepped) {
       const state = cluster.get(stepped)
       if (state === undefined) return undefined
-      const { eventual, causal, weak, strong, quorum: copies, members } = state.node
-      const parts = [eventual.sync.replica, causal.sync.replica, weak, strong.acceptors, copies.replica, members]
+      const { weak, strong, quorum: copies, members } = state.node
+      const parts = [...classes.map(of => shownBy(state.node, of)), weak, strong.acceptors, copies.replica, members]
       const before = looked.get(stepped)
       if (parts.every((part, i) => part === before?.[i])) return undefined
       looked.set(stepped, parts)
@@ -325,12 +356,15 @@ function lackingIn(
 ): string | undefined {
   const [first, ...others] = [...cluster]
   if (first === undefined) return undefined
+  // A void needs all members. While one is gone, forbidden changes stay in the outboxes of their authors.
+  const canVoid = servers.every(name => cluster.has(name))
   for (const of of classes) {
-    const bytesOf = ({ node: state }: PermissionState) => Buffer.from(encode(Fields, state[of].sync.replica))
+    const bytesOf = ({ node: state }: PermissionState) =>
+      Buffer.from(encode(Fields, canVoid ? shownBy(state, of) : state[of].sync.replica))
     const other = others.find(([, state]) => !bytesOf(state).equals(bytesOf(first[1])))
     if (other !== undefined) return `${of} data of ${first[0]} and ${other[0]} differ`
   }
-  const forbidden = forbiddenAt('nobody', first[1], known)
+  const forbidden = forbiddenAt(canVoid || isServer(first[0]) ? 'nobody' : first[0], first[1], known)
   if (forbidden !== undefined || isRisky) return forbidden
   for (const { output } of history) {
     if (output === null || output === undefined) continue

@@ -19,9 +19,10 @@ import {
 } from 'meldkit'
 import { memoByIdentity } from '../../../src/core/base/memo'
 import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/core/clock/causal-context'
-import { receiptIn } from '../../../src/node/replicated/receipts'
+import { shownOf } from '../../../src/node/outbox/context'
+import { receiptState } from '../../../src/store/receipts'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'
-import type { NodeOptions, NodeState } from './full-node'
+import { asClient, type NodeOptions, type NodeState } from './full-node'
 
 export const Page = struct({
   tags: addWinsSet<string>(),
@@ -60,6 +61,10 @@ export function dice(seed: number): (below: number) => number {
   }
 }
 
+/** Returns the members that have saved a change, as its receipt in a store lists them. */
+export const savedBy = (state: NodeState, operation: OperationId): readonly string[] =>
+  receiptState({ state: () => state, plan: { eventual: Page, causal: Page } } as never, operation).by
+
 const pausesMs = [0, 0, 0, 0, 1, 2, 4, 7, 15, 40, 120, 400, 1600]
 
 export function reliableRun(seed: number, mistake: Mistake = {}): Run {
@@ -71,7 +76,8 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
   const members = pick([[], servers, servers.slice(0, 1)])
   const clients = Array.from({ length: clientsCount }, (_, i) => `c${i}`)
   const tabs = draw(3) === 0 ? clients.slice(0, 2 + draw(2)) : []
-  const old = draw(3) === 0 ? [pick([...servers, ...clients])] : []
+  // A client of this release does not sync with a server of an earlier one.
+  const old = draw(3) === 0 ? [pick(clients)] : []
   const isVolatile = (name: string) => !servers.includes(name) && draw(2) === 0
   const volatile = clients.filter(isVolatile)
   const sync: NodeOptions['sync'] = {
@@ -92,7 +98,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
   const net = connections({
     ...mistake,
     draw,
-    knowsShort: name => !old.includes(name),
+    isEarlier: name => old.includes(name),
     options: name => ({
       eventual: Page,
       causal: Page,
@@ -100,12 +106,13 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       isVolatile: volatile.includes(name),
       sync: { ...sync, isReliable: !old.includes(name) },
       ...compact,
+      ...(clients.includes(name) && !old.includes(name) && { topology: asClient }),
       ...(isFiltering && servers.includes(name) && { changeFilter: () => undefined }),
     }),
     stepped(name, state) {
       for (const { operation, by, dot, of } of made) {
         if (by !== name || state.life === 0) continue
-        for (const member of receiptIn(state, operation).by)
+        for (const member of savedBy(state, operation))
           if (!hasSeen(net.durable(member)[of], ...dot)) early ??= `${name} takes ${operation} for saved at ${member}`
       }
     },
@@ -113,7 +120,9 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
 
   const homes = new Map<string, string>()
   const connectClient = (name: string) => {
-    const home = draw(3) === 0 ? pick(servers) : (homes.get(name) ?? pick(servers))
+    // A server that dials is an edge unless it is a member, and an edge refuses clients of earlier releases.
+    const open = old.includes(name) && members.length < servers.length ? servers.slice(0, 1) : servers
+    const home = draw(3) === 0 ? pick(open) : (homes.get(name) ?? pick(open))
     homes.set(name, home)
     net.connect(name, home, 1 + draw(draw(4) === 0 ? 150 : 20))
   }
@@ -132,7 +141,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     if (!net.isUp(name)) return
     const of = draw(4) === 0 ? 'causal' : 'eventual'
     const what = pick(['add', 'like', 'write', 'write', 'write', 'vote', 'remove'] as const)
-    const { replica } = net.state(name)[of].sync
+    const replica = shownOf(net.state(name), of)
     const mine = made.filter(each => each.of === of && each.what === 'add' && hasSeen(replica.seen, ...each.dot))
     const word = what === 'remove' ? (mine.length === 0 ? undefined : pick(mine).word) : `<${made.length}>`
     if (word === undefined) return
@@ -162,7 +171,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     const state = net.state(name)
     for (const each of made)
       if (each.by === name && each.isSure)
-        each.isSure = hasSeen(net.durable(name)[each.of], ...each.dot) || receiptIn(state, each.operation).by.length > 0
+        each.isSure = hasSeen(net.durable(name)[each.of], ...each.dot) || savedBy(state, each.operation).length > 0
     net.stop(name)
   }
 
@@ -192,6 +201,8 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
   // Less than after what nobody has acknowledged is sent again.
   net.run(3000)
   const names = [...servers, ...clients]
+  // A tab of an earlier release repeats its changes to the other tabs, which ignore it while they follow a server.
+  const hasOldTab = old.some(name => tabs.includes(name))
   const problem = () =>
     net.problems[0] ??
     early ??
@@ -199,8 +210,8 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       names.map(name => [name, net.state(name)]),
       made,
     ) ??
-    ((net.notes.get('sent again') ?? 0) > before ? 'something was sent again' : undefined) ??
-    twice(net.wires)
+    ((net.notes.get('sent again') ?? 0) > before && !hasOldTab ? 'something was sent again' : undefined) ??
+    twice(net.wires.filter(({ ends }) => !ends.some(({ name, role }) => role === undefined && old.includes(name))))
   const found =
     problem() ??
     ((net.run(240_000) || net.timers().length > 0) && old.length === 0
@@ -215,7 +226,7 @@ type Named = readonly (readonly [name: string, state: NodeState])[]
 /** Whether all have the same, with each change once. */
 function lacking(nodes: Named, made: readonly Made[]): string | undefined {
   for (const of of dataClasses) {
-    const replicas = nodes.map(([, state]) => state[of].sync.replica as never)
+    const replicas = nodes.map(([, state]) => shownOf(state, of) as never)
     const first = replicas[0] as unknown as { readonly seen: CausalContext }
     const bytes = Buffer.from(encode(Page, first as never))
     const other = replicas.findIndex(replica => !bytes.equals(encode(Page, replica)))
@@ -273,7 +284,7 @@ function unsaved(
           by === name &&
           isSure &&
           net.isLinked(name, member) &&
-          !receiptIn(net.state(name), operation).by.includes(member)
+          !savedBy(net.state(name), operation).includes(member)
         )
           return `${name} does not know that ${operation} is saved at ${member}`
   return undefined

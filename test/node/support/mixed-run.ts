@@ -1,13 +1,13 @@
-// An old server retires writers again and again, while nodes crash, connections break, clients return after several editions, and members
-// change. A seed is a schedule. In the end all nodes must have the same bytes and the right value, and be quiet.
+// Nodes crash, connections break, permissions and members change, and tabs take storages over. A seed is a schedule.
+// In the end all nodes must have the same bytes and the right value, and be quiet.
 
 import { operationId } from 'meldkit'
-import { isUnsent, joinsOf } from '../../../src/node/replicated/deferred-merge'
-import { connections, dataClasses } from './connections'
-import type { NodeMachine, NodeOptions, NodeState } from './full-node'
+import { joinsOf } from '../../../src/node/replicated/part'
+import { connections } from './connections'
+import { asClient, type NodeMachine, type NodeOptions } from './full-node'
 import { handing } from './handing'
+import { guest, mixedEdits, pages, tagsIn } from './mixed-edits'
 import { dice, type Mistake, type Run } from './reliable-run'
-import { guest, pages, retiringEdits, tagsIn } from './retiring-edits'
 
 /** What a run may have besides one server and its clients. */
 const features = [
@@ -31,8 +31,6 @@ const features = [
   'promotion',
   /** A node goes on with what it had in memory, and its own disk or that of another tab. */
   'takeover',
-  /** The servers are upgraded at one of their restarts, and restore the writers. */
-  'upgrade',
 ] as const
 type Feature = (typeof features)[number]
 
@@ -41,20 +39,12 @@ const stepsMax = 100_000
 const pausesMs = [0, 0, 0, 1, 2, 4, 7, 15, 40, 40, 120, 400]
 const syncs = [{}, {}, { outboxMax: 8 }, { windowBytes: 200 }, { largeEntries: 4 }, { messageBytes: 300, largeEntries: 6 }] // biome-ignore format: one line
 
-const isWriting = ({ eventual, causal, token, saved }: NodeState) =>
-  saved < token || eventual.disk.gathered !== undefined || causal.disk.gathered !== undefined
-
-/** Runs the schedule of a seed, with the given features or those that the seed draws. */
-export function retiringRun(
-  seed: number,
-  { wrap = same => same }: Mistake = {},
-  given?: readonly Feature[],
-  code?: NodeOptions['code'],
-): Run {
+/** Runs the schedule of a seed. */
+export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, code?: NodeOptions['code']): Run {
   const draw = dice(seed)
   const pick = <T>(from: readonly T[]): T => from[draw(from.length)] as T
   const drawn = features.filter(() => draw(3) === 0)
-  const has = (feature: Feature) => (given ?? drawn).includes(feature)
+  const has = (feature: Feature) => drawn.includes(feature)
   const clients = Array.from({ length: 3 + draw(3) }, (_, i) => `c${i}`)
   const tabs = has('tabs') ? clients.slice(0, 2 + draw(2)) : []
   const equal = has('equal') ? clients.at(-1) : undefined
@@ -68,17 +58,12 @@ export function retiringRun(
     ...(code && { code }),
     strong: [],
     sync: { ...pick(syncs), isReliable: true },
-    retireMs: pick([0, 0, 100]),
-    retireMin: 1 + draw(3),
     compactMs: pick([10, 30, 200]),
     groupMs: pick([0, 0, 40]),
     compactDots: pick([5, 1000]),
   }
   let steps = 0
-  /** Questions about retired writers get no answer, and are repeated later: a large snapshot takes as long. */
-  let isDelaying = false
   let isRestricted = true
-  let isUpgraded = false
   const judging = draw(3) === 0 && { changeFilter: () => undefined }
   const net = connections({
     draw,
@@ -87,17 +72,10 @@ export function retiringRun(
     options: name => ({
       ...common,
       ...(!clients.includes(name) && judging),
-      ...((isUpgraded || clients.includes(name)) && { retireMin: undefined }),
+      topology: clients.includes(name) ? asClient : { dials: name === 'edge' ? 1 : 0 },
       isVolatile: volatile.includes(name),
     }),
-    wrap({ initial, step }, name) {
-      const machine: NodeMachine = {
-        initial,
-        step: (state, event) =>
-          isDelaying && event.kind === 'message' && event.message.to === 'retired'
-            ? { state, effects: [] }
-            : step(state, event),
-      }
+    wrap(machine, name) {
       const isHanding = has('handover') && clients.includes(name) && !volatile.includes(name)
       return wrap(isHanding ? (handing(machine as never, name) as unknown as NodeMachine) : machine, name)
     },
@@ -107,7 +85,7 @@ export function retiringRun(
       if (isLasting) edits.saved(net.durable(name))
     },
   })
-  const edits = retiringEdits(net, draw)
+  const edits = mixedEdits(net, draw)
 
   const homes = new Map<string, string>()
   const link = (name: string, to: string, areEqual = false) => {
@@ -136,8 +114,6 @@ export function retiringRun(
   const offline = new Set(clients.filter(() => draw(4) === 0))
   const leave = (name: string) => {
     const isPromoted = name === guest && has('promotion') && !offline.has(name) && !offline.has('edge')
-    // With other fields a client makes its pending changes again: none of them may be on its way.
-    if (isPromoted) settle(2000)
     offline.add(name)
     for (const wire of net.wires)
       if (wire.ends.some(end => end.name === name && end.isOpen) && !wire.ends.every(end => tabs.includes(end.name)))
@@ -146,13 +122,9 @@ export function retiringRun(
   }
   const stop = (name: string) => {
     if (!net.isUp(name)) return
-    // Two limits of hidden fields, see docs/limits.md: a server must not lose what its guest has, nor a guest what it has made again.
-    const mustSave = has('guest') && (name === guest || !clients.includes(name))
-    while (mustSave && isWriting(net.state(name)) && net.problems.length === 0) net.run(1)
-    isUpgraded ||= has('upgrade') && name === 'one' && net.notes.has('writers retired')
     edits.stopped(name)
     net.stop(name)
-    if (volatile.includes(name) || (name === 'edge' && !mustSave && draw(2) === 0)) net.wipe(name)
+    if (volatile.includes(name) || (name === 'edge' && draw(2) === 0)) net.wipe(name)
   }
   const settle = (ms: number) => {
     for (let i = 0; i < 4; i++) {
@@ -165,24 +137,11 @@ export function retiringRun(
   const takeOver = (name: string) => {
     const from = clients.includes(name) ? pick(clients) : name
     if (!net.isUp(from) || [name, from].includes(guest)) return
-    const requests = joinsOf(net.state(from))
-    // The other one goes on here, and must not take its changes for unsent.
-    if (from !== name && dataClasses.some(of => isUnsent(net.state(from)[of]))) return
+    const previous = net.state(from)
     stop(name)
-    net.start(name, ['one'])
-    for (const request of requests) net.happen(name, { kind: 'request', operation: operationId('store', 1), request })
-  }
-  /** Lets time pass. Sometimes the server crashes just after it has started an edition. */
-  const pause = (ms: number) => {
-    const editions = () => net.notes.get('writers retired')
-    const before = editions()
-    if (draw(4) > 0) net.run(ms)
-    else {
-      for (let left = ms; left > 0 && editions() === before; left--) net.run(1)
-      if (editions() === before) return
-      net.run(draw(25))
-      stop(servers[0] as string)
-    }
+    net.start(name, ['one'], previous)
+    for (const request of previous.outbox.role === 'follower' ? [] : joinsOf(previous))
+      net.happen(name, { kind: 'request', operation: operationId('store', 1), request })
   }
 
   let asked = 0
@@ -206,11 +165,8 @@ export function retiringRun(
     settle(2000)
     const gone = pick([servers[0] as string, ...servers])
     const others = servers.filter(name => name !== gone)
-    isDelaying = draw(2) === 0
     askMembers(pick(servers), others, [gone])
-    net.run(2000)
-    isDelaying = false
-    net.run(20_000)
+    net.run(22_000)
     if (!net.state(others[0] as string).members.removed.includes(gone)) return
     stop(gone)
     servers = others
@@ -235,7 +191,7 @@ export function retiringRun(
       const wire = pick(net.wires.filter(({ ends }) => ends.some(end => end.isOpen)))
       if (wire !== undefined) net.end(wire, draw(2) === 0 ? undefined : pick(wire.ends).name)
     } else if (has('members')) changeMembers()
-    pause(pick(pausesMs))
+    net.run(pick(pausesMs))
   }
   offline.clear()
   settle(300)

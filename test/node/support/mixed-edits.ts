@@ -1,4 +1,4 @@
-// Random edits, and what they must add up to. The model judges values, since retired writers are missing from version vectors.
+// Random edits, and what they must add up to.
 
 import {
   addWinsSet,
@@ -18,7 +18,8 @@ import {
 import { hasSeen } from '../../../src/core/clock/causal-context'
 import { fieldSet } from '../../../src/node/field-set'
 import type { DataClass } from '../../../src/node/node-message'
-import { withoutFields } from '../../../src/node/replicated/partial-type'
+import { shownOf } from '../../../src/node/outbox/context'
+import { withoutFields } from '../../../src/node/replicated/without-fields'
 import { type connections, dataClasses } from './connections'
 
 const common = { likes: pnCounter(), note: text(), tasks: orMap(struct({ votes: pnCounter() })) }
@@ -59,10 +60,10 @@ type Drawn = readonly [Effect, (edit: any) => unknown]
 
 const isSure = ({ isSaved, isStopped }: Made) => isSaved || !isStopped
 
-export function retiringEdits(net: ReturnType<typeof connections>, draw: (below: number) => number) {
+export function mixedEdits(net: ReturnType<typeof connections>, draw: (below: number) => number) {
   const made: Made[] = []
   const usual = dataClasses[draw(2)] as DataClass
-  const replicaAt = (name: string, of: DataClass) => net.state(name)[of].sync.replica as never
+  const replicaAt = (name: string, of: DataClass) => shownOf(net.state(name), of) as never
 
   const drawn = (name: string, of: DataClass): Drawn => {
     const { tags, note } = shownIn(of, replicaAt(name, of))

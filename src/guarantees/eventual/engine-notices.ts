@@ -1,0 +1,187 @@
+/**
+ * The voids and holds of servers that share a stream (`docs/internals/outbox.md`).
+ *
+ * A notice is a message whose last part is never sent, so earlier releases skip it. A snapshot holds the voids as such a part too.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { DataClass } from '../../node/node-message'
+import { classes } from '../../node/node-message'
+import { haveSameDisputes } from '../../node/outbox/agreement'
+import { publishedLedger } from '../../node/outbox/context'
+import { hasDots } from '../../node/outbox/ledger'
+import type { Notice } from '../../node/outbox/messages'
+import type { Waiting } from '../../node/outbox/state'
+import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
+import { readBlobs, withBlobs } from '../../node/wire/blobs'
+import { readContext, writeContext } from '../../node/wire/sync-codec'
+import { deltaOf } from '../../replica/replica'
+import type { Clock } from '../../store/platform'
+import type { Assembly, Begun, Part } from './engine-chunks'
+import { cut } from './engine-chunks'
+import type { StreamCodec } from './engine-codec'
+import type { Taker, taking } from './engine-receive'
+import type { EngineStream, StreamContent } from './engine-stream'
+
+const prefix = 'notice:'
+const snapshotKey = `${prefix}voids`
+
+/** How long after a hold the other servers are taken to have read it. */
+const holdMs = 2000
+
+export const isNoticePart = ({ from }: Part): boolean => from.startsWith(prefix)
+
+type Voids = Record<DataClass, CausalContext>
+
+export interface StreamNotices {
+  /** Returns true if the stream lacks a void or a hold of this server. */
+  readonly isDue: () => boolean
+  /** Returns the messages that must precede the next content, and a function to call once the stream has them. */
+  readonly lacking: (number: number) => readonly [messages: readonly Uint8Array[], done: () => void]
+  /** Throws `DecodeError`. */
+  readonly read: (part: Part) => void
+  /** Returns the voids of the snapshot that was just read. */
+  readonly fromSnapshot: () => Voids | undefined
+  readonly forSnapshot: () => readonly Begun[]
+  readonly forget: () => void
+  /** Tells the node what the stream has, while a client waits for that. */
+  readonly reportSaved: () => void
+}
+
+export interface NoticeParts {
+  readonly context: Taker
+  readonly clock: Clock
+  readonly engine: { readonly messageBytesMax: number }
+  readonly self: string
+  readonly begun: Assembly
+  readonly codec: StreamCodec
+  readonly held: EngineStream
+  readonly takeIn: ReturnType<typeof taking>
+  readonly isEnding: () => boolean
+}
+
+const noVoids = (): Voids => ({ eventual: emptyContext(), causal: emptyContext() })
+
+function writeBoth({ head }: BlobWriter, dots: Voids): void {
+  for (const of of classes) writeContext(head, dots[of])
+}
+
+const readBoth = ({ head }: BlobReader): Voids => ({ eventual: readContext(head), causal: readContext(head) })
+
+const both = <Value>(make: (of: DataClass) => Value): Record<DataClass, Value> => ({
+  eventual: make('eventual'),
+  causal: make('causal'),
+})
+
+export function streamNotices({
+  context,
+  clock,
+  engine,
+  self,
+  begun,
+  codec,
+  held,
+  takeIn,
+  isEnding,
+}: NoticeParts): StreamNotices {
+  const sender = prefix + self
+  /** What the stream is known to have. */
+  let voids = noVoids()
+  let sentRound = 0
+  const ownVoids = (of: DataClass): CausalContext => publishedLedger(context.state(), of).voids
+  const waiting = (of: DataClass): readonly Waiting[] => context.state().outbox[of].servers.waiting
+  const isDue = (): boolean =>
+    classes.some(of => !contextLeq(ownVoids(of), voids[of]) || waiting(of).some(({ round }) => round > sentRound))
+  const tell = (notice: Notice): void => {
+    if (!isEnding()) context.take({ kind: 'relayed', notice })
+  }
+
+  function record(more: Voids, versions: StreamContent): void {
+    voids = both(of => joinContexts(voids[of], more[of]))
+    held.joins(versions)
+  }
+
+  function lacking(number: number): ReturnType<StreamNotices['lacking']> {
+    if (!isDue()) return [[], () => {}]
+    const own = both(ownVoids)
+    // After a dispute, the content under known dots has changed.
+    const versions = both(of =>
+      haveSameDisputes(joinContexts(own[of], voids[of]), voids[of])
+        ? undefined
+        : deltaOf(context.state()[of].sync.replica),
+    )
+    const { round } = context.state().outbox
+    const bytes = codec.encode(versions, to => {
+      writeBoth(
+        to,
+        both(of => (versions[of] ? own[of] : subtractContexts(own[of], voids[of]))),
+      )
+      writeBoth(
+        to,
+        both(of => waiting(of).reduce((all, { dots }) => joinContexts(all, dots), emptyContext())),
+      )
+      to.head.uint(round)
+    })
+    const done = (): void => {
+      record(own, versions)
+      sentRound = round
+    }
+    return [cut(sender, number, bytes, engine.messageBytesMax, 1), done]
+  }
+
+  function read(part: Part): void {
+    begun.take(part)
+    const whole = part.at === part.count - 2 && begun.take({ ...part, at: part.count - 1, bytes: new Uint8Array() })
+    if (!whole) return
+    let [news, holds, round] = [voids, voids, 0]
+    const versions = codec.decode(whole, from => {
+      ;[news, holds, round] = [readBoth(from), readBoth(from), from.head.uint()]
+    })
+    if (part.from !== sender) {
+      if (!isEnding()) takeIn(versions, news)
+      for (const of of classes) if (hasDots(holds[of])) tell({ kind: 'hold', of, dots: holds[of] })
+    } else if (classes.some(of => hasDots(holds[of]))) {
+      // A server whose hold came earlier decides first.
+      const isSecond = classes.some(of => !contextsDisjoint(holds[of], context.state().outbox[of].servers.holds))
+      clock.after(isSecond ? 2 * holdMs : holdMs, () => tell({ kind: 'held', round }), false)
+    }
+    record(news, versions)
+  }
+
+  return {
+    isDue,
+    lacking,
+    read,
+    fromSnapshot() {
+      const bytes = begun.pending.get(snapshotKey)?.parts[0]?.bytes
+      voids = bytes ? readBlobs(bytes, {}, readBoth) : voids
+      return bytes && voids
+    },
+    forSnapshot() {
+      if (!classes.some(of => hasDots(voids[of]))) return []
+      return [
+        {
+          parts: [{ from: snapshotKey, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeBoth(to, voids)) }],
+          age: 0,
+        },
+      ]
+    },
+    forget() {
+      ;[voids, sentRound] = [noVoids(), 0]
+    },
+    reportSaved() {
+      const { outbox } = context.state()
+      for (const of of outbox.awaiting.length > 0 ? classes : []) {
+        const dots = held.versions()[of]?.seen
+        if (dots && dots !== outbox[of].servers.streamed) tell({ kind: 'saved', of, dots })
+      }
+    },
+  }
+}

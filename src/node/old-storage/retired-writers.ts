@@ -1,0 +1,60 @@
+/**
+ * Restores the writers that a server of release 0ea9a66 has retired (`edition.ts`).
+ */
+
+import { replicaIdParts } from '../../core/clock/replica-id'
+import type { ReplicaMap } from '../../core/clock/replica-map'
+import { mapReplicas } from '../../core/clock/replica-map'
+import { decode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import { deltaOf, emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { CounterState } from '../../types/counter-rows'
+import { isFoldable, wholeRow } from '../../types/counter-rows'
+import type { NodeStart } from '../node-event'
+import { replaceConfirmed } from '../outbox/follow'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { noLimits } from '../replicated/load'
+import { schemasOf } from '../schema/state'
+import { placesOf } from '../sync/leaf-fields'
+import { unlessDamaged } from '../wire/members-codec'
+import { editionOf, isSummary } from './edition'
+
+/** Removes the summary writer, and the baselines that it stands for. The result is right only together with the retired writers. */
+export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
+    mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
+  let { state } = version
+  for (const { type: of, get, put } of placesOf(type, state))
+    if (isFoldable(of)) state = put(state, mapReplicas(kept(get(state) as CounterState), wholeRow))
+  return makeDelta<AnyCrdt>(
+    version.names,
+    kept(version.seen),
+    version.ahead,
+    kept(version.chains),
+    version.stamp,
+    state,
+  )
+}
+
+/**
+ * Merges the retired parts of all editions into a server's replica. Each edition has retired the summary writer of the previous one.
+ * If a part is missing or damaged, the summary writer stays, and so do the values.
+ */
+export function restoreWriters(context: StepContext, settings: ClassSettings, { records }: NodeStart): void {
+  const { of, type } = settings
+  const { replica } = context[of].sync
+  let all = deltaOf(replica)
+  for (let edition = editionOf(replica.seen); edition !== ''; ) {
+    const key = `${of}/past/${replicaIdParts(edition).incarnation}`
+    const bytes = records.get(key)
+    const past =
+      bytes && unlessDamaged(context, key, () => decode(type, bytes, { ...noLimits, schemas: schemasOf(context) }))
+    if (past === undefined) return
+    all = merge(type, all, past)
+    edition = editionOf(past.seen)
+  }
+  replaceConfirmed(context, settings, replicaOf(replica.id, withoutEdition(type, all), emptyDeltaLog()))
+}

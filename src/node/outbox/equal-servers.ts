@@ -1,0 +1,222 @@
+/**
+ * Connects authorities with each other. They sync by anti-entropy while their ledgers agree, and send each other their new voids first.
+ *
+ * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a verdict leaves a
+ * mark in the ledger, and every version without that mark is replaced in turn.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  rangeContext,
+  sameContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { replicaId } from '../../core/clock/replica-id'
+import { decode, encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import { deltaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { lifeIn } from '../effects'
+import { isEmpty, noFields } from '../field-set'
+import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
+import { editionOf } from '../old-storage/edition'
+import type { StepContext } from '../part'
+import { tellMachines } from '../replicated/part'
+import { disputeName, haveSameDisputes, haveSameMissing, haveSameVerdicts } from './agreement'
+import { problemOf } from './checks'
+import { contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
+import { startOver } from './direct-peers'
+import type { Confirmed } from './field-join'
+import { gainsOf, withGains } from './field-join'
+import { claimOf } from './follow'
+import { addHolds, heldInStream, isTrusted, receiveHeld, receiveHold, repeatHolds } from './holds'
+import { limitError, limitsFor } from './incoming'
+import type { Ledger } from './ledger'
+import { emptyLedger, hasDots, missingAnywhere } from './ledger'
+import type { Body, BodyOf, Claim, Notice, Repair } from './messages'
+import { restartAuthority } from './repair'
+import type { Judging, OutboxSettings } from './settings'
+import { lacksFor, publishVoids } from './source'
+import { postInOrder, submitAll } from './submit'
+
+/** Sends this server's claims. The sync starts when the peer's have arrived. */
+export function compareWith(context: StepContext, settings: OutboxSettings, name: string, isAsking = true): void {
+  const claims = { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) }
+  post(context, name, { kind: 'compare', claims, isAsking })
+}
+
+export function receiveFromEqual(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  if (body.kind === 'compare') compare(context, settings, from, body)
+  else if (!isTrusted(context, settings, from)) return
+  else if (body.kind === 'hold') receiveHold(context, settings, from, body)
+  else if (body.kind === 'held') receiveHeld(context, body)
+  else if (body.kind === 'repair') receiveState({ context, settings, from, of: body.of }, body)
+  else if (body.kind === 'voids') {
+    keepReasons(
+      context,
+      body.of,
+      body.reasons.filter(({ dots }) => !contextLeq(dots, context.outbox[body.of].ledger.voids)),
+    )
+    if (!adoptVoids(context, settings, body.of, body.dots)) startOver(context, settings, from)
+  }
+}
+
+/** Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a new dispute. */
+function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
+  const { ledger } = context.outbox[of]
+  const news = subtractContexts(voids, ledger.voids)
+  if (!contextsDisjoint(news, context[of].sync.replica.seen) || !haveSameDisputes(news, emptyContext())) return false
+  if (!hasDots(news)) return true
+  setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
+  markDirty(context, settings[of], true)
+  publishVoids(context, of, news)
+  return true
+}
+
+const canMerge = (a: Omit<Claim, 'lacks'>, b: Omit<Claim, 'lacks'>): boolean =>
+  haveSameVerdicts(a, b) && haveSameDisputes(a.ledger.voids, b.ledger.voids) && haveSameMissing(a.ledger, b.ledger)
+
+function compare(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  { claims, isAsking }: BodyOf<'compare'>,
+): void {
+  const { isDirect, event } = contactOf(context, from)
+  if (classes.some(of => !isEmpty(lacksFor(context, settings[of], from)) || !isEmpty(claims[of].lacks))) return
+  if (isAsking) compareWith(context, settings, from, false)
+  const isEqual = isTrusted(context, settings, from)
+  const differing = classes.filter(of => !canMerge(claimOf(context, settings[of]), claims[of]))
+  const editions = classes.map(of => [context[of].sync.replica.seen, claims[of].seen].filter(hasDots).map(editionOf))
+  const isApart = editions.some(both => new Set(both).size > 1) || (differing.length > 0 && !isEqual)
+  if (isDirect && !isAsking && differing.length === 0) return
+  tellMachines(context, settings, { kind: 'disconnected', peer: from })
+  setContact(context, from, { isDirect: !isApart && differing.length === 0 })
+  if (isApart) {
+    const reason =
+      'The two servers have different histories. Let them write all fields of each other, or start one with an empty storage.'
+    context.effects.push({ kind: 'disconnect', peer: from, reason })
+  } else if (differing.length > 0) {
+    for (const of of differing) {
+      const { ledger, lacks } = claimOf(context, settings[of])
+      const bytes = encodeQuickly(settings[of].type, deltaOf(context[of].sync.replica))
+      postInOrder(context, settings, from, {
+        kind: 'repair',
+        of,
+        unverified: emptyContext(),
+        isPassedOn: false,
+        ledger,
+        lacks,
+        bytes,
+      })
+    }
+    submitAll(context, settings)
+  } else {
+    if (isEqual) for (const of of classes) adoptVoids(context, settings, of, claims[of].ledger.voids)
+    // The stamps of an equal are not checked: its changes are final.
+    tellMachines(context, settings, { kind: 'connected', peer: from, role: isEqual ? 'server' : event.role })
+    repeatHolds(context, settings)
+  }
+}
+
+function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
+  const { context, settings, from, of } = judging
+  const version = decode(settings[of].type, bytes, limitsFor(context, settings, from, of))
+  const before = context[of].sync.replica
+  const next = joinedState(context, settings, of, version, ledger)
+  const problem = problemOf(judging, before, next.replica, version, false)
+  if (problem !== undefined) throw limitError(problem.reason)
+  const wasOpen = contactOf(context, from).isDirect
+  if (!(adoptState(context, settings, of, next, from) && wasOpen)) compareWith(context, settings, from)
+}
+
+/** The result of joining whole states. */
+interface Joined extends Confirmed {
+  readonly isDisputed: boolean
+}
+
+function joinedState(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  version: Delta<AnyCrdt>,
+  theirs: Ledger,
+): Joined {
+  const { type } = settings[of]
+  const ours = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
+  const offer = { delta: version, ledger: theirs, lacks: noFields }
+  const { replica, ledger } = withGains(type, ours, offer, gainsOf(type, ours, offer, true), noFields)
+  const isDisputed = !haveSameVerdicts(
+    { seen: version.seen, ledger: theirs },
+    { seen: ours.replica.seen, ledger: ours.ledger },
+  )
+  const voids = [theirs.voids, isDisputed ? newDispute(context) : emptyContext()].reduce(
+    joinContexts,
+    ours.ledger.voids,
+  )
+  return { replica, ledger: { ...ledger, voids }, isDisputed }
+}
+
+const newDispute = ({ moment }: StepContext): CausalContext =>
+  rangeContext(replicaId(disputeName, lifeIn(moment)), 1, 1)
+
+/** Returns false if the result adds nothing. Otherwise all peers compare again. */
+function adoptState(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  next: Joined,
+  from: string,
+): boolean {
+  const { replica, ledger, isDisputed } = next
+  const [old, before] = [context[of].sync.replica, context.outbox[of].ledger]
+  const isSame = replica.state === old.state && sameContexts(replica.seen, old.seen)
+  if (isSame && sameContexts(ledger.voids, before.voids) && haveSameMissing(ledger, before)) return false
+  // Clients of earlier releases cannot replace their data.
+  const isRewritten = !haveSameDisputes(ledger.voids, before.voids)
+  const repaired = joinContexts(context.outbox[of].repaired, isRewritten ? old.seen : missingAnywhere(ledger))
+  setClass(context, of, { ledger, repaired })
+  markDirty(context, settings[of], true)
+  restartAuthority(context, settings, of, replica)
+  if (!isDisputed) return true
+  const text = `Store: this server and ${from} decided differently about a change while they could not reach each other. It now counts as rejected, but a part of its effect may remain. Make both servers members to prevent this.`
+  context.effects.push({ kind: 'error', text })
+  return true
+}
+
+/** Handles what the stream of a relay engine says. */
+export function receiveNotice(context: StepContext, settings: OutboxSettings, notice: Notice): void {
+  if (notice.kind === 'held') for (const of of classes) heldInStream(context, of, notice.round)
+  else if (notice.kind === 'voids') receiveStreamed(context, settings, notice)
+  else if (notice.kind === 'hold') addHolds(context, settings, notice.of, notice.dots)
+  else setServers(context, notice.of, { streamed: notice.dots })
+}
+
+function receiveStreamed(
+  context: StepContext,
+  settings: OutboxSettings,
+  { of, dots, version }: Extract<Notice, { kind: 'voids' }>,
+): void {
+  const ours = claimOf(context, settings[of])
+  const ledger = { ...ours.ledger, voids: dots }
+  const other = 'another one on its relay engine'
+  if (version !== undefined && !canMerge(ours, { seen: version.seen, ledger }))
+    adoptState(
+      context,
+      settings,
+      of,
+      joinedState(context, settings, of, version, { ...emptyLedger, voids: dots }),
+      other,
+    )
+  else if (!adoptVoids(context, settings, of, dots)) {
+    // The mark makes this server publish its state, in which the others find the dispute.
+    const { ledger: own } = context.outbox[of]
+    const marked = { ...own, voids: joinContexts(own.voids, newDispute(context)) }
+    adoptState(context, settings, of, { replica: context[of].sync.replica, ledger: marked, isDisputed: false }, other)
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Joins two versions field by field, each field with the dots that it really has.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { isInitialWriter } from '../../core/clock/initial-writer'
+import { mapReplicas } from '../../core/clock/replica-map'
+import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
+import type { Delta, Replica } from '../../replica/replica'
+import { emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { namedSeen } from '../../types/contract'
+import type { FieldSet } from '../field-set'
+import { hasField, unite } from '../field-set'
+import type { FieldParts } from '../sync/leaf-fields'
+import { fieldsAcross, placeAlong } from '../sync/leaf-fields'
+import type { Ledger } from './ledger'
+import { commonDots, ledgerOf, missingIn } from './ledger'
+
+/** Confirmed state with its ledger. */
+export interface Confirmed {
+  readonly replica: Replica<AnyCrdt>
+  readonly ledger: Ledger
+}
+
+/** What a peer offers. */
+export interface Offer {
+  readonly delta: Delta<AnyCrdt>
+  readonly ledger: Ledger
+  readonly lacks: FieldSet
+  /** Dots that have no content in the fields `lacks`. */
+  readonly complete?: CausalContext
+}
+
+/** A field that an offer would change, and its state afterwards. */
+export type Gain = FieldParts & { readonly next: unknown }
+
+export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
+  subtractContexts(seen, missingIn(ledger, field))
+
+/** Joins each field with its own contexts, and returns those that change. With `isForced`, also those without new dots. */
+export function gainsOf(
+  type: AnyCrdt,
+  { replica, ledger }: Confirmed,
+  offer: Offer,
+  isForced = false,
+): readonly Gain[] {
+  const { delta } = offer
+  return fieldsAcross(type, replica.state, delta.state).flatMap(field => {
+    const [ours, theirs] = [
+      contextIn(replica.seen, ledger, field.name),
+      contextIn(delta.seen, offer.ledger, field.name),
+    ]
+    if (hasField(offer.lacks, field.name) || (!isForced && contextLeq(theirs, ours))) return []
+    const next: unknown = field.type.join(
+      field.parts[0],
+      field.parts[1],
+      ours,
+      delta.names ? namedSeen(theirs) : theirs,
+      null,
+    )
+    return next === field.parts[0] ? [] : [{ ...field, next }]
+  })
+}
+
+/** Returns the state with some gains. All dots of the offer count as seen, and are missing in the fields `refused`. */
+export function withGains(
+  type: AnyCrdt,
+  held: Confirmed,
+  offer: Offer,
+  gains: readonly Gain[],
+  refused: FieldSet,
+): Confirmed {
+  const { replica, ledger } = held
+  const { delta } = offer
+  const untaken = unite(offer.lacks, refused)
+  const fields = fieldsAcross(type, replica.state, delta.state).map(({ name }) => name)
+  // The next edit of a field brings its initial content again, unless that counts as seen.
+  const isTaken = (id: string): boolean =>
+    !isInitialWriter(id) || fields.some(name => isInitialWriter(id, name) && !hasField(untaken, name))
+  const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
+  const seen = joinContexts(replica.seen, dots)
+  const chains = joinChains(replica.chains, marksWithin(delta.chains, delta.chains, dots), seen)
+  const state = gains.reduce((all, gain) => placeAlong(type, [gain]).put(all, gain.next), replica.state as unknown)
+  const ahead = subtractContexts(joinContexts(replica.ahead, gains.length > 0 ? delta.ahead : replica.ahead), seen)
+  const version = makeDelta<AnyCrdt>(false, seen, ahead, chains, Math.max(replica.stamp, latestStamp(chains)), state)
+  const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
+  const listed = [...fields, ...ledger.missing.keys(), ...offer.ledger.missing.keys(), ...untaken.names]
+  const known = new Set([...fields, ...ledger.missing.keys()])
+  const missingOf = (field: string | undefined): CausalContext => {
+    const ours = contextIn(replica.seen, ledger, field)
+    const isLeftOut = field === undefined ? untaken.isInverse : hasField(untaken, field)
+    const isHidden = field === undefined ? offer.lacks.isInverse : hasField(offer.lacks, field)
+    const theirs = isLeftOut ? (isHidden && offer.complete) || emptyContext() : contextIn(dots, offer.ledger, field)
+    const lacking = subtractContexts(seen, joinContexts(ours, theirs))
+    return mapReplicas(lacking, (runs, id) => (isInitialWriter(id) ? undefined : runs))
+  }
+  // A sender must not fill the ledger with the names of fields that nobody has.
+  const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
+  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: ledgerOf(voids, names, missingOf) }
+}
+
+const fieldsListedMax = 4096

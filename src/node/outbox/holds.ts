@@ -1,0 +1,218 @@
+/**
+ * Keeps equal servers from deciding differently about one entry. Each accepts alone. To void, rebase or restamp entries, a server first
+ * gets a *hold* from all others: their saved promise not to decide about those dots alone.
+ *
+ * If two servers ask for the same dots, the first name goes first (Ricart & Agrawala, CACM 1981).
+ */
+
+import { show } from '../../core/base/error'
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import { countReplicas } from '../../core/clock/replica-map'
+import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { permissionProblem } from './checks'
+import { contactOf, isEqualServer, markDirty, post, setLink, setOutbox, setServers, startTimer } from './context'
+import type { Entry } from './entry'
+import { dotsOf } from './entry'
+import { limitError } from './incoming'
+import { commonDots } from './ledger'
+import type { Held, Hold } from './messages'
+import { otherVoters } from './saved-reports'
+import type { Judging, OutboxSettings } from './settings'
+import type { Waiting } from './state'
+
+/** Stands for the stream of a relay engine among the servers that are asked. No store has this name. */
+const stream = ''
+
+/** Members are awaited for ever. Nobody knows whether another server is still there. */
+const patienceMs = 2000
+const warnMs = 10_000
+
+const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>
+  [...context.outbox.contacts.keys()].filter(name => isTrusted(context, settings, name))
+
+export function hasEqualServers(context: StepContext, settings: OutboxSettings): boolean {
+  return settings.options.isRelayed || otherVoters(context).length > 0 || equalsOf(context, settings).length > 0
+}
+
+/** Returns true for an equal server that may send voids and holds: it may read and write all fields. */
+export function isTrusted(context: StepContext, settings: OutboxSettings, from: string): boolean {
+  const contact = contactOf(context, from)
+  const mayWrite = (of: DataClass): boolean =>
+    permissionProblem(
+      { context, settings, from, of },
+      settings[of].type.children.map(([name]) => name),
+    ) === undefined
+  return isEqualServer(context.outbox, contact) && !contact.event.hidden?.length && classes.every(mayWrite)
+}
+
+/** Starts a round for the entries of a follower, and ignores its further submits until they are decided. */
+export function askForHolds({ context, settings, from, of }: Judging, entries: readonly Entry[]): void {
+  const round = context.outbox.round + 1
+  const dots = entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  const asked = equalsOf(context, settings)
+  const next = {
+    from,
+    entries,
+    dots,
+    round,
+    sinceMs: context.moment.monotonicMs,
+    asked,
+    answered: [],
+    needs: emptyContext(),
+  }
+  setOutbox(context, { round })
+  setLink(context, from, of, { isBlocked: true, round })
+  setServers(context, of, { waiting: [...context.outbox[of].servers.waiting, next] })
+  sendHold(context, settings, of, next)
+}
+
+function sendHold(context: StepContext, settings: OutboxSettings, of: DataClass, { round, dots }: Waiting): void {
+  const asked = equalsOf(context, settings)
+  for (const name of asked) post(context, name, { kind: 'hold', of, round, dots, path: [context.self], asked })
+  startTimer(context, 'holds', patienceMs)
+}
+
+/** Repeats the open questions, because a connection may have ended. Warns once about each that stays open. */
+export function repeatHolds(context: StepContext, settings: OutboxSettings): void {
+  for (const of of classes) {
+    const { waiting } = context.outbox[of].servers
+    for (const each of waiting) sendHold(context, settings, of, each)
+    const late = waiting.filter(each => !each.isReported && context.moment.monotonicMs >= each.sinceMs + warnMs)
+    if (late.length === 0) continue
+    setServers(context, of, {
+      waiting: waiting.map(each => (late.includes(each) ? { ...each, isReported: true } : each)),
+    })
+    for (const each of late) warnOfWait(context, settings, each)
+  }
+}
+
+function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answered }: Waiting): void {
+  const names = requiredOf(context, settings).filter(name => !answered.includes(name))
+  const silent = names.map(name => (name === stream ? 'the relay engine' : show(name))).join(', ') || 'another server'
+  const text = `Store: changes of ${show(from)} wait for ${silent}. To reject a change, all members must be reachable, run this release, and may read and write all fields.`
+  context.effects.push({ kind: 'warning', text })
+}
+
+/** Returns those whose answers are awaited for ever. */
+const requiredOf = (context: StepContext, { options }: OutboxSettings): readonly string[] => [
+  ...otherVoters(context),
+  ...(options.isRelayed ? [stream] : []),
+]
+
+export function addHolds(context: StepContext, settings: OutboxSettings, of: DataClass, dots: CausalContext): void {
+  const { holds: before } = context.outbox[of].servers
+  const holds = subtractContexts(joinContexts(before, dots), context[of].sync.replica.seen)
+  if (contextLeq(holds, before)) return
+  if (countReplicas(holds) > settings.limits.writersMax)
+    throw limitError('The holds name more writers than limits.writersMax.')
+  setServers(context, of, { holds })
+  markDirty(context, settings[of], true)
+}
+
+/** Saves a hold, and passes it on to the servers that its sender does not reach. */
+export function receiveHold(context: StepContext, settings: OutboxSettings, from: string, hold: Hold): void {
+  const { of, dots, round, path } = hold
+  const origin = path[0] as string
+  if (path.at(-1) !== from || path.includes(context.self)) return
+  const others = equalsOf(context, settings).filter(name => !hold.asked.includes(name) && !path.includes(name))
+  const asked = [...hold.asked, ...others]
+  for (const name of others) post(context, name, { ...hold, path: [...path, context.self], asked })
+  addHolds(context, settings, of, dots)
+  const { waiting, asked: before } = context.outbox[of].servers
+  setServers(context, of, {
+    asked: [...before.filter(each => each.round !== round || each.path[0] !== origin), { ...hold, asked }],
+  })
+  // This server gives way, so the answers that it has collected no longer count.
+  for (const each of waiting)
+    if (origin < context.self && !contextsDisjoint(each.dots, dots) && isCurrent(context, of, each))
+      askForHolds({ context, settings, from: each.from, of }, each.entries)
+}
+
+export function receiveHeld(context: StepContext, held: Held): void {
+  const { of, round, by, dots, asked } = held
+  const path = held.path.slice(0, -1)
+  const next = path.at(-1)
+  if (next !== undefined) {
+    if (context.outbox.contacts.has(next)) post(context, next, { ...held, path })
+    return
+  }
+  const answered = (each: Waiting): Waiting => ({
+    ...each,
+    asked: [...new Set([...each.asked, ...asked])],
+    answered: [...new Set([...each.answered, by])],
+    needs: joinContexts(each.needs, commonDots(dots, each.dots)),
+  })
+  setServers(context, of, {
+    waiting: context.outbox[of].servers.waiting.map(each => (each.round === round ? answered(each) : each)),
+  })
+}
+
+/** The readers of the stream have had the time to save the holds up to a round. */
+export function heldInStream(context: StepContext, of: DataClass, round: number): void {
+  const { waiting } = context.outbox[of].servers
+  setServers(context, of, {
+    waiting: waiting.map(each => (each.round <= round ? { ...each, answered: [...each.answered, stream] } : each)),
+  })
+}
+
+const isCurrent = ({ outbox }: StepContext, of: DataClass, { from, round }: Waiting): boolean =>
+  outbox.role === 'authority' && outbox.contacts.get(from)?.[of].round === round
+
+/** Decides about entries that all servers hold, or answers a hold that is saved. Returns false if there is nothing to do. */
+export function advanceHolds(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  decide: (judging: Judging, held: Waiting) => void,
+): boolean {
+  const { waiting, asked } = context.outbox[of].servers
+  const ended = waiting.find(each => !isCurrent(context, of, each) || isHeld(context, settings, of, each))
+  if (ended !== undefined) {
+    setServers(context, of, { waiting: waiting.filter(each => each !== ended) })
+    if (isCurrent(context, of, ended)) decide({ context, settings, from: ended.from, of }, ended)
+    return true
+  }
+  const hold = asked.find(each => canAnswerHold(context, settings, each))
+  if (hold === undefined) return false
+  setServers(context, of, { asked: asked.filter(each => each !== hold) })
+  const to = hold.path.at(-1) as string
+  const dots = commonDots(hold.dots, context[of].sync.replica.seen)
+  if (context.outbox.contacts.has(to)) post(context, to, { ...hold, kind: 'held', by: context.self, dots })
+  return true
+}
+
+function isHeld(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  { asked, answered, needs, sinceMs }: Waiting,
+): boolean {
+  const isLate = context.moment.monotonicMs >= sinceMs + patienceMs
+  const names = [...requiredOf(context, settings), ...(isLate ? [] : asked)]
+  return (
+    names.every(name => name === context.self || answered.includes(name)) &&
+    contextLeq(needs, context[of].sync.replica.seen)
+  )
+}
+
+/** The answer must follow all that this server has decided about the dots. */
+function canAnswerHold(context: StepContext, settings: OutboxSettings, { of, dots, path }: Hold): boolean {
+  const { servers, disk, unsavedVoids } = context.outbox[of]
+  const overlaps = (other: CausalContext): boolean => !contextsDisjoint(dots, other)
+  const isSaved =
+    settings[of].isVolatile || contextLeq(subtractContexts(dots, context[of].sync.replica.seen), disk.holds)
+  const goesFirst = context.self < (path[0] as string) && servers.waiting.some(each => overlaps(each.dots))
+  if (!isSaved || goesFirst || overlaps(unsavedVoids)) return false
+  return ![...context.outbox.contacts.values()].some(contact =>
+    contact[of].parked?.changes.some(({ delta }) => overlaps(dotsOf(delta))),
+  )
+}

@@ -1,0 +1,103 @@
+/**
+ * Tells followers when their entries are saved: by the only server, by a majority of the members, or in the stream of a relay engine.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { emptyReplicaMap, getOf, mapReplicas } from '../../core/clock/replica-map'
+import { votersOf } from '../members'
+import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { contactOf, post, setLink, setOutbox, shownOf, startTimer } from './context'
+import { limitError } from './incoming'
+import { commonDots, hasDots } from './ledger'
+import type { BodyOf } from './messages'
+import type { OutboxSettings } from './settings'
+
+export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
+  votersOf(members).filter(name => name !== self)
+
+/** Returns which of some dots are safe, and with several members which of them each has saved. */
+function savedAmong(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  dots: CausalContext,
+): Omit<BodyOf<'saved'>, 'kind' | 'of'> {
+  const { follower, servers } = context.outbox[of]
+  if (follower !== undefined)
+    return {
+      dots: commonDots(dots, follower.durable),
+      by: follower.savedBy.map(row => ({ ...row, dots: commonDots(dots, row.dots) })),
+    }
+  const voters = votersOf(context.members)
+  if (otherVoters(context).length === 0) {
+    const isInStream = settings.options.isRelayed && (voters.length === 0 || settings[of].isVolatile)
+    return { dots: commonDots(dots, isInStream ? servers.streamed : context[of].disk.saved), by: [] }
+  }
+  const { rows } = context[of].sync.matrix
+  const upTo = (counterOf: (id: ReplicaId) => number | undefined): CausalContext =>
+    commonDots(
+      dots,
+      mapReplicas(dots, (_, id) => (counterOf(id) ? [1, counterOf(id) as number] : undefined)),
+    )
+  const counterAt = (name: string, id: ReplicaId): number =>
+    getOf(getOf(rows, name as ReplicaId) ?? emptyReplicaMap(), id) ?? 0
+  return {
+    dots: upTo(id => voters.map(name => counterAt(name, id)).sort((a, b) => b - a)[voters.length >> 1]),
+    by: voters.map(name => ({ name, dots: upTo(id => counterAt(name, id)) })),
+  }
+}
+
+const unseenMax = 100_000
+
+/** Notes that a follower waits for some dots to be saved. */
+export function addAwaited(
+  context: StepContext,
+  settings: OutboxSettings,
+  name: string,
+  of: DataClass,
+  dots: CausalContext,
+): void {
+  if (!hasDots(dots)) return
+  const { awaiting } = context.outbox
+  const awaits = joinContexts(contactOf(context, name)[of].awaits, dots)
+  // Dots that have not arrived yet take no memory otherwise.
+  const unseen = subtractContexts(awaits, shownOf(context, of).seen)
+  if (unseen.values.reduce((sum, runs) => sum + runs.length, 0) > unseenMax)
+    throw limitError('The peer waits for too many unknown changes.')
+  setLink(context, name, of, { awaits })
+  if (!awaiting.includes(name)) setOutbox(context, { awaiting: [...awaiting, name] })
+  if (hasDots(savedAmong(context, settings, of, dots).dots)) startTimer(context, 'saved', settings.batchMs)
+}
+
+/** Sends `saved` to the followers that wait for it. With several members, it is sent for a majority and again for all. */
+export function reportSaved(context: StepContext, settings: OutboxSettings): void {
+  const count = votersOf(context.members).length
+  const report = (name: string, of: DataClass): boolean => {
+    const { awaits, awaitsAll = emptyContext() } = contactOf(context, name)[of]
+    const all = joinContexts(awaits, awaitsAll)
+    if (!hasDots(all)) return false
+    const { dots, by } = savedAmong(context, settings, of, all)
+    const byAll =
+      by.length > 0 && by.length < count
+        ? emptyContext()
+        : by.reduce((common, row) => commonDots(common, row.dots), dots)
+    if (contextsDisjoint(dots, awaits) && !hasDots(byAll)) return true
+    post(context, name, { kind: 'saved', of, dots, by })
+    setLink(context, name, of, { awaits: subtractContexts(awaits, dots), awaitsAll: subtractContexts(dots, byAll) })
+    return !contextLeq(all, byAll)
+  }
+  const isWaiting = (name: string): boolean =>
+    context.outbox.contacts.has(name) && classes.map(of => report(name, of)).includes(true)
+  const awaiting = context.outbox.awaiting.filter(isWaiting)
+  setOutbox(context, { awaiting })
+}

@@ -1,0 +1,70 @@
+/**
+ * Stores and changes the list of fields that this node lacks.
+ */
+
+import { byteReader } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import type { Delta } from '../../replica/replica'
+import { emptyDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { persist } from '../effects'
+import type { FieldSet } from '../field-set'
+import { covers, hasField, ruleOf, sameFields, unite } from '../field-set'
+import type { ReplicatedRequest } from '../node-event'
+import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { readText } from '../wire/blobs'
+import type { Classes } from './class-data'
+import { tell } from './class-data'
+import { fieldsOf, lacksOf, partialWith } from './partial-state'
+import { withoutFields } from './without-fields'
+
+/** The key of the record. A node that reads all fields has none. */
+export const lacksRecord = 'partial'
+
+export function encodeLacks(lacks: readonly string[]): Uint8Array {
+  const head = byteWriter()
+  head.list(lacks, name => head.value(name))
+  // Release 0ea9a66 listed writers here.
+  head.uint(0)
+  return head.done()
+}
+
+/** Throws `DecodeError`. */
+export function decodeLacks(bytes: Uint8Array | undefined): readonly string[] {
+  const head = bytes && byteReader(bytes, 0, bytes.length)
+  return head?.list(() => readText({ head })) ?? []
+}
+
+export function setLacks(context: StepContext, settings: Classes, of: DataClass, fields: FieldSet): void {
+  if (sameFields(fields, lacksOf(context, settings[of]))) return
+  const list = classes.flatMap(each => {
+    const set = each === of ? fields : lacksOf(context, settings[each])
+    if (!set.isInverse) return [...set.names]
+    return [
+      ruleOf(each, set.names),
+      ...settings[each].type.children.flatMap(([name]) => (hasField(set, name) ? name : [])),
+    ]
+  })
+  const lacks = [...new Set(list)].sort()
+  context.partial = partialWith(context.partial, { lacks })
+  persist(context, lacksRecord, lacks.length === 0 ? undefined : encodeLacks(lacks))
+}
+
+/** Returns an imported version without the fields that this node lacks. From now on, this node also lacks those of the import. */
+export function joinable(
+  context: StepContext,
+  settings: Classes,
+  { of, delta, without = [] }: Extract<ReplicatedRequest, { kind: 'join' }>,
+): Delta<AnyCrdt> {
+  const { type } = settings[of]
+  const before = lacksOf(context, settings[of])
+  const lacks = unite(before, fieldsOf(context, settings[of], without))
+  if (!covers(before, lacks)) {
+    setLacks(context, settings, of, lacks)
+    const replica = withoutFields(type, context[of].sync.replica, lacks)
+    tell(context, settings[of], { kind: 'made', replica, delta: emptyDelta(type) })
+  }
+  return withoutFields(type, delta, lacks)
+}
