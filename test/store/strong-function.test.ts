@@ -107,6 +107,12 @@ describe('a strong function that reads', () => {
     expect(logged()).toEqual([expect.stringContaining('stock.update reads "likes" (eventual)')])
     await other.close()
   })
+
+  test('is one call site with and without a built-in function in the stack, which optimized code leaves out', async () => {
+    const read = () => shop.likes.value
+    for (const call of [read, Array.prototype.map.bind([0], read)]) await shop.stock.update(() => [call()].length)
+    expect(logged()).toHaveLength(1)
+  })
 })
 
 describe('nothing is logged', () => {

@@ -42,8 +42,9 @@ const marked = {
 
 function warnOnce(caller: string, field: string, guarantee: string): void {
   const lines = callSite()
-  // A function that calls itself is one call site, however deep it is.
-  const site = lines.length > 0 ? [...new Set(lines)].join() : `${caller} ${field}`
+  // A function that calls itself is one call site, however deep it is. Built-in functions have no place, and optimized code omits them.
+  const places = lines.filter(line => /:\d+\)?$/.test(line))
+  const site = places.length > 0 ? [...new Set(places)].join() : `${caller} ${field}`
   if (warned.has(site) || warned.size >= sitesMax) return
   warned.add(site)
   const read = /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(field) ? `store.${field}.value` : `store[${show(field)}].value`
