@@ -13,10 +13,20 @@ import {
   type Scope,
   type Value,
 } from './contract'
-import { type DotSet, dotEntry, emptyDotFun, overwrite } from './dot-fun'
+import { dotEntry, emptyDotFun, replacing } from './dot-fun'
 import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
-import { type ProductState, partScope, productParts } from './product'
-import { deletionMarks, editing, isCreated, isExpired, isMarked, isPresent, marksType } from './row-marks'
+import { type ProductState, productParts } from './product'
+import {
+  deletionMarks,
+  editing,
+  isCreated,
+  isExpired,
+  isMarked,
+  isPresent,
+  type Mark,
+  marksOf,
+  marksType,
+} from './row-marks'
 
 /** The state of an `orMap`: for each key, a pair of its creation dots and the child's state. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
@@ -136,10 +146,15 @@ function removeRow(scope: Scope<Slot>, slot: SlotType): void {
   else scope.emit([deletionMarks(scope, scope.peek(), slot.rule), slot.bottom[1]])
 }
 
+function creation(scope: Scope<Slot>): Mark {
+  return dotEntry(scope.writer, scope.take(), 0, undefined)
+}
+
 function createRow(scope: Scope<Slot>, slot: SlotType): void {
   if (isHidden(scope.peek())) emitClear(scope, slot)
   if (slot.rule !== undefined && isCreated(scope.peek())) editing(scope, slot.rule).emit(slot.bottom)
-  else overwrite(partScope(scope, slot.bottom, 0) as Scope<DotSet>, undefined, 0)
+  // The first and the last creation stay, and one of them is from an earlier change. So rebasing never takes this for a deletion.
+  else scope.emit([replacing(marksOf(scope.peek()).slice(1, -1), creation(scope)), slot.bottom[1]])
 }
 
 /** Returns a scope in which a hidden row looks blank. The first edit clears it. */
@@ -164,6 +179,6 @@ export function childAt(at: Scope<Slot>, slot: SlotType): Scope<unknown> {
   return childScope(
     scope,
     state => state[1],
-    delta => [isCreated(scope.peek()) ? emptyDotFun() : [dotEntry(scope.writer, scope.take(), 0, undefined)], delta],
+    delta => [isCreated(scope.peek()) ? emptyDotFun() : [creation(scope)], delta],
   )
 }

@@ -1,4 +1,4 @@
-// The limits that docs/limits.md lists under "After a rejection". All replicas still agree in each of them.
+// What returns after a rejection, including the limits that docs/limits.md lists. All replicas agree in each case.
 
 import { addWinsSet, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
@@ -60,15 +60,20 @@ test(
 )
 
 test.each([
-  [true, []],
-  [false, ['a']],
+  ['edits it', ['set'], ['a']],
+  ['creates and edits it', ['create', 'set'], ['a']],
+  ['edits and creates it', ['set', 'create', 'create'], ['a']],
+  ['deletes and edits it', ['delete', 'set'], []],
+  ['deletes, creates and edits it', ['delete', 'create', 'set'], []],
+  ['deletes and creates it', ['delete', 'create', 'create'], []],
 ])(
-  'a change that overwrites all content of a row replaces the row if it calls create: %s',
-  story(true, async (w, creates: boolean, tags: string[]) => {
+  'content returns to a row unless a later change deletes the row; the change %s',
+  story(true, async (w, _: string, steps: ('set' | 'create' | 'delete')[], tags: string[]) => {
     const { cards } = await settled(w, ann =>
       ann.cards.change(cards => {
-        if (creates) cards.create('card')
-        cards.at('card').title.set('new')
+        for (const step of steps)
+          if (step === 'set') cards.at('card').title.set('new')
+          else cards[step]('card')
       }),
     )
     expect([...cards.get('card')!.tags]).toEqual(tags)

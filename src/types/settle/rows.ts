@@ -49,13 +49,13 @@ function marksIn(row: Row): readonly Mark[] {
 /** Returns true if a delta clears a row, and perhaps creates it again. */
 function isClearing(type: AnyCrdt, delta: Row, was: Row): boolean {
   const removed = marksIn(delta).filter(mark => !isLive(mark))
-  const removesCreation = without(marksOf(was), removed).length < marksOf(was).length
+  const kept = without(marksOf(was), removed).length
+  const removesCreation = kept < marksOf(was).length
   if (isMarked(was) && !isPresent(was)) return removesCreation || (isCreated(delta) && removed.length > 0)
-  const clearsContent = (): boolean => hasContent(type, was) && clearsAll(type, delta, was)
-  // `create` replaces the creations too, and leaves the content.
-  if (isCreated(delta)) return removesCreation && clearsContent()
+  // `create` removes creations too, but never all of them.
+  if (isCreated(delta)) return removesCreation && kept === 0
   // A row that was edited during its deletion has no creation.
-  return isCreated(was) ? removesCreation : clearsContent()
+  return isCreated(was) ? removesCreation : hasContent(type, was) && clearsAll(type, delta, was)
 }
 
 function hasContent(type: AnyCrdt, row: Row): boolean {
