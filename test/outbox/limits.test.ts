@@ -59,7 +59,7 @@ test(
   }),
 )
 
-test.each([
+test.each<[string, ('set' | 'create' | 'delete')[], string[]]>([
   ['edits it', ['set'], ['a']],
   ['creates and edits it', ['create', 'set'], ['a']],
   ['edits and creates it', ['set', 'create', 'create'], ['a']],
