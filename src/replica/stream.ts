@@ -9,8 +9,8 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../core/clock/replica-map'
 import { byteReader } from '../core/codec/byte-reader'
 import { byteWriter } from '../core/codec/byte-writer'
-import { DecodeError } from '../core/codec/decode-error'
-import { type Limits, sizeMaxDefault } from '../core/codec/format'
+import { checkInput } from '../core/codec/envelope'
+import type { Limits } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
@@ -139,9 +139,7 @@ export function decodeNext<T extends AnyCrdt>(
   bytes: Uint8Array,
   limits: Limits = {},
 ): readonly [delta: Delta<T>, next: DeltaStream] {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
-  const sizeMax = limits.sizeMax ?? sizeMaxDefault
-  if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
+  checkInput(bytes, limits)
   const reader = byteReader(bytes, 0, bytes.length, limits, stream.ids)
   if (!stream.isOpen) {
     const [letter, version] = [reader.uint(), reader.uint()]

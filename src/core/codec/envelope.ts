@@ -36,9 +36,7 @@ export function unseal<Body>(
   read: (reader: ByteReader) => Body,
   readOther?: (fingerprint: number) => typeof read | undefined,
 ): Body {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
-  const sizeMax = limits.sizeMax ?? sizeMaxDefault
-  if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
+  checkInput(bytes, limits)
   if (bytes.length < headerSize)
     throw new DecodeError('truncated', bytes.length, `a header of ${headerSize} bytes`, `${bytes.length} bytes`)
   if (bytes[0] !== magic) throw new DecodeError('malformed', 0, `the magic byte ${magic}`, bytes[0])
@@ -69,3 +67,10 @@ export function isWhole(bytes: Uint8Array): boolean {
 }
 
 const lend = /* @__PURE__ */ readerLender()
+
+/** Throws a `DecodeError` unless the input of a decoder is bytes within the size limit. */
+export function checkInput(bytes: Uint8Array, limits: Limits): void {
+  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
+  const sizeMax = limits.sizeMax ?? sizeMaxDefault
+  if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
+}

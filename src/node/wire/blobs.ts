@@ -8,7 +8,8 @@ import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
 import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
-import { type Limits, sizeMaxDefault } from '../../core/codec/format'
+import { checkInput } from '../../core/codec/envelope'
+import type { Limits } from '../../core/codec/format'
 
 /** Writes a head, and puts blobs behind it. */
 export interface BlobWriter {
@@ -52,9 +53,7 @@ export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
 
 /** Reads all of it, or throws a `DecodeError`. */
 export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from: BlobReader) => Whole): Whole {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
-  const sizeMax = limits.sizeMax ?? sizeMaxDefault
-  if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
+  checkInput(bytes, limits)
   const [size, start] = lendLength(bytes, 0, Math.min(bytes.length, 9), {}, [], from => [from.uint(), from.offset()])
   if (size > bytes.length - start)
     throw new DecodeError('truncated', start, `a head of ${size} bytes`, `${bytes.length - start} bytes`)

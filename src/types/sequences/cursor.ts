@@ -1,12 +1,13 @@
 /**
  * Stable cursors: places in a sequence that stay where they are while others edit around them.
  */
+
 import { invariant, show } from '../../core/base/error'
 import { dot, dotText } from '../../core/clock/dot'
 import { edit, runsOf } from './editor'
 import { findRun } from './run-index'
 import type { Content } from './span'
-import { type Node, type Path, pathIn, seekElement, seekIndex, spanAt } from './span-tree'
+import { dotAtIndex, type Node, type Path, seekElement, spanAt } from './span-tree'
 import type { SequenceState } from './state'
 
 // A type, not an interface, so that it is assignable to `Json`.
@@ -23,13 +24,10 @@ export type Cursor = {
 }
 
 /** The cursor at an index. `after` holds on to the element on the left, `before` to the one on the right. O(log n). */
-export function cursorOf<C extends Content>({ root }: SequenceState<C>, index: number, side: Cursor['side']): Cursor {
+export function cursorOf<C extends Content>(state: SequenceState<C>, index: number, side: Cursor['side']): Cursor {
   const at = side === 'after' ? index - 1 : index
-  if (at < 0 || at >= root.visible) return { side, dot: null }
-  const path = pathIn(root, null)
-  seekIndex(path, at)
-  const { run, offset } = spanAt(path)
-  return { side, dot: dotText({ id: run.id, counter: run.start + offset + path.within }) }
+  if (at < 0 || at >= state.root.visible) return { side, dot: null }
+  return { side, dot: dotText(dotAtIndex(state, at)) }
 }
 
 /**

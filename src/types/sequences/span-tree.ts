@@ -8,6 +8,7 @@
  */
 
 import { sharedBy } from '../../core/base/memo'
+import type { Dot } from '../../core/clock/dot'
 import { blankSlots } from '../../core/collections/champ'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
@@ -382,4 +383,17 @@ export function seekElement<C extends Content>(path: Path<C>, run: Run, offset: 
   const span = spanAt(path)
   path.within = offset - span.offset
   return span.run === run && path.within >= 0 && path.within < span.length
+}
+
+/** Returns the dot of the element that a path points at. */
+export function dotAtPath<C>(path: Path<C>): Dot {
+  const { run, offset } = spanAt(path)
+  return { id: run.id, counter: run.start + offset + path.within }
+}
+
+/** Returns the dot of the visible element at an index. O(log n). */
+export function dotAtIndex<C>({ root }: { readonly root: Node<C> }, index: number): Dot {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  return dotAtPath(path)
 }

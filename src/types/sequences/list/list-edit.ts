@@ -11,7 +11,7 @@ import { holderOf, revivalAt } from '../revival'
 import { revivalDelta } from '../revive'
 import { findRun } from '../run-index'
 import { spanLengthMax } from '../span'
-import { emptyTree, type Path, pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { emptyTree, type Path, pathIn, seekElement, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, makePending, makePiece, makeState, type SequenceState } from '../state'
 import type { Items } from './list-view'
 
@@ -60,14 +60,6 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
 }
 
 // The elements of a list one by one: which dot is at an index, and the scope of what is held under a dot.
-
-/** The dot of the element that shows at an index. O(log n). */
-export function dotAt({ root }: ListState, index: number): Dot {
-  const path = pathIn(root, null)
-  seekIndex(path, index)
-  const { run, offset } = spanAt(path)
-  return { id: run.id, counter: run.start + offset + path.within }
-}
 
 /** The path to an element that shows; undefined for others. O(log n · log depth). */
 function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Items> | undefined {

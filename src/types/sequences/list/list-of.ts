@@ -6,7 +6,8 @@ import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
 import { isStruct } from '../../shape'
 import type { ContentKind, ElementRules } from '../content'
 import { type PatchCodec, sequenceParts } from '../sequence-parts'
-import { checkIndex, checkRange, deleteItems, dotAt, elementScope, insertItems, type ListState } from './list-edit'
+import { dotAtIndex } from '../span-tree'
+import { checkIndex, checkRange, deleteItems, elementScope, insertItems, type ListState } from './list-edit'
 import { listOfFacets } from './list-of-facets'
 import {
   forgetPatches,
@@ -83,7 +84,7 @@ const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
   at(index) {
     const { scope, child } = this
     checkIndex('at', index, this.length - 1)
-    return child.edit(elementScope(scope, child, dotAt(scope.peek(), index))) as unknown
+    return child.edit(elementScope(scope, child, dotAtIndex(scope.peek(), index))) as unknown
   },
   delete(index, count = 1) {
     checkRange('delete', index, count, this.length)

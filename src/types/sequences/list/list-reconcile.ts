@@ -13,7 +13,8 @@ import { copyState } from '../../record-fields'
 import { hiddenIn } from '../../view-source'
 import { replacements } from '../myers'
 import type { Node } from '../span-tree'
-import { deleteItems, dotAt, elementScope, insertItems, type ListState } from './list-edit'
+import { dotAtIndex } from '../span-tree'
+import { deleteItems, elementScope, insertItems, type ListState } from './list-edit'
 import { originsOf } from './list-origins'
 import { heldAtIndex, type Items } from './list-view'
 
@@ -47,7 +48,7 @@ export function reconcileChildren(
     (i, j) => valuesEqual(items[i], wanted[j]) && !hides(items[i]) && !hides(ofNext[j]?.by),
   )
   const indices = new Map(isCarrying ? ofOld.map(({ by }, i) => [by, i]) : [])
-  const scopeOf = (index: number): Scope<unknown> => elementScope(scope, child, dotAt(scope.peek(), index))
+  const scopeOf = (index: number): Scope<unknown> => elementScope(scope, child, dotAtIndex(scope.peek(), index))
   const reconcileAt = (index: number, from: number): void =>
     reconcilePart(keyOf, from, () => facetsOf(child).reconcile(scopeOf(index), wanted[from], keyOf))
   const fill = (index: number, from: number): void => {

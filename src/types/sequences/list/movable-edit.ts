@@ -3,6 +3,7 @@
  *
  * All of them make deltas and leave the rest to the join.
  */
+
 import { compareDots, type Dot, dotText } from '../../../core/clock/dot'
 import { champGet, champOf, champSingle } from '../../../core/collections/champ'
 import { type Scope, scopeAt } from '../../contract'
@@ -10,8 +11,8 @@ import { type DotFun, type DotSet, dotEntry, isLive, liveEntries, replacing } fr
 import type { ProductState } from '../../product'
 import { contentOf, deletionMarks, editing } from '../../row-marks'
 import { type Deletion, deletionOf } from '../delete-log'
-import { edit, insertAt, insertBehind } from '../editor'
-import { pathIn, seekIndex, spanAt } from '../span-tree'
+import { edit, insertAt, insertBehind, isFound } from '../editor'
+import { dotAtPath, pathIn, seekIndex, spanAt } from '../span-tree'
 import { deleteDelta, insertDelta, makePiece } from '../state'
 import { elementIndex, slotIndexAt } from './movable-index'
 import {
@@ -23,7 +24,6 @@ import {
   placeOf,
   positionOf,
   type Slots,
-  seekSlot,
   slotsOf,
 } from './movable-state'
 
@@ -37,9 +37,7 @@ export interface MovableScope {
 export function keyAt(state: MovableListState, index: number): string {
   const path = pathIn(slotsOf(state).root, null)
   seekIndex(path, slotIndexAt(state, index))
-  const { run, offset, content } = spanAt(path)
-  const slot = { id: run.id, counter: run.start + offset + path.within }
-  return keyOfSlot((content as readonly unknown[])[path.within], slot)
+  return keyOfSlot((spanAt(path).content as readonly unknown[])[path.within], dotAtPath(path))
 }
 
 /** The keys of `count` elements from an index on. O(log n) for one, else O(n). */
@@ -161,7 +159,7 @@ function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number,
   const behind = typeof left === 'string' ? placeOf(champGet(elementsOf(state), left)) : undefined
   // Only where the first one hangs is asked: the editor is thrown away.
   const { parentId, parentCounter, side } =
-    typeof left === 'object' && seekSlot(editor, left)
+    typeof left === 'object' && isFound(editor, left)
       ? insertBehind(editor, writer, counter, first)
       : insertAt(editor, writer, counter, slotIndexAt(state, behind ? elementIndex(state, behind) + 1 : 0), first)
   return insertDelta<readonly unknown[]>(makePiece(writer, counter, held.length, parentId, parentCounter, side, held))

@@ -12,9 +12,9 @@ import { touchesOnlyNamed } from '../../contract'
 import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
 import { indexAtPath } from '../cursor'
-import { edit } from '../editor'
+import { edit, isFound } from '../editor'
 import { spanAt } from '../span-tree'
-import { elementsOf, type MovableListState, placeOf, positionOf, seekSlot, slotsOf } from './movable-state'
+import { elementsOf, type MovableListState, placeOf, positionOf, slotsOf } from './movable-state'
 
 type Sorted = BTree<Dot, null>
 
@@ -33,7 +33,7 @@ const carriedMax = 64
 /** Returns the index of a slot among all that stand, or -1. */
 export function slotIndex(state: MovableListState, slot: Dot): number {
   const editor = edit(slotsOf(state), null)
-  return seekSlot(editor, slot) && spanAt(editor.path).isLive ? indexAtPath(editor.path) : -1
+  return isFound(editor, slot) && spanAt(editor.path).isLive ? indexAtPath(editor.path) : -1
 }
 
 function countBefore(state: MovableListState, sorted: Sorted, index: number): number {

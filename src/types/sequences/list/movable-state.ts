@@ -17,11 +17,10 @@ import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-ma
 import { type ProductParts, type ProductState, productParts } from '../../product'
 import { isCreated, isExpired, isPresent, marksType } from '../../row-marks'
 import { valueContent } from '../content'
-import { type Editor, edit, finish, runsOf } from '../editor'
-import { findRun } from '../run-index'
+import { edit, finish } from '../editor'
 import { type SequenceParts, sequenceParts } from '../sequence-parts'
 import { isSettled } from '../settled'
-import { eachSpan, seekElement } from '../span-tree'
+import { eachSpan } from '../span-tree'
 import type { SequenceState } from '../state'
 import { markAllDeleted } from '../tombstones'
 
@@ -95,12 +94,6 @@ export function placeOf(element: ProductState | undefined): DotEntry<undefined> 
 /** The key of the element of a slot, given what the slot holds. */
 export function keyOfSlot(held: unknown, slot: Dot): string {
   return held === '' ? dotText(slot) : String(held)
-}
-
-/** Points an editor's path at a slot; false where it is not placed. */
-export function seekSlot(editor: Editor<readonly unknown[]>, { id, counter }: Dot): boolean {
-  const run = findRun(runsOf(editor, id), counter)
-  return run !== undefined && seekElement(editor.path, run, counter - run.start)
 }
 
 /** The keys of the elements that show, in order. O(n). */

@@ -9,7 +9,7 @@ import { isBuiltOn, isRevocation, type RowUndo, revokeDeletion } from '../../fac
 import { holds } from '../../facets-shared'
 import { copyState } from '../../record-fields'
 import { isCreated, isPresent, type Row } from '../../row-marks'
-import { edit } from '../editor'
+import { edit, isFound } from '../editor'
 import {
   clearKeys,
   deleteKeys,
@@ -21,7 +21,7 @@ import {
   rowScope,
 } from './movable-edit'
 import { elementIndex, slotIndex } from './movable-index'
-import { elementsOf, type MovableListState, placeOf, positionOf, seekSlot, slotsOf } from './movable-state'
+import { elementsOf, type MovableListState, placeOf, positionOf, slotsOf } from './movable-state'
 
 interface ListUndo extends MovableScope, RowUndo {
   readonly before: MovableListState
@@ -77,7 +77,7 @@ function restoreElement(undo: ListUndo, key: string, old: Row, next: Row): void 
   const slot = placeOf(old)
   if (slot === undefined || isPresent(row.peek())) return
   // Reverting a rejected change must not reveal an element that was waiting for its neighbour.
-  if (restored.author && !seekSlot(edit(slotsOf(undo.before), null), slot)) return
+  if (restored.author && !isFound(edit(slotsOf(undo.before), null), slot)) return
   if (isCreated(row.peek())) clearKeys(undo, [key])
   row.emit(parts.element.bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
   putBack(undo, key, slot, [])
@@ -93,7 +93,7 @@ function putBack(undo: ListUndo, key: string, slot: DotEntry<undefined>, replace
 /** Returns the old slot itself. After a compaction, or in a copy of the list, the nearest left neighbour stands in. */
 function leftOf(undo: ListUndo, slot: Dot): Left {
   const { scope, before } = undo
-  if (seekSlot(edit(slotsOf(scope.peek()), null), slot)) return slot
+  if (isFound(edit(slotsOf(scope.peek()), null), slot)) return slot
   for (let index = elementIndex(before, slot) - 1; index >= 0; index--) {
     const key = keyAt(before, index)
     if (isPresent(rowScope(undo, key).peek())) return key

@@ -5,11 +5,12 @@
  * element, what does not ends behind its last one, and no mark grows at its start. An unmark ends where a mark would begin: of
  * what does not grow it reaches out to its neighbours on both sides.
  */
+
 import type { Dot } from '../../../core/clock/dot'
 import { getOf } from '../../../core/clock/replica-map'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
-import { pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { dotAtIndex, pathIn, seekElement } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
 
@@ -23,19 +24,11 @@ export interface MarkRange {
 export function rangeOf(state: TextState, from: number, to: number, rule: MarkRule, isUnmark: boolean): MarkRange {
   const { visible } = state.root
   const isSticky = rule.grows === 'none' || rule.overlaps === true
-  const next = (): Anchor | null => (to < visible ? anchorAt(elementAt(state, to), false) : null)
-  if (!isSticky) return { start: anchorAt(elementAt(state, from), false), end: next() }
+  const next = (): Anchor | null => (to < visible ? anchorAt(dotAtIndex(state, to), false) : null)
+  if (!isSticky) return { start: anchorAt(dotAtIndex(state, from), false), end: next() }
   if (!isUnmark)
-    return { start: anchorAt(elementAt(state, from), false), end: anchorAt(elementAt(state, to - 1), true) }
-  return { start: from > 0 ? anchorAt(elementAt(state, from - 1), true) : null, end: next() }
-}
-
-/** The dot of the element that shows at an index. O(log n). */
-export function elementAt({ root }: TextState, index: number): Dot {
-  const path = pathIn(root, null)
-  seekIndex(path, index)
-  const { run, offset } = spanAt(path)
-  return { id: run.id, counter: run.start + offset + path.within }
+    return { start: anchorAt(dotAtIndex(state, from), false), end: anchorAt(dotAtIndex(state, to - 1), true) }
+  return { start: from > 0 ? anchorAt(dotAtIndex(state, from - 1), true) : null, end: next() }
 }
 
 /** An element by its place in the Fugue tree. */

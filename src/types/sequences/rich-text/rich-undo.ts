@@ -5,11 +5,13 @@
  * its own, so whatever had won over it still wins. A new operation names the one that it repeats, so that an undo of that one
  * finds it, and comments keep their ids.
  */
+
 import { dotText } from '../../../core/clock/dot'
 import { champOf } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { Restored, Scope } from '../../contract'
 import { isLive } from '../../dot-fun'
+import { dotAtIndex } from '../span-tree'
 import type { TextState } from '../text/text'
 import { restoreSequence } from '../undo'
 import { type Copy, presentName } from '../undo-copies'
@@ -26,7 +28,7 @@ import {
   opAt,
   opsOf,
 } from './mark-op'
-import { elementAt, locate, rangeOf } from './mark-range'
+import { locate, rangeOf } from './mark-range'
 import { countLeading, indexMarks, placesOfMarks } from './mark-walk'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
@@ -96,7 +98,7 @@ function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Res
     if (index === undefined) return undefined
     const at = index - Number(anchor.isAfter)
     if (at < 0 || at >= from.root.visible) return at < 0 === isStart ? null : undefined
-    const dot = presentName(to, elementAt(from, at), restored)
+    const dot = presentName(to, dotAtIndex(from, at), restored)
     return dot && anchorAt(dot, anchor.isAfter)
   }
   const op = opOf(entry)
