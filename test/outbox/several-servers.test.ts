@@ -1,6 +1,6 @@
 // Members, servers on a relay engine and unrelated servers: a change counts once, whichever of them it reaches.
 
-import { rulesOf } from 'meldkit/store'
+import { type Receipt, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type Story, story, variants } from './stories'
 import type { OpenOptions } from './world/world'
@@ -106,6 +106,26 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       await w.pass(20_000)
       expect([await w.reached(bad), await w.reached(later)]).toEqual(['failed', 'ok'])
       for (const store of [a.store, b.store, client]) expect([store.total.value, store.tags.value.size]).toEqual([2, 0])
+    }),
+  )
+
+  test(
+    'a receipt fails if another server rejects the change while its own server is still saving the same rejection',
+    story(hasRoles, async w => {
+      const [stream, tabs, slow] = [w.relay(), w.channel(), w.disk()]
+      const open = async (replica: string, disk = w.disk()) => {
+        const [at, relay] = [w.address(), stream.line()]
+        await w.serve(schema, { replica, members: [replica], peers: [at], relay, rules, disk })
+        return w.open(schema, { name: `at ${replica}`, peers: [tabs, at.line()] })
+      }
+      const [a, b] = [await open('a', slow), await open('b')]
+      await w.pass(500)
+      slow.delayMs = 20_000
+      const verdict = (forbidden(a as never) as Receipt).reached('accepted')
+      // The other tab submits the change too, once it has waited long enough for its author.
+      expect((await w.wait(verdict)).kind).toBe('failed')
+      await w.pass(60_000)
+      expect([a.total.value, b.total.value]).toEqual([0, 0])
     }),
   )
 

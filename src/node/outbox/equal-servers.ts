@@ -30,6 +30,7 @@ import { tellMachines } from '../replicated/part'
 import { disputeName, haveSameDisputes, haveSameMissing, haveSameVerdicts } from './agreement'
 import { problemOf } from './checks'
 import { contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
+import { releaseVoids } from './decide'
 import { startOver } from './direct-peers'
 import type { Confirmed } from './field-join'
 import { gainsOf, withGains } from './field-join'
@@ -37,7 +38,7 @@ import { claimOf } from './follow'
 import { addHolds, heldInStream, isTrusted, receiveHeld, receiveHold, repeatHolds } from './holds'
 import { limitError, limitsFor } from './incoming'
 import type { Ledger } from './ledger'
-import { emptyLedger, hasDots, missingAnywhere } from './ledger'
+import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { Body, BodyOf, Claim, Notice, Repair } from './messages'
 import { restartAuthority } from './repair'
 import type { Judging, OutboxSettings } from './settings'
@@ -68,13 +69,20 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
 
 /** Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a new dispute. */
 function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
-  const { ledger } = context.outbox[of]
+  const { ledger, unsavedVoids } = context.outbox[of]
   const news = subtractContexts(voids, ledger.voids)
   if (!contextsDisjoint(news, context[of].sync.replica.seen) || !haveSameDisputes(news, emptyContext())) return false
-  if (!hasDots(news)) return true
-  setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
-  markDirty(context, settings[of], true)
-  publishVoids(context, of, news)
+  if (hasDots(news)) {
+    setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
+    markDirty(context, settings[of], true)
+    publishVoids(context, of, news)
+  }
+  // The other server has saved these, and its blanks follow. They must not reach a follower before their voids.
+  const savedThere = commonDots(unsavedVoids, voids)
+  if (hasDots(savedThere)) {
+    setClass(context, of, { unsavedVoids: subtractContexts(unsavedVoids, savedThere) })
+    releaseVoids(context, settings, of, savedThere)
+  }
   return true
 }
 
