@@ -128,8 +128,26 @@ class Oracle {
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
+    else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
+  }
+
+  /** Returns true if a change edits an element that only a void undo had restored, so that it stays deleted. */
+  private editsDeleted({ effects, number }: Change): boolean {
+    const { facts } = this
+    return effects.some(({ field, touches }) =>
+      touches.some(token => {
+        const restorer = facts.changesThat('adds', field, token).findLast(each => each.number < number)
+        const removers = facts.changesThat('removes', field, token).filter(each => each.number < number)
+        return (
+          restorer?.reverts &&
+          !this.isPossible(restorer) &&
+          removers.some(this.isSure) &&
+          !this.end.get(field)?.get(token)
+        )
+      }),
+    )
   }
 
   /** The exception "Pending edits of the lost content are rejected", for an insertion whose neighbor stays lost. */
@@ -193,8 +211,12 @@ class Oracle {
     const isRemoved = (token: string): boolean => {
       const creator = history.creators.get(keyOf(field, token))
       const adders = facts.changesThat('adds', field, token).filter(this.isSure)
+      // If the undo of a removal is void, the next removal does nothing, and neither does its undo.
       const isRestored = (remover: Change): boolean =>
-        adders.some(adder => adder.life === remover.life && adder.number > remover.number) &&
+        facts
+          .changesThat('adds', field, token)
+          .filter(adder => adder.life === remover.life && adder.number > remover.number)
+          .some((adder, at) => this.isSure(adder) && (at === 0 || !adder.reverts)) &&
         (!creator || this.isSure(creator))
       // The server may accept forbidden changes that cancel each other, since it checks them as one.
       const isPermitted = (remover: Change): boolean =>
@@ -222,7 +244,11 @@ class Oracle {
     const isHiddenFrom = (change: Change): boolean =>
       this.facts
         .changesThat('removes', field, token)
-        .some(other => !this.isSure(other) && other.number < change.number && other.life.user === change.life.user)
+        .filter(other => !this.isSure(other) && other.number < change.number)
+        // An edge shows pending changes to other users too.
+        .some(
+          other => other.life.user === change.life.user || (this.hasEdge && this.isReplacedBy(other, change, field)),
+        )
     return this.history.changes.some(change => {
       const effect = change.effects.find(effect => effect.field === field)
       if (change === writer || effect === undefined || !this.isPossible(change)) return false
@@ -230,6 +256,13 @@ class Oracle {
       const isEarlier = change.life === writer.life && change.number < writer.number
       return !isEarlier && (effect.slot === slot || change.reverts !== undefined || writer.reverts !== undefined)
     })
+  }
+
+  /** Returns true if `later` removes what `earlier` wrote to a field. */
+  private isReplacedBy(earlier: Change, later: Change, field: string): boolean {
+    return earlier.effects
+      .flatMap(effect => (effect.field === field ? effect.adds : []))
+      .some(token => this.facts.changesThat('removes', field, token).includes(later))
   }
 
   /** Returns true if a removal took effect, and nothing can have restored or kept the token. */
