@@ -2,59 +2,20 @@
  * The bytes of the outbox protocol's messages.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
 import { type FieldSet, fieldSet } from '../field-set'
 import { classes } from '../node-message'
 import type { MessageCodec } from '../part'
 import { type BlobReader, type BlobWriter, readFlag, readText } from '../wire/blobs'
-import { readContext, writeContext } from '../wire/sync-codec'
+import { bytes, type Format, type Formats, flag, listOf, number, oneOf, recordOf } from '../wire/formats'
+import { dots } from '../wire/sync-codec'
 import { type Ledger, readLedger, writeLedger } from './ledger'
 import type { Body, BodyOf, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './messages'
 
-/** Writes and reads one value. */
-interface Format<Value> {
-  write(to: BlobWriter, value: Value): void
-  read(from: BlobReader): Value
-}
-
-const flag: Format<boolean> = { write: (to, value) => to.head.uint(Number(value)), read: readFlag }
-const number: Format<number> = { write: (to, value) => to.head.uint(value), read: from => from.head.uint() }
 const text: Format<string> = {
   write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
   read: readText,
 }
-const bytes: Format<Uint8Array> = { write: (to, value) => to.blob(value), read: from => from.blob() }
-const dots: Format<CausalContext> = { write: (to, value) => writeContext(to.head, value), read: from => readContext(from.head) } // biome-ignore format: one line
 const ledger: Format<Ledger> = { write: (to, value) => writeLedger(to.head, value), read: from => readLedger(from.head) } // biome-ignore format: one line
-
-const oneOf = <Value>(values: readonly Value[]): Format<Value> => ({
-  write: (to, value) => to.head.uint(values.indexOf(value)),
-  read({ head }) {
-    const at = head.uint()
-    return values[at] ?? head.refuse(`a number below ${values.length}`, at)
-  },
-})
-
-const listOf = <Item>(item: Format<Item>): Format<readonly Item[]> => ({
-  write: (to, items) => to.head.list(items, each => item.write(to, each)),
-  read: from => from.head.list(() => item.read(from)),
-})
-
-type Formats<Value> = { readonly [Name in keyof Value]: Format<Value[Name]> }
-
-function recordOf<Value>(formats: Formats<Value>): Format<Value> {
-  const names = Object.keys(formats) as (keyof Value)[]
-  return {
-    write(to, value) {
-      for (const name of names) formats[name].write(to, value[name])
-    },
-    read(from) {
-      const value = {} as Value
-      for (const name of names) value[name] = formats[name].read(from)
-      return value
-    },
-  }
-}
 
 const byClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
 const of = /* @__PURE__ */ oneOf(classes)

@@ -11,105 +11,86 @@ import type { ByteReader } from '../../core/codec/byte-reader'
 import type { ByteWriter } from '../../core/codec/byte-writer'
 import { readReplicaMap, writeReplicaMap } from '../../core/codec/replica-map'
 import type { ClassMessage } from '../node-message'
-import type { SyncMessage } from '../sync/sync-message'
+import { classes } from '../node-message'
+import type { MessageOf, SyncMessage } from '../sync/sync-message'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readFlag, readText, writeText } from './blobs'
+import { bytes, type Format, flag, listOf, number, oneOf, optional, orNone, recordOf } from './formats'
 
 type PlainMessage = Exclude<SyncMessage, { kind: 'rejected' | 'part' | 'had part' }>
 
-export function writeSync(to: BlobWriter, message: PlainMessage): void {
-  const { head } = to
-  head.uint(message.session)
-  switch (message.kind) {
-    case 'hello':
-      // A session is never 0.
-      head.uint(message.heard ?? 0)
-      writeContext(head, message.seen)
+export const dots: Format<CausalContext> = {
+  write: (to, value) => writeContext(to.head, value),
+  read: from => readContext(from.head),
+}
+const vector: Format<VersionVector> = {
+  write: (to, value) => writeVector(to.head, value),
+  read: from => readVector(from.head),
+}
+const text: Format<string> = { write: writeText, read: readText }
+const head = /* @__PURE__ */ optional(bytes)
+/** A session or a time is never 0. */
+const positive = /* @__PURE__ */ orNone(number, 0)
+const query = { session: number, to: number, begun: number, round: number }
+
+const formats: { readonly [Kind in PlainMessage['kind']]: Format<Omit<MessageOf<Kind>, 'kind'>> } = {
+  hello: {
+    write(to, message) {
+      to.head.uint(message.session)
+      positive.write(to, message.heard)
+      dots.write(to, message.seen)
       writeSaved(to, message)
-      head.uint(message.epoch)
-      return
-    case 'changes':
-      head.uint(message.to)
-      head.uint(message.from)
-      head.after(message.from, message.upTo)
+      to.head.uint(message.epoch)
+    },
+    read(from) {
+      const [session, heard, seen] = [from.head.uint(), positive.read(from), dots.read(from)]
+      return { session, heard, seen, saved: readSaved(from, seen), epoch: from.head.uint() }
+    },
+  },
+  changes: {
+    write(to, message) {
+      for (const each of [message.session, message.to, message.from]) to.head.uint(each)
+      to.head.after(message.from, message.upTo)
       to.blob(message.bytes)
-      return
-    case 'ack':
-      head.uint(message.by)
-      head.uint(message.upTo)
-      writeVector(head, message.saved)
-      head.uint(message.epoch)
-      return
-    case 'fragment':
-      head.uint(message.to)
-      head.uint(message.upTo)
-      head.uint(message.number)
-      head.uint(message.isLast ? 1 : 0)
-      writeOptional(to, message.head)
-      to.blob(message.bytes)
-      return
-    case 'had':
-      head.uint(message.by)
-      head.uint(message.upTo)
-      head.uint(message.count)
-      return
-    case 'ask':
-    case 'answer':
-      head.uint(message.to)
-      head.uint(message.begun)
-      head.uint(message.round)
-      if (message.kind === 'answer') writeOptional(to, message.head)
-      to.blob(message.bytes)
-  }
+    },
+    read({ head, blob }) {
+      const [session, to, from] = [head.uint(), head.uint(), head.uint()]
+      return { session, to, from, upTo: head.after(from), bytes: blob() }
+    },
+  },
+  ack: recordOf({ session: number, by: number, upTo: number, saved: vector, epoch: number }),
+  fragment: recordOf({ session: number, to: number, upTo: number, number, isLast: flag, head, bytes }),
+  had: recordOf({ session: number, by: number, upTo: number, count: number }),
+  ask: recordOf({ ...query, bytes }),
+  answer: recordOf({ ...query, head, bytes }),
+}
+
+export function writeSync(to: BlobWriter, message: PlainMessage): void {
+  formats[message.kind].write(to, message as never)
 }
 
 export function readSync(from: BlobReader, kind: PlainMessage['kind']): SyncMessage {
-  const { head } = from
-  const session = head.uint()
-  switch (kind) {
-    case 'hello': {
-      const heard = head.uint()
-      const seen = readContext(head)
-      return {
-        kind,
-        session,
-        heard: heard === 0 ? undefined : heard,
-        seen,
-        saved: readSaved(from, seen),
-        epoch: head.uint(),
-      }
-    }
-    case 'changes': {
-      const [to, first] = [head.uint(), head.uint()]
-      return { kind, session, to, from: first, upTo: head.after(first), bytes: from.blob() }
-    }
-    case 'ack':
-      return { kind, session, by: head.uint(), upTo: head.uint(), saved: readVector(head), epoch: head.uint() }
-    case 'fragment': {
-      const [to, upTo, number, isLast] = [head.uint(), head.uint(), head.uint(), readFlag(from)]
-      return { kind, session, to, upTo, number, isLast, head: readOptional(from), bytes: from.blob() }
-    }
-    case 'had':
-      return { kind, session, by: head.uint(), upTo: head.uint(), count: head.uint() }
-    default: {
-      const [to, begun, round] = [head.uint(), head.uint(), head.uint()]
-      if (kind === 'ask') return { kind, session, to, begun, round, bytes: from.blob() }
-      return { kind, session, to, begun, round, head: readOptional(from), bytes: from.blob() }
-    }
-  }
+  return Object.assign(formats[kind].read(from), { kind }) as SyncMessage
 }
 
-function writeOptional(to: BlobWriter, bytes: Uint8Array | undefined): void {
-  to.head.uint(bytes === undefined ? 0 : 1)
-  if (bytes !== undefined) to.blob(bytes)
-}
-
-function readOptional(from: BlobReader): Uint8Array | undefined {
-  return readFlag(from) ? from.blob() : undefined
-}
+/** A rejection, after the class of data that it is about. */
+export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMessage>({
+  to: oneOf(classes),
+  sync: recordOf<MessageOf<'rejected'>>({
+    kind: { write() {}, read: () => 'rejected' },
+    session: number,
+    by: number,
+    seen: dots,
+    again: dots,
+    data: listOf(text),
+    reason: text,
+    word: orNone(text, ''),
+    wallMs: positive,
+  }),
+})
 
 /** What is saved is mostly all that was seen, without gaps: then a 1 says so. */
-function writeSaved(to: BlobWriter, { seen, saved }: Extract<SyncMessage, { kind: 'hello' }>): void {
+function writeSaved(to: BlobWriter, { seen, saved }: Omit<MessageOf<'hello'>, 'kind'>): void {
   const isAll = compareVersions(saved, versionOf(seen)) === 'equal'
   to.head.uint(isAll ? 1 : 0)
   if (!isAll) writeVector(to.head, saved)
@@ -180,47 +161,6 @@ export function readPart(from: BlobReader): ClassMessage {
     size,
   }
   return { to, sync: { ...part, bytes: from.blob(), whole: undefined } }
-}
-
-type Rejected = Extract<SyncMessage, { kind: 'rejected' }>
-
-/** Writes the message, and the class of data that it is about. */
-export function writeRejected(to: BlobWriter, isCausal: boolean, message: Rejected): void {
-  const { head } = to
-  head.uint(isCausal ? 1 : 0)
-  head.uint(message.session)
-  head.uint(message.by)
-  writeContext(head, message.seen)
-  writeContext(head, message.again)
-  head.list(message.data, name => writeText(to, name))
-  writeText(to, message.reason)
-  // No name is empty.
-  writeText(to, message.word ?? '')
-  // No wall clock says 0 where this matters.
-  head.uint(message.wallMs ?? 0)
-}
-
-/** Reads the same. */
-export function readRejected(from: BlobReader): ClassMessage {
-  const { head } = from
-  const of = head.uint()
-  if (of > 1) head.refuse('0 or 1', of)
-  const [session, by, seen, again] = [head.uint(), head.uint(), readContext(head), readContext(head)]
-  const data = head.list(() => readText(from))
-  const [reason, word] = [readText(from), readText(from)]
-  const wallMs = head.uint()
-  const sync: Rejected = {
-    kind: 'rejected',
-    session,
-    by,
-    seen,
-    again,
-    data,
-    reason,
-    word: word === '' ? undefined : word,
-    wallMs: wallMs === 0 ? undefined : wallMs,
-  }
-  return { to: of === 1 ? 'causal' : 'eventual', sync }
 }
 
 /** Writes a context. */

@@ -14,7 +14,7 @@ import { readName, writeName } from './ask-name'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readBlobs, readFlag, readText, withBlobs, writeText } from './blobs'
 import { readMembers, writeMembers } from './members-codec'
-import { readPart, readRejected, readSync, writePart, writeRejected, writeSync } from './sync-codec'
+import { readPart, readSync, rejected, writePart, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
 export type Codecs = (part: string) => MessageCodec | undefined
@@ -132,7 +132,7 @@ function writeKind(to: BlobWriter, name: string, kind?: unknown): BlobWriter {
 
 function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void {
   const isCausal = of === 'causal'
-  if (sync.kind === 'rejected') writeRejected(writeKind(to, 'rejected'), isCausal, sync)
+  if (sync.kind === 'rejected') rejected.write(writeKind(to, 'rejected'), { to: of, sync })
   else if (sync.kind === 'part' || sync.kind === 'had part') writePart(writeKind(to, 'part'), isCausal, sync)
   else {
     writeNumber(to, syncKinds.indexOf(sync.kind) + (isCausal ? syncKinds.length : 0))
@@ -157,7 +157,7 @@ function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
 }
 
 function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
-  if (name === 'rejected') return readRejected(from)
+  if (name === 'rejected') return rejected.read(from)
   if (name === 'part') return readPart(from)
   if (name === 'members') return { to: 'members', members: readMembers(from) }
   if (name === 'epoch') return { to: 'members', epoch: from.head.uint() }
