@@ -213,7 +213,7 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
 
 /** Opens a store on trial: a mistake in the schema shows at the start, and the first client does not wait for code. */
 async function prepare(schema: Schema, replica: string): Promise<Plan> {
-  await Promise.all([features.rules.load(), features.broadcast.load()])
+  await Promise.all([features.rules.load(), features.sending.load()])
   const { store, context } = await openWithParts(schema, { replica, members: [replica] })
   await store.close()
   return context.plan

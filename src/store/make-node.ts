@@ -152,7 +152,7 @@ const replicatedCode: ReplicatedCode = {
     anyOrder: () => features.peers.get().peers.receiveAnyOrder,
     ranges: () => features.ranges.get().ranges,
     fragments: () => features.fragments.get().fragments,
-    broadcast: () => features.broadcast.get().broadcast,
+    sending: () => features.sending.get().sending,
     isLoaded: name => features[name].isLoaded(),
   },
 }

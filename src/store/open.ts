@@ -109,7 +109,13 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
 }
 
 /** The code of servers and their clients. */
-const codeForPeers: readonly Loadable[] = [features.peers, features.serving, features.deciding, features.settling]
+const codeForPeers: readonly Loadable[] = [
+  features.peers,
+  features.sending,
+  features.serving,
+  features.deciding,
+  features.settling,
+]
 
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Loadable[] {

@@ -86,7 +86,7 @@ test('eventual and causal data sync, reconnect, export and reopen, and only the 
   ann.import(bob.export())
   await bob.close()
   expect([...(await opened(schema, { storage })).cart.value]).toEqual(['milk'])
-  expect(loads).toEqual(['serving', 'broadcast', 'deciding'])
+  expect(loads).toEqual(['serving', 'sending', 'deciding'])
 })
 
 test.each<[string, Schema, StoreOptions]>([
@@ -120,7 +120,7 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   const loads = unloaded()
   const bob = await opened(cart(), { ...on('bob'), storage })
   expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
-  expect(loads).toEqual(['serving', 'deciding', 'recovery', 'strong'])
+  expect(loads).toEqual(['serving', 'sending', 'deciding', 'recovery', 'strong'])
   await Promise.all([ann.close(), bob.close()])
   const later = unloaded()
   await opened(cart(), { ...on('bob'), storage })
@@ -135,7 +135,7 @@ test('members can be changed without strong fields', async () => {
   await bob.synced()
   const forSync = loads.length
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
-  expect(loads.slice(0, forSync)).toEqual(['serving', 'broadcast'])
+  expect(loads.slice(0, forSync)).toEqual(['serving', 'sending'])
   expect(loads.slice(forSync)).toEqual(['strong', 'members', 'peers', 'deciding'])
 })
 
@@ -165,7 +165,7 @@ test('a large first sync loads the code for fragments', async () => {
   for (let i = 0; i < 1500; i++) ann.rows.change(rows => rows.set(`row ${i}`, i))
   const bob = await opened(schema, on('bob'))
   await until(() => bob.rows.value.size === 1500)
-  expect(loads).toEqual(['serving', 'fragments', 'peers'])
+  expect(loads).toEqual(['serving', 'sending', 'fragments', 'peers'])
 })
 
 test.each(['recovers', 'closes'])(
@@ -227,7 +227,7 @@ test.each(['peer', 'storage', 'import'])(
     const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
     if (source === 'import') old.import(now.export())
     await until(() => old.cart.value.has('tea'))
-    expect(loads).toEqual([...(source === 'peer' ? ['serving'] : []), 'translator', 'lwwMap'])
+    expect(loads).toEqual([...(source === 'peer' ? ['serving', 'sending'] : []), 'translator', 'lwwMap'])
   },
 )
 

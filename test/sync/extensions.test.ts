@@ -38,7 +38,7 @@ function onDemand(isEveryStep = false) {
       fragments: getter('fragments', allExtensions.fragments()),
       rejections: allExtensions.rejections,
       anyOrder: allExtensions.anyOrder,
-      broadcast: getter('broadcast', allExtensions.broadcast()),
+      sending: getter('sending', allExtensions.sending()),
       isLoaded: name => isEveryStep || loaded.has(node + name),
     })
     return {
@@ -86,10 +86,12 @@ function star(machineOf: typeof sync, role?: 'client', options: Partial<SyncOpti
 test('the machine imports no extension and no sequence code', async () => {
   const entryPoints = ['src/node/sync/sync-machine.ts']
   const { metafile } = await build({ entryPoints, absWorkingDir: root, bundle: true, write: false, metafile: true })
-  expect(Object.keys(metafile.inputs).filter(path => /ranges\/|fragments\/|broadcast|sequence/.test(path))).toEqual([])
+  expect(
+    Object.keys(metafile.inputs).filter(path => /ranges\/|fragments\/|broadcast|send|retries|sequence/.test(path)),
+  ).toEqual([])
 })
 
-test.each([true, false])('ordinary use loads nothing (reliable: %s)', isReliable => {
+test.each([true, false])('ordinary use loads only the code that sends (reliable: %s)', isReliable => {
   const { machineOf, loads } = onDemand()
   const net = star(machineOf, undefined, { isReliable, outboxMax: 2 })
   for (const tag of 'abcd') net.add('server', tag)
@@ -103,6 +105,23 @@ test.each([true, false])('ordinary use loads nothing (reliable: %s)', isReliable
   net.connect('ann')
   expect(net.notes('ann')).toEqual(expect.arrayContaining(['sent again', 'changes since']))
   expect(net.isSynced('ann')).toBe(true)
+  expect(loads).toEqual(['sending by batch', 'sending by batch'])
+})
+
+test('a client that only receives loads nothing, also when it reconnects', () => {
+  const { machineOf, loads } = onDemand()
+  const net = star(machineOf, 'client')
+  net.add('server', 'a')
+  net.join('ann')
+  expect(loads.splice(0)).toEqual(['sending by batch'])
+  net.add('server', 'b')
+  net.pass(6000)
+  net.step('ann', { kind: 'disconnected', peer: 'server' })
+  net.step('server', { kind: 'disconnected', peer: 'ann' })
+  net.add('server', 'c')
+  net.connect('ann')
+  net.pass(60_000)
+  expect(net.isSynced('ann')).toBe(true)
   expect(loads).toEqual([])
 })
 
@@ -113,18 +132,19 @@ test('a large local change leaves the loading to the timer', () => {
   net.add('ann', Array.from({ length: 200 }, (_, i) => i * i).join())
   expect(loads).toEqual([])
   net.pass(5)
-  expect(loads).toEqual(['fragments by batch', 'fragments by part'])
+  expect(loads).toEqual(['sending by batch', 'fragments by batch', 'fragments by part'])
   expect(net.isSynced('ann')).toBe(true)
 })
 
-test('a server sends its first change at once, and broadcasts later ones', () => {
+test('a change waits for the code that sends, and later ones leave at once', () => {
   const { machineOf, loads } = onDemand()
   const net = star(machineOf, 'client')
   net.join('ann')
   net.join('bob')
-  expect(net.add('server', 'a').filter(({ kind }) => kind === 'send')).toHaveLength(2)
-  net.pass(5)
-  expect(loads).toEqual(['broadcast by batch'])
+  expect(net.add('server', 'a')).toMatchObject([{ kind: 'timer', timer: 'batch' }])
+  net.pass(10)
+  expect(['ann', 'bob'].every(net.isSynced)).toBe(true)
+  expect(loads).toEqual(['sending by batch'])
   expect(net.add('server', 'b')).toMatchObject([{ kind: 'broadcast', to: ['ann', 'bob'] }])
 })
 
@@ -142,7 +162,7 @@ test('a snapshot that needs two extensions arrives, and repeated steps have the 
   }
   const { machineOf, loads } = onDemand()
   story(machineOf)
-  expect(loads.slice(0, 2)).toEqual(['broadcast by batch', 'fragments by batch'])
+  expect(loads.slice(0, 2)).toEqual(['sending by batch', 'fragments by batch'])
   expect(story(onDemand(true).machineOf)).toEqual(story(sync))
 })
 
@@ -179,9 +199,11 @@ test('repeating interrupted steps gives an identical trace', () => {
   expect(loads).toEqual(expect.arrayContaining(['ranges by answer', 'fragments by fragment']))
 })
 
-test('under faults, only the batch timer and messages of an extension load it', () => {
+test('under faults, only timers and messages of an extension load it', () => {
   const { machineOf, loads } = onDemand()
   traces(machineOf)
   expect(loads).toEqual(expect.arrayContaining(['ranges by batch', 'fragments by batch']))
-  expect(loads.filter(load => !/ by batch|ranges by (ask|answer)|fragments by (fragment|had)/.test(load))).toEqual([])
+  expect(
+    loads.filter(load => !/ by batch|sending by tick|ranges by (ask|answer)|fragments by (fragment|had)/.test(load)),
+  ).toEqual([])
 })

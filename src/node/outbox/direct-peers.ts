@@ -26,6 +26,8 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   if (isDirect || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
   setContact(context, name, { isDirect: false, isSink: false })
   if (!isWanted) return
+  // Loaded now, because a page that is closing must send at once.
+  settings.sync.sending()
   if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
     if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields')
     else if (isMember(context, name))

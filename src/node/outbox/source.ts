@@ -78,8 +78,8 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   const told = { kind: 'connected', peer: from, role: isAuthority ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
-  // Loaded now, so that the first client of a server does not wait for a timer.
-  if (told.role === 'client') settings.sync.broadcast()
+  // Loaded now, so that the follower does not wait for a timer.
+  settings.sync.sending()
   if (isEmpty(hidden)) tell(context, settings[of], told)
   else settings.peers().joinCopy(context, settings[of], hidden, told)
   const { seen } = asked.claims[of]

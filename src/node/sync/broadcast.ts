@@ -7,6 +7,7 @@
  * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox. It is released
  * when its last recipient acknowledges it.
  */
+
 import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
 import { countReplicas } from '../../core/clock/replica-map'
 import { logItems } from '../../core/collections/log'
@@ -16,10 +17,19 @@ import type { AnyCrdt } from '../../types/contract'
 import type { BroadcastExtension, Context } from './extensions'
 import { isLong } from './item-size'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
-import { isByWriter, isFarBehind, type Payload, payloadOf, seenWith, sendCatchUp, startFragments } from './send'
+import { isByWriter, isFarBehind, type Payload, payloadOf, sendCatchUp, startFragments } from './send'
 import { acknowledged, type OutStream, type SharedFlight, type SharedStream, skippedTo, streamWith } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
-import { markActive, type Next, type Peer, peerWith, type SyncState, stateWith, withPeers } from './sync-state'
+import {
+  markActive,
+  type Next,
+  type Peer,
+  peerWith,
+  type SyncState,
+  seenWith,
+  stateWith,
+  withPeers,
+} from './sync-state'
 import type { Snapshot } from './transfer'
 
 /** With more deltas than this, each peer gets its own message. */

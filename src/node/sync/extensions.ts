@@ -2,7 +2,7 @@
  * The optional code of a sync machine, and the step context that carries it. This file has types only.
  *
  * A getter may throw while its module is not loaded. The caller then loads the module and repeats the step with the same state and event.
- * Only two kinds of step ask for a missing module: the `batch` timer, and a message that needs that module, before anything of it is applied.
+ * Only two kinds of step ask for a missing module: a timer, and a message that needs that module.
  * Other steps check `isLoaded` and leave the sending to the `batch` timer.
  */
 
@@ -23,8 +23,8 @@ export interface SyncExtensions {
   ranges(): RangesExtension
   /** Returns `fragments` of `fragments/fragments.ts`. */
   fragments(): FragmentsExtension
-  /** Returns `broadcast` of `broadcast.ts`. */
-  broadcast(): BroadcastExtension
+  /** Returns `sending` of `sending.ts`. */
+  sending(): SendingExtension
   /** Returns `rejections` of `rejections.ts`. */
   rejections(): RejectionsExtension
   /** Returns `receiveAnyOrder` of `receive-early.ts`. */
@@ -35,6 +35,21 @@ export interface SyncExtensions {
 
 /** The name of a getter whose code may send. */
 export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'rejections' | 'anyOrder'>
+
+/** Sends data to peers (`send.ts`), and resends it (`retries.ts`). */
+export interface SendingExtension {
+  sendToAll<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number, isBatch: boolean): Next<T>
+  sendTo<T extends AnyCrdt>(
+    context: Context<T>,
+    state: SyncState<T>,
+    name: string,
+    nowMs: number,
+    isBatch: boolean,
+  ): Next<T>
+  sendOrBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T>
+  tick<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T>
+  readonly broadcast: BroadcastExtension
+}
 
 /** Finds the difference to a peer by comparing fingerprints. */
 export interface RangesExtension {

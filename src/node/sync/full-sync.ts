@@ -4,12 +4,12 @@
 
 import { usable } from '../../replica/copies'
 import type { AnyCrdt } from '../../types/contract'
-import { broadcast } from './broadcast'
 import type { SyncExtensions } from './extensions'
 import { fragments } from './fragments/fragments'
 import { ranges } from './ranges/ranges'
 import { receiveAnyOrder } from './receive-early'
 import { rejections } from './rejections'
+import { sending } from './sending'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { syncMachine } from './sync-machine'
 
@@ -17,7 +17,7 @@ import { syncMachine } from './sync-machine'
 export const allExtensions: SyncExtensions = {
   ranges: () => ranges,
   fragments: () => fragments,
-  broadcast: () => broadcast,
+  sending: () => sending,
   rejections: () => rejections,
   anyOrder: () => receiveAnyOrder,
   isLoaded: () => true,

@@ -6,9 +6,9 @@ import { joinContexts, sharedContext } from '../../core/clock/causal-context'
 import { joinVersions } from '../../core/clock/version-vector'
 import type { AnyCrdt } from '../../types/contract'
 import { authorsWith, isAllSaved, scheduleAck } from './acks'
+import { updatePeer } from './batching'
 import type { Context, Times } from './extensions'
 import { outboxEnd, outboxPosition } from './outbox'
-import { seenWith, sendOrBatch } from './send'
 import { acknowledged, outStream, streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import type { MessageOf } from './sync-message'
@@ -21,6 +21,7 @@ import {
   peerWith,
   releaseSnapshot,
   type SyncState,
+  seenWith,
   stateWith,
   withNewRow,
   withPeer,
@@ -77,7 +78,7 @@ export function receiveHandshake<T extends AnyCrdt>(
   // What a member has saved since its own handshake could not be acknowledged to an unknown session.
   else if (context.isReliable && peer.announcedSaved !== state.saved && state.members.includes(state.self))
     next = after(next, now => scheduleAck(context, now, name, nowMs))
-  return after(next, now => sendOrBatch(context, now, name, nowMs))
+  return after(next, now => updatePeer(context, now, name, nowMs))
 }
 
 /**
@@ -163,7 +164,7 @@ export function receiveAck<T extends AnyCrdt>(
   const peer = peerWith(markActive(known, nowMs), told)
   const matrix = withRow(state, name, epoch, saved)
   const snapshot = releaseSnapshot(state.snapshot, name)
-  return sendOrBatch(context, withPeer(stateWith(state, { matrix, snapshot }), name, peer), name, nowMs)
+  return updatePeer(context, withPeer(stateWith(state, { matrix, snapshot }), name, peer), name, nowMs)
 }
 
 /** Drops a message of another session, and sends `hello`. */

@@ -7,11 +7,11 @@ import { replicaIdParts } from '../../core/clock/replica-id'
 import type { AnyCrdt } from '../../types/contract'
 import { authorsWith, scheduleAck } from './acks'
 import { type Applied, applyBytes, type Unreadable } from './apply-delta'
+import { updatePeers } from './batching'
 import type { Context } from './extensions'
 import { restartHandshake } from './handshake'
 import { advanced, emptyInbox, type Inbox } from './inbox'
 import { outboxEnd } from './outbox'
-import { sendToAll } from './send'
 import { streamWith } from './stream'
 import type { SyncEffect } from './sync'
 import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
@@ -98,7 +98,7 @@ export function forward<T extends AnyCrdt>(
   nowMs: number,
 ): Next<T> {
   if (next.state.replica === before.replica) return next
-  return after(next, now => sendToAll(context, now, nowMs, false))
+  return after(next, now => updatePeers(context, now, nowMs, false))
 }
 
 /** A step that may have joined a delta. */
@@ -129,11 +129,9 @@ export function recordResult<T extends AnyCrdt>(
       return { state: before, effects: [{ kind: 'note', note: taken.note }], isJoined: false }
     case 'joined': {
       const peer = peerOf(taken.state, name)
-      const seen =
-        peer.out?.life === life
-          ? sharedContext(joinContexts(peer.seen, taken.seen), taken.state.replica.seen)
-          : peer.seen
-      const next = seen === peer.seen ? taken.state : withPeer(taken.state, name, peerWith(peer, { seen }))
+      const seen = sharedContext(joinContexts(peer.seen, taken.seen), taken.state.replica.seen)
+      const known = peerWith(peer, { seen, out: outAfter(before, taken.state, peer) })
+      const next = peer.out?.life === life ? withPeer(taken.state, name, known) : taken.state
       return {
         state: withPeers(next, next.peers, authorsOf(next, name, taken.seen)),
         effects: taken.effects,

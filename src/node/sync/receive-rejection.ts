@@ -17,7 +17,6 @@ import type { Context } from './extensions'
 import { placesOf } from './leaf-fields'
 import { outboxFirst } from './outbox'
 import type { Rejected } from './rejection'
-import { sendTo } from './send'
 import { sentSingly, stopped } from './stream'
 import type { MessageOf } from './sync-message'
 import { markActive, type Next, peerWith, type SyncState, withPeer } from './sync-state'
@@ -45,7 +44,7 @@ export function receiveRejection<T extends AnyCrdt>(
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return { state, effects: [] }
   if (!isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)) {
     const next = withPeer(state, name, peerWith(told, { out: sentSingly(out, upTo) }))
-    return sendTo(context, next, name, nowMs, false)
+    return context.extensions.sending().sendTo(context, next, name, nowMs, false)
   }
   const halted = withPeer(state, name, peerWith(told, { out: stopped(out) }))
   // That server tells this one itself. To give way would only bring the change back from there.

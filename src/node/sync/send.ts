@@ -1,14 +1,16 @@
 /**
  * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is in flight.
  */
-import { contextsDisjoint, joinContexts } from '../../core/clock/causal-context'
+
+import { contextsDisjoint } from '../../core/clock/causal-context'
 import { countReplicas } from '../../core/clock/replica-map'
 import { diff, loggedChanges } from '../../replica/diff'
 import { encode } from '../../replica/encode'
 import { type Delta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { canUse, scheduleBatch, spacingMs } from './batching'
 import { type Brief, briefOf } from './brief'
-import type { Context, ExtensionName, Times } from './extensions'
+import type { Context, Times } from './extensions'
 import { isLarge, isLong } from './item-size'
 import { outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
 import { bytesInFlight, type Flight, type OutStream, sent, skippedTo, streamWith } from './stream'
@@ -34,7 +36,6 @@ export function sendToAll<T extends AnyCrdt>(
   nowMs: number,
   isBatch: boolean,
 ): Next<T> {
-  if (isAllSent(state)) return { state, effects: [] }
   const told = context.isReliable ? broadcastIfDue(context, state, nowMs, isBatch) : { state, effects: [] }
   const effects: SyncEffect<T>[] = [...told.effects]
   let now = told.state
@@ -56,23 +57,6 @@ export function sendToAll<T extends AnyCrdt>(
   return { state: gathering.state, effects: [...effects, ...gathering.effects] }
 }
 
-/** Returns true if every peer was sent the whole outbox. */
-function isAllSent({ peers, shared, outbox }: SyncState<AnyCrdt>): boolean {
-  const end = outboxEnd(outbox)
-  for (const name of peers.keys()) {
-    const out = peers.get(name)?.out
-    if (out !== undefined && (out.isInStep ? shared.next : out.next) < end) return false
-  }
-  return true
-}
-
-/** Handles the `batch` timer, with a context that may load extensions. */
-export function sendBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
-  // Loads the extension for later changes, even if nothing is left to send.
-  if (context.isReliable && hasAudience(context, state)) context.extensions.broadcast()
-  return sendToAll(context, stateWith(state, { isBatching: false }), nowMs, true)
-}
-
 /** Broadcasts if a message is due. A node that has no peer to broadcast to only advances the shared position. */
 function broadcastIfDue<T extends AnyCrdt>(
   context: Context<T>,
@@ -84,22 +68,14 @@ function broadcastIfDue<T extends AnyCrdt>(
   const end = outboxEnd(outbox)
   const isDue = isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(context, state))
   if (shared.next >= end || !isDue) return { state, effects: [] }
-  const hasClients = hasAudience(context, state)
-  if (hasClients && canUse(context, 'broadcast')) return context.extensions.broadcast().send(context, state, nowMs)
-  const skipped = stateWith(state, { shared: skippedTo(shared, end) })
-  // Until the timer has loaded the extension, each client gets its own message.
-  return hasClients ? scheduleBatch(context, skipped) : { state: skipped, effects: [] }
+  if (hasAudience(context, state)) return context.extensions.sending().broadcast.send(context, state, nowMs)
+  return { state: stateWith(state, { shared: skippedTo(shared, end) }), effects: [] }
 }
 
 /** Returns true if some peer can receive broadcasts. */
 function hasAudience<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): boolean {
   for (const name of state.peers.keys()) if (!isByWriter(context, state, name)) return true
   return false
-}
-
-/** Returns true if this step may call the getter of an extension. */
-function canUse({ extensions, mayLoad }: Times, name: ExtensionName): boolean {
-  return mayLoad || extensions.isLoaded(name)
 }
 
 /** Sends a peer what it lacks, unless it must wait. With `isBatch`, messages in flight are no reason to wait. */
@@ -230,18 +206,6 @@ function isWaiting<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, 
   return !isLost && out !== undefined && out.next < outboxEnd(state.outbox) && maySend(context, state, out, nowMs, true)
 }
 
-/** Sets the `batch` timer, unless it is running. */
-export function scheduleBatch<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): Next<T> {
-  if (state.isBatching) return { state, effects: [] }
-  const afterMs = Math.max(context.batchMs, spacingMs(context, state))
-  return { state: stateWith(state, { isBatching: true }), effects: [{ kind: 'timer', timer: 'batch', afterMs }] }
-}
-
-/** Returns the least time between two messages to a peer. It grows with the number of peers, to leave time for other work. */
-function spacingMs({ isReliable }: Times, { peers }: SyncState<AnyCrdt>): number {
-  return isReliable ? Math.min(100, Math.floor(peers.size / 20)) : 0
-}
-
 /** Applies backpressure. After a retry, a peer gets nothing more until it answers. */
 function maySend(context: Times, state: SyncState<AnyCrdt>, out: OutStream, nowMs: number, isBatch: boolean): boolean {
   const { isStopped, isSlow, flights, retries, next, singlyUpTo, sentMs } = out
@@ -295,17 +259,6 @@ export function payloadOf<T extends AnyCrdt>(
   return [{ flight, bytes, brief: isReliable ? briefOf(type, delta) : undefined, delta, isWhole }, next]
 }
 
-/** Returns what a peer has seen once it has joined all messages before `upTo`. */
-export function seenWith({ seen, out }: Peer, upTo: number): Peer['seen'] {
-  let all = seen
-  // The last of them mostly holds the others.
-  for (let i = (out?.flights.length ?? 0) - 1; i >= 0; i--) {
-    const flight = out?.flights[i] as Flight
-    if (flight.upTo <= upTo) all = joinContexts(all, flight.after)
-  }
-  return all
-}
-
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 /**
@@ -328,9 +281,7 @@ function catchUp<T extends AnyCrdt>(
       : scheduleBatch(context, state)
   if (transfer?.kind === 'ranges') return extensions.ranges().compare(context, state, name, peer, out, nowMs)
   if (transfer === undefined && needsSnapshot(context, state, peer, out))
-    return canUse(context, 'broadcast')
-      ? extensions.broadcast().sendSnapshot(context, state, name, peer, out, nowMs)
-      : scheduleBatch(context, state)
+    return extensions.sending().broadcast.sendSnapshot(context, state, name, peer, out, nowMs)
   const { begin } = state
   // Where something is rejected, what was made since is sent apart, one change at a time.
   if (

@@ -1,5 +1,5 @@
 /**
- * The sync machine: its defaults, one step for each kind of event, and the timer for retries and heartbeats.
+ * The sync machine: its defaults, and one step for each kind of event.
  */
 
 import { emptyContext, versionOf } from '../../core/clock/causal-context'
@@ -11,27 +11,27 @@ import { orderedMap } from '../../core/collections/ordered-map'
 import { deltaOf, replica } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { announceSaved, sendDueAcks } from './acks'
+import { detachPeer, scheduleBatch, updatePeer, updatePeers } from './batching'
 import type { Room } from './decode-limit'
-import type { Context, SyncExtensions, Times } from './extensions'
+import type { Context, SyncExtensions } from './extensions'
 import { receiveAck, receiveHandshake, sendHandshake } from './handshake'
 import { messageBytesDefault } from './item-size'
 import { emptyOutbox, outboxEnd, outboxPush } from './outbox'
 import { isReachable } from './queries'
 import { receiveChanges } from './receive-changes'
 import type { Span } from './rejection'
-import { scheduleBatch, sendBatch, sendOrBatch, sendTo, sendToAll } from './send'
 import { rewound, type SharedStream, streamWith } from './stream'
 import type { SyncEffect, SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import {
   after,
   type Next,
   none,
-  type Peer,
   peerOf,
   peerWith,
   releaseSnapshot,
   type SyncState,
   sessionUnit,
+  setTick,
   stateWith,
   unknownPeer,
   withPeer,
@@ -123,7 +123,7 @@ function step<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event
   if (state.session === 0) return { state, effects: [] }
   if (event.kind === 'made') return onLocalChange(context, state, event)
   if (event.kind === 'message' && event.message.kind === 'ack' && state.peers.get(event.from)?.out?.isInStep) {
-    const told = context.extensions.broadcast().receiveAck(state, event.from, event.message, event.monotonicMs)
+    const told = context.extensions.sending().broadcast.receiveAck(state, event.from, event.message, event.monotonicMs)
     if (told !== undefined) return { state: told, effects: [] }
   }
   const peer = event.kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
@@ -209,7 +209,7 @@ function onLocalChange<T extends AnyCrdt>(
   const isDue = outboxEnd(outbox) % Math.max(1, context.outboxMax >> 1) === 0
   if (next.peers.size === 0 || (state.isBatching && !isDue)) return { state: next, effects: [] }
   if (canWait && !isDue) return scheduleBatch(context, next)
-  return withRetryTimer(context, sendToAll(context, next, monotonicMs, isDue), monotonicMs)
+  return withRetryTimer(context, updatePeers(context, next, monotonicMs, isDue), monotonicMs)
 }
 
 function onMessage<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, event: EventOf<T, 'message'>): Next<T> {
@@ -241,9 +241,14 @@ function onMessage<T extends AnyCrdt>(options: Context<T>, state: SyncState<T>, 
 
 function onTimer<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, event: EventOf<T, 'timer'>): Next<T> {
   const { timer: name, monotonicMs: nowMs } = event
-  if (name === 'tick') return tick(context, state, nowMs)
+  if (name === 'tick')
+    // Without that code nothing is in flight, so only a heartbeat can be due.
+    return context.extensions.isLoaded('sending') || Number.isFinite(context.heartbeatMs)
+      ? context.extensions.sending().tick(context, state, nowMs)
+      : { state: stateWith(state, { tickMs: Number.POSITIVE_INFINITY }), effects: [] }
   if (name === 'warm') return context.extensions.ranges().warm(context, state)
-  if (name === 'batch') return sendBatch(contextAt(context, true), state, nowMs)
+  if (name === 'batch')
+    return updatePeers(contextAt(context, true), stateWith(state, { isBatching: false }), nowMs, true)
   return name === 'saved' ? sendDueAcks(state, nowMs) : { state, effects: [] }
 }
 
@@ -303,7 +308,7 @@ function onConnected<T extends AnyCrdt>(
     name,
     nowMs,
   )
-  return after(greeted, now => sendTo(context, now, name, nowMs, false))
+  return after(greeted, now => updatePeer(context, now, name, nowMs))
 }
 
 /** Pauses the stream to a slow connection, or resumes it. */
@@ -316,7 +321,7 @@ function onBackpressure<T extends AnyCrdt>(
   const peer = state.peers.get(name)
   if (peer?.out === undefined) return { state, effects: [] }
   const next = withPeer(state, name, peerWith(peer, { out: streamWith(peer.out, { isSlow }) }))
-  return isSlow ? { state: next, effects: [] } : sendOrBatch(context, next, name, nowMs)
+  return isSlow ? { state: next, effects: [] } : updatePeer(context, next, name, nowMs)
 }
 
 /** Pauses a member until it sends again. Any other peer is forgotten. */
@@ -333,42 +338,6 @@ function onDisconnected<T extends AnyCrdt>(state: SyncState<T>, name: string): S
   return stateWith(state, { peers, snapshot: releaseSnapshot(state.snapshot, name) })
 }
 
-/** How often a waiting time doubles at most. */
-const doublingsMax = 5
-/** A peer that is not a member is forgotten after this many unanswered handshakes. */
-const hellosMax = 12
-
-/** Sends the heartbeats and retries that are due, and sets the timer again. */
-function tick<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
-  let next: Next<T> = { state: stateWith(state, { tickMs: Number.POSITIVE_INFINITY }), effects: [] }
-  for (const name of state.peers.keys()) {
-    const peer = state.peers.get(name) as Peer
-    if (peer.isLost) continue
-    if (peer.unanswered > hellosMax && !state.members.includes(name)) {
-      next = { state: withoutPeer(next.state, name), effects: next.effects }
-      continue
-    }
-    if (retryDue(context, state, peer) <= nowMs) next = after(next, now => retry(context, now, name, nowMs))
-    if (helloDue(context, peer) <= nowMs) next = after(next, now => sendHandshake(now, name, nowMs))
-  }
-  return after(next, now => setTick(now, firstDue(context, now), nowMs))
-}
-
-function withoutPeer<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
-  return stateWith(state, { peers: state.peers.without(name) })
-}
-
-/** Resends everything in flight to a peer as one message. */
-function retry<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
-  const alone = detachPeer(context, state, name)
-  const peer = alone.peers.get(name)
-  if (peer?.out === undefined) return { state, effects: [] }
-  const ready = withPeer(alone, name, peerWith(peer, { out: rewound(peer.out) }))
-  return after({ state: ready, effects: [{ kind: 'note', note: 'sent again' }] }, now =>
-    sendTo(context, now, name, nowMs, false),
-  )
-}
-
 /** Sets the `tick` timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires. */
 function withRetryTimer<T extends AnyCrdt>(context: Context<T>, next: Next<T>, nowMs: number): Next<T> {
   const dueMs = nowMs + Math.min(context.retryMs, context.heartbeatMs)
@@ -378,52 +347,4 @@ function withRetryTimer<T extends AnyCrdt>(context: Context<T>, next: Next<T>, n
 
 function isAwaited(effect: SyncEffect<AnyCrdt>): boolean {
   return effect.kind === 'broadcast' || (effect.kind === 'send' && effect.message.kind !== 'ack')
-}
-
-function firstDue<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): number {
-  let dueMs = Number.POSITIVE_INFINITY
-  for (const name of state.peers.keys()) {
-    const peer = state.peers.get(name) as Peer
-    if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(context, peer), retryDue(context, state, peer))
-  }
-  return dueMs
-}
-
-function setTick<T extends AnyCrdt>(state: SyncState<T>, dueMs: number, nowMs: number): Next<T> {
-  if (dueMs >= state.tickMs) return { state, effects: [] }
-  const effect: SyncEffect<T> = { kind: 'timer', timer: 'tick', afterMs: Math.max(1, dueMs - nowMs) }
-  return { state: stateWith(state, { tickMs: dueMs }), effects: [effect] }
-}
-
-function helloDue({ isReliable, heartbeatMs, retryMs }: Times, { helloMs, unanswered }: Peer): number {
-  // Where none is lost, a hello needs no answer.
-  const waitMs =
-    unanswered === 0 || isReliable
-      ? heartbeatMs
-      : Math.min(retryMs * doubled(unanswered), heartbeatMs * doubled(doublingsMax))
-  return helloMs + waitMs
-}
-
-function retryDue({ retryMs, extensions }: Times, { shared }: SyncState<AnyCrdt>, { out }: Peer): number {
-  if (out?.isInStep === true)
-    return (extensions.broadcast().waitingSince(out, shared) ?? Number.POSITIVE_INFINITY) + retryMs
-  // What a slow connection holds is not sent again.
-  if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
-  return out.sinceMs + retryMs * doubled(out.retries)
-}
-
-function doubled(times: number): number {
-  return 1 << Math.min(times, doublingsMax)
-}
-
-/** Takes a peer out of the broadcast, before an event that concerns it alone. */
-function detachPeer<T extends AnyCrdt>(
-  { extensions, windowBytes }: Times,
-  state: SyncState<T>,
-  name: string,
-): SyncState<T> {
-  const peer = state.peers.get(name)
-  if (peer?.out?.isInStep !== true) return state
-  const out = extensions.broadcast().detach(peer.out, state.shared, windowBytes)
-  return stateWith(state, { peers: state.peers.with(name, peerWith(peer, { out })) })
 }

@@ -2,7 +2,7 @@
  * The state of a sync machine, and the updates that all steps share.
  */
 import type { Step } from '../../core/base/machine'
-import { emptyContext } from '../../core/clock/causal-context'
+import { emptyContext, joinContexts } from '../../core/clock/causal-context'
 import { type MatrixClock, matrixUpdate } from '../../core/clock/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
 import { emptyReplicaMap, getOf, setOf } from '../../core/clock/replica-map'
@@ -13,7 +13,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { Inbox } from './inbox'
 import { type Outbox, outboxFirst } from './outbox'
 import type { Barred, Copied } from './rejection'
-import type { OutStream, SharedStream } from './stream'
+import type { Flight, OutStream, SharedStream } from './stream'
 import type { PeerKnowledge, SyncEffect, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
 import type { IncomingTransfer, LastTransfer, Query, Snapshot, Transfer } from './transfer'
@@ -215,4 +215,22 @@ export function releaseSnapshot<T extends AnyCrdt>(
 /** A peer, known or not. */
 export function peerOf({ peers }: SyncState<AnyCrdt>, name: string): Peer {
   return peers.get(name) ?? unknownPeer
+}
+
+/** Returns what a peer has seen once it has joined all messages before `upTo`. */
+export function seenWith({ seen, out }: Peer, upTo: number): Peer['seen'] {
+  let all = seen
+  // The last of them mostly holds the others.
+  for (let i = (out?.flights.length ?? 0) - 1; i >= 0; i--) {
+    const flight = out?.flights[i] as Flight
+    if (flight.upTo <= upTo) all = joinContexts(all, flight.after)
+  }
+  return all
+}
+
+/** Sets the `tick` timer, unless it fires earlier. */
+export function setTick<T extends AnyCrdt>(state: SyncState<T>, dueMs: number, nowMs: number): Next<T> {
+  if (dueMs >= state.tickMs) return { state, effects: [] }
+  const effect: SyncEffect<T> = { kind: 'timer', timer: 'tick', afterMs: Math.max(1, dueMs - nowMs) }
+  return { state: stateWith(state, { tickMs: dueMs }), effects: [effect] }
 }

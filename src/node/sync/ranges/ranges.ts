@@ -16,7 +16,6 @@ import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { restartHandshake, sendHandshake } from '../handshake'
 import { forward, markNeedsUpgrade, recordResult } from '../receive-changes'
-import { sendTo } from '../send'
 import { type OutStream, sent } from '../stream'
 import type { MessageOf } from '../sync-message'
 import {
@@ -225,7 +224,7 @@ function exchangeDifference<T extends AnyCrdt>(
     state: withPeer(joined.state, name, peerWith(peerOf(joined.state, name), { transfer })),
     effects: joined.effects,
   }
-  const given = after(known, now => sendTo(context, now, name, nowMs, false))
+  const given = after(known, now => context.extensions.sending().sendTo(context, now, name, nowMs, false))
   // It is told what is here now, so that it need not ask in its turn.
   return forward(
     context,
