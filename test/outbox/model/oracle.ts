@@ -252,17 +252,23 @@ class Oracle {
     return this.history.changes.some(change => {
       const effect = change.effects.find(effect => effect.field === field)
       if (change === writer || effect === undefined || !this.isPossible(change)) return false
-      if (!isLww) return isHiddenFrom(change) && (overwrites || effect.removes.length > 0)
+      // The reset of a negative count raises a digit that another change has written.
+      const isReset =
+        !change.reverts &&
+        effect.adds.some(each => isDigit(each) && this.history.creators.get(keyOf(field, each)) !== change)
+      if (!isLww) return isHiddenFrom(change) && (overwrites || isReset || effect.removes.length > 0)
       const isEarlier = change.life === writer.life && change.number < writer.number
       return !isEarlier && (effect.slot === slot || change.reverts !== undefined || writer.reverts !== undefined)
     })
   }
 
-  /** Returns true if `later` removes what `earlier` wrote to a field. */
+  /** Returns true if `later` removes what `earlier` wrote to a field, or a void write that replaced that. */
   private isReplacedBy(earlier: Change, later: Change, field: string): boolean {
     return earlier.effects
       .flatMap(effect => (effect.field === field ? effect.adds : []))
-      .some(token => this.facts.changesThat('removes', field, token).includes(later))
+      .flatMap(token => this.facts.changesThat('removes', field, token))
+      .filter(next => next.number > earlier.number)
+      .some(next => next === later || (!this.isSure(next) && this.isReplacedBy(next, later, field)))
   }
 
   /** Returns true if a removal took effect, and nothing can have restored or kept the token. */
