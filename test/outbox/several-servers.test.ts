@@ -73,6 +73,28 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 
+  test(
+    'a client with a lost change that it may not restore waits only briefly once the members have met',
+    story(hasRoles, async w => {
+      const disk = w.disk()
+      const authorize = (_: unknown, { name }: { name: string }) => name !== 'ann' || { write: ['total'] }
+      const options = { members: ['a', 'b'], authorize }
+      const { a, atA, between } = await pair(w, name => ({ ...options, ...(name === 'a' && { disk }) }))
+      const client = await w.open(schema, { replica: 'ann', peers: [atA.line()] })
+      await w.pass(500)
+      between.cut()
+      disk.delayMs = 5000
+      a.tags.change(tags => tags.add('lost'))
+      expect(await w.until(() => client.tags.value.has('lost'))).toBe(true)
+      w.crash(a)
+      disk.delayMs = 2
+      await w.serve(schema, { ...options, replica: 'a', peers: [atA], disk })
+      await w.pass(2000)
+      between.heal()
+      expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')
+    }),
+  )
+
   /** Opens two servers on one stream. Only `a` has the rules. */
   async function onRelay(w: Story, errors: unknown[]) {
     const stream = w.relay()

@@ -141,18 +141,24 @@ function reachesAll(context: StepContext): boolean {
   return role === 'follower' ? isFollowing(context) : otherVoters(context).every(name => contacts.get(name)?.isDirect)
 }
 
+/** Returns true if the other servers are known and connected, so that their changes arrive soon. */
+const hearsFromAll = (context: StepContext): boolean =>
+  reachesAll(context) && (context.outbox.role === 'follower' || otherVoters(context).length > 0)
+
 const lookMs = 100
+const shortWaitMs = 2000
 
 /** Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its connections. */
 function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
   const isEdge = context.outbox.role === 'follower'
-  if (isWhole) return isEdge && reachesAll(context) && !hasDots(unverified) ? 2000 : 0
+  if (isWhole) return isEdge && reachesAll(context) && !hasDots(unverified) ? shortWaitMs : 0
   if (!isEdge && !hasEqualServers(context, settings)) return 0
-  return reachesAll(context) && (isEdge || otherVoters(context).length > 0) ? 2000 : 30_000
+  return hearsFromAll(context) ? shortWaitMs : 30_000
 }
 
 /** Answers the followers whose changes have arrived from another server, and applies the repairs that have waited long enough. */
 export function resumeRepairs(context: StepContext, settings: OutboxSettings): void {
+  const soonMs = context.moment.monotonicMs + shortWaitMs
   for (const [from, contact] of context.outbox.contacts) {
     if (!(contact.eventual.deferred ?? contact.causal.deferred)) continue
     const { asked } = contact
@@ -165,6 +171,8 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
           setLink(context, from, of, { deferred: undefined })
         else if (deferred.untilMs <= context.moment.monotonicMs)
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
+        else if (hearsFromAll(context) && deferred.untilMs > soonMs)
+          setLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
       }
       const { eventual, causal } = contactOf(context, from)
       showJoined(context, settings)
