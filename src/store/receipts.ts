@@ -65,7 +65,8 @@ async function reached(
   if (level !== 'accepted' && level !== 'saved') askWhoSaved(context, operation)
   const check = (): Outcome<ReceiptState> | undefined => {
     const fate = fateOf(context, operation)
-    if (fate?.kind === 'doubtful' && level !== 'saved') return unknown(operation, lostByServer, { got: 0, by: [] })
+    if (fate?.kind === 'dropped' || (fate?.kind === 'doubtful' && level !== 'saved'))
+      return unknown(operation, fate.reason, { got: 0, by: [] })
     const reason = fate?.kind === 'rejected' ? fate.reason : undefined
     if (reason !== undefined)
       return failed(
@@ -83,8 +84,6 @@ async function reached(
   }
   return context.waiters.wait({ check, over, deadline, signal })
 }
-
-const lostByServer = 'The server has lost the change, and did not take all of it back.'
 
 function fateOf(context: StoreContext, operation: OperationId): Fate | undefined {
   const { replica, number } = operationIdParts(operation)
@@ -115,7 +114,7 @@ export function receiptState(context: StoreContext, operation: OperationId | und
   const { follower } = state.outbox[of]
   const fate = fateOf(context, operation)?.kind
   // A server also saves the dots of a rejected change, and dots whose content it lacks.
-  if (fate === 'rejected') return { ...receipt, isSaved: false, by: [] }
+  if (fate === 'rejected' || fate === 'dropped') return { ...receipt, isSaved: false, by: [] }
   if (follower !== undefined) {
     const has = (dots: CausalContext): boolean => hasSeen(dots, replica as ReplicaId, number)
     const isDurable = has(follower.durable) || (receipt.by.length > 0 && !has(follower.outbox.dots))

@@ -41,19 +41,44 @@ test(
 )
 
 test(
-  'a forbidden change of a tab with an unrelated name fails, and the tabs come to rest',
+  'a forbidden change of a tab with an unrelated name is removed, and the tabs come to rest',
   story(true, async w => {
     await w.serve(schema, { authorize: () => ({ write: [] }) })
     const tabs = w.channel()
     const inner = await w.open(schema, { peers: [tabs] })
     const receipt = inner.total.change(total => total.increment())
     const outer = await w.open(schema, { peers: [tabs, w.at.line()] })
-    expect(await w.reached(receipt)).toBe('failed')
+    const reason = expect.stringContaining('There is no permission to change total.')
+    expect(await w.wait(receipt.reached('accepted'))).toMatchObject({ kind: 'unknown', reason })
+    expect(w.rejections).toHaveLength(1)
     await w.pass(1000)
     const events = w.events()
     await w.pass(1000)
     expect(w.events() - events).toBeLessThan(100)
     expect([inner.total.value, outer.total.value]).toEqual([0, 0])
+  }),
+)
+
+test(
+  'a receipt does not say `failed` for a change that another tab can still get accepted',
+  story(true, async w => {
+    let write: true | string[] = []
+    const server = await w.serve(schema, { authorize: () => ({ write }) })
+    const [tabs, first, second] = [w.channel(), w.at.line(), w.at.line()]
+    first.cut()
+    second.cut()
+    const author = await w.open(schema, { peers: [tabs] })
+    await w.open(schema, { peers: [tabs, first] })
+    await w.open(schema, { name: 'away', peers: [tabs, second] })
+    const receipt = author.total.change(total => total.increment())
+    await w.pass(1000)
+    tabs.cut('away')
+    first.heal()
+    const { kind } = await w.wait(receipt.reached('accepted'))
+    write = true
+    second.heal()
+    await w.pass(30_000)
+    expect([kind, server.total.value, author.total.value]).toEqual(['unknown', 1, 1])
   }),
 )
 

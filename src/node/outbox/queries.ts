@@ -70,20 +70,23 @@ export function heldElsewhere(state: NodeState, types: Types, of: DataClass): Ca
 
 /** The fate of a change as a follower knows it. */
 export type Fate =
-  | { readonly kind: 'pending' | 'provisional' | 'accepted' | 'doubtful' }
-  | { readonly kind: 'rejected'; readonly reason: string }
+  | { readonly kind: 'pending' | 'provisional' | 'accepted' }
+  | { readonly kind: 'rejected' | 'dropped' | 'doubtful'; readonly reason: string }
 
 /** Returns undefined where the ledger and the outbox say nothing about a dot. */
 export function fateIn(state: NodeState, types: Types, of: DataClass, { id, counter }: Dot): Fate | undefined {
   const { ledger, unsavedVoids, reasons, follower } = state.outbox[of]
   const has = (dots: CausalContext): boolean => hasSeen(dots, id, counter)
-  // A change that was dropped has no void.
-  const isDropped = !has(shownOf(state, of).seen)
-  const reason = has(ledger.voids) || isDropped ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
-  if ((has(ledger.voids) && !has(unsavedVoids)) || (isDropped && reason !== undefined))
-    return { kind: 'rejected', reason: reason ?? 'The server rejected the change.' }
+  const isVoid = has(ledger.voids) && !has(unsavedVoids)
+  const isShown = has(shownOf(state, of).seen)
+  const reason = isVoid || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
+  if (isVoid) return { kind: 'rejected', reason: reason ?? 'The server rejected the change.' }
+  // A dropped change has no void, so another store that holds it can still get it accepted.
+  if (reason !== undefined)
+    return { kind: 'dropped', reason: `The server refused the change, but keeps no record of that. ${reason}` }
   if (follower === undefined) return undefined
-  if (has(follower.doubtful)) return { kind: 'doubtful' }
+  if (has(follower.doubtful))
+    return { kind: 'doubtful', reason: 'The server has lost the change, and did not take all of it back.' }
   const isPending =
     !has(confirmedOf(state, of).seen) ||
     has(follower.unverified) ||

@@ -188,6 +188,7 @@ export class Cluster {
         const { kind } = outcome
         if (kind === 'unknown') {
           change.isReportedLost ||= /has lost the change/.test(outcome.reason)
+          change.isReportedDropped ||= /keeps no record/.test(outcome.reason)
           return
         }
         const isProvisional = hasEdge(this.schedule) && level === 'accepted' && kind === 'ok'

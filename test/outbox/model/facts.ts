@@ -120,6 +120,13 @@ export class Facts {
     return this.schedule.users.some(({ name }) => !this.isAlwaysPermitted(change, name))
   }
 
+  /** The exception "A user who may write nothing sends changes that were made under another replica name". */
+  mayBeDropped({ life, atMs }: Change): boolean {
+    const isReader = ({ write }: Role): boolean => write?.every(field => field === 'later') === true
+    const { isNamed } = this.schedule.users.find(({ name }) => name === life.user)!
+    return !isNamed && rolesOf(this.history, life.user, atMs).some(isReader)
+  }
+
   /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". */
   mayForgetVoid(change: Change): boolean {
     const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.life.user && tabs > 1)

@@ -49,6 +49,8 @@ export interface Change {
   readonly effects: readonly Effect[]
   /** True once a receipt has said that the server lost it. */
   isReportedLost?: boolean
+  /** True once a receipt has said that the server refused it without a verdict. */
+  isReportedDropped?: boolean
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean

@@ -96,6 +96,10 @@ class Oracle {
       else history.find('ghost', `${text} failed, but ${isVisible ? 'is visible' : 'another user saw it'}`)
       return 'open'
     }
+    if (change.isReportedDropped && facts.mayBeDropped(change)) {
+      history.count('limit: refused without a verdict')
+      return 'open'
+    }
     const isDurable = facts.isDurable(change)
     // Without an edge, the first answer would have been final.
     const isAnswered = answers.some(
