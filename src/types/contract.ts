@@ -38,7 +38,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    * sends large states in parts and compares them key by key.
    */
   readonly isKeyed?: boolean
-  /** Set for a dot store that shows all its entries, although each write replaces those it has seen. @internal */
+  /** Declares a dot store in which each write replaces all entries, so that it also replaces those that return after a rejection. */
   readonly isRegister?: true
   /** Set for a dot store in which each writer has a register of its own. @internal */
   readonly hasSlots?: true

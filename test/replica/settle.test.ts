@@ -50,6 +50,7 @@ import {
   lexicographicLattice,
   liveEntries,
   maxLattice,
+  overwrite,
   partScope,
   productParts,
 } from 'meldkit/types'
@@ -347,6 +348,21 @@ describe('a custom type', () => {
       readValue: reader => reader.value() as string,
     })
     expect(settle(type, [log => log('a'), [log => log()], log => log('b'), log => log('c')]).shown).toEqual([...'abc'])
+  })
+
+  test('that declares a register replaces what a rejected clear had removed', () => {
+    const type: Crdt<DotFun<string>, unknown, (word?: string) => void> = {
+      ...dotFunType({
+        tag: 'example.opinions',
+        view: state => liveEntries(state).map(entry => entry.value),
+        edit: scope => (word?: string) => (word ? overwrite(scope, word, 0) : emitClear(scope, type)),
+        stamped: false,
+        writeValue: (writer, word) => writer.value(word),
+        readValue: reader => reader.value() as string,
+      }),
+      isRegister: true,
+    }
+    expect(settle(type, [say => say('a'), [say => say()], say => say('b')]).shown).toEqual(['b'])
   })
 
   /** A container with a state of its own form. */
