@@ -139,11 +139,26 @@ export function setFollower(context: StepContext, of: DataClass, parts: Partial<
     doubtful,
     reset,
     noted,
+    reported,
   } = followerOf(context, of)
   setClass(context, of)
   const copy: Mutable<ClassOutbox> = context.outbox[of]
   copy.follower = Object.assign(
-    { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, doubtful, reset, noted },
+    {
+      shown,
+      outbox,
+      hasPending,
+      isExact,
+      durable,
+      savedBy,
+      wanted,
+      provisional,
+      unverified,
+      doubtful,
+      reset,
+      noted,
+      reported,
+    },
     parts,
   )
 }

@@ -117,7 +117,8 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
     // What was sent to it under its previous role means nothing now.
     if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
-      if (from === context.outbox.upstream) endLinks(context, settings)
+      // If it seemed to be a second server, the upstream has not compared all data.
+      if (from === context.outbox.upstream || contact.hello.role === 'authority') endLinks(context, settings)
       else endLink(context, settings, from)
     }
     arrange(context, settings, from)

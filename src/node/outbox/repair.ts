@@ -33,7 +33,18 @@ import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong } from '../sync/leaf-fields'
 import { haveSameMissing, haveSameVerdicts } from './agreement'
 import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
-import { contactOf, markDirty, ownerOf, post, setClass, setContact, setFollower, setLink, startTimer } from './context'
+import {
+  contactOf,
+  markDirty,
+  ownerOf,
+  post,
+  setClass,
+  setContact,
+  setFollower,
+  setLink,
+  setServers,
+  startTimer,
+} from './context'
 import { startOver } from './direct-peers'
 import { dotsOf, type Entry } from './entry'
 import type { Confirmed, Gain, Offer } from './field-join'
@@ -93,8 +104,11 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     refusals.length === 0 &&
     contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger)) &&
     contextLeq(authoredDots(news), next.replica.seen)
+  // The same lost changes come from several tabs, or through one tab in turn.
+  const hasWaited = hasDots(news) && contextLeq(news, context.outbox[of].servers.overdue)
+  if (isDue) setServers(context, of, { overdue: news })
   const waitMs =
-    isDue || isRepeated
+    isDue || isRepeated || hasWaited
       ? 0
       : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
   if (repair.isPassedOn && !isWhole) {

@@ -59,7 +59,7 @@ export function settleOutbox(
   const { type } = settings[of]
   const { ledger, reasons } = context.outbox[of]
   const { version, ledger: baseLedger } = base ?? { version: confirmedOf(context, of), ledger }
-  const before = followerOf(context, of).outbox
+  const { outbox: before, reported } = followerOf(context, of)
   const entries = allEntries(type, before, schemasOf(context))
   const open = entries.filter(({ delta }) => !isDecided(type, version.seen, baseLedger, delta))
   const start = withoutDots(
@@ -96,11 +96,15 @@ export function settleOutbox(
     if (typeof form !== 'string' || entry.isVoid) continue
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
     if (!known.has(keyOf(dots))) found.push(reason)
-    if (!base?.reported || !isIn(base.reported, entry)) report(context, type, of, entry, reason, was)
+    if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
   }
   keepReasons(context, of, found)
   addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
-  setFollower(context, of, { outbox, isExact: false })
+  setFollower(context, of, {
+    outbox,
+    isExact: false,
+    reported: joinContexts(reported, subtractContexts(outbox.voids, before.voids)),
+  })
   const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)

@@ -53,6 +53,7 @@ export function startFollower(
       doubtful,
       reset: undefined,
       noted,
+      reported: emptyContext(),
     },
   })
   setReplica(context, settings, replicaOf(replicaId(context.self, 1), shown, shown.log))

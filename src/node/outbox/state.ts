@@ -91,6 +91,8 @@ export interface AmongServers {
   readonly asked: readonly Hold[]
   /** The dots that the stream of its relay engine is known to have. */
   readonly streamed: CausalContext
+  /** The dots of the last repair that no other server has delivered in time. */
+  readonly overdue: CausalContext
 }
 
 /** Entries that wait until all equal servers hold their dots. */
@@ -130,6 +132,8 @@ export interface Follower {
   readonly reset: Reset | undefined
   /** The dots of the outbox after the last own change. */
   readonly noted: CausalContext
+  /** The rejections that the application knows. A neighbor that is behind can return their entries. */
+  readonly reported: CausalContext
 }
 
 /** While a follower fetches confirmed state again, the old one stays in use. */
@@ -279,7 +283,7 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
   const empty = {
     ledger: emptyLedger,
     unsavedVoids: none,
-    servers: { holds: none, waiting: [], asked: [], streamed: none },
+    servers: { holds: none, waiting: [], asked: [], streamed: none, overdue: none },
     reasons: [],
     repaired: none,
     irreversible: none,

@@ -2,7 +2,7 @@
  * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed state and outbox.
  */
 
-import { contextLeq, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { merge } from '../../replica/merge'
 import { deltaOf, replicaOf } from '../../replica/replica'
 import { sameFields } from '../field-set'
@@ -16,7 +16,7 @@ import { schemasOf } from '../schema/state'
 import { addIrreversible, confirmedOf, followerOf, keepReasons, markDirty, type OfNode, setFollower } from './context'
 import { dotsOf } from './entry'
 import { hasDots, missingAnywhere } from './ledger'
-import { allEntries, withEntry } from './pages'
+import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
 import { rebuildShown } from './pending'
 import type { OutboxSettings } from './settings'
 import { setReplica } from './shown'
@@ -39,10 +39,15 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   const [first, second, winner] = isPlain
     ? [ours.outbox, theirs.outbox]
     : settings.settling().compareTakenOver(context, settings, of, previous)
-  const outbox = allEntries(type, second, schemasOf(context)).reduce(
-    (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
-    first,
-  )
+  const append = (to: Outbox, from: Outbox): Outbox =>
+    allEntries(type, from, schemasOf(context)).reduce(
+      (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
+      to,
+    )
+  // An edge's blank is no verdict. The entry itself must stay, so that its void is reported and later entries are rebased.
+  const outbox = contextsDisjoint(first.voids, subtractContexts(second.dots, second.voids))
+    ? append(first, second)
+    : [second, first].reduce(append, emptyOutbox(endOf(first)))
   const replica = winner ? replicaOf(stored.id, winner, winner.log) : merge(type, stored, deltaOf(memory))
   if (replica.state !== stored.state || replica.seen !== stored.seen) {
     setReplica(context, settings[of], replica)
