@@ -83,6 +83,36 @@ test(
 )
 
 test(
+  'clients keep syncing after a server has lowered a fast stamp before a crash, and again after it',
+  story(true, async w => {
+    const [disk, toAnn, toBob] = [w.disk(), w.at.line(), w.at.line()]
+    const crashing = await w.serve(schema, { disk })
+    const ann = await w.open(schema, { aheadMs: 3_600_000, peers: [toAnn] })
+    const bob = await w.open(schema, { peers: [toBob] })
+    const count = async () => {
+      expect(await w.reached(ann.total.change(total => total.increment()))).toBe('ok')
+      await w.pass(10_000)
+    }
+    await w.pass(500)
+    disk.delayMs = 5000
+    toAnn.latencyMs = 400
+    ann.total.change(total => total.increment())
+    expect(await w.until(() => bob.total.value === 1)).toBe(true)
+    for (const line of [toAnn, toBob]) line.cut()
+    w.crash(crashing)
+    ;[disk.delayMs, toAnn.latencyMs] = [2, 5]
+    await w.serve(schema, { disk })
+    for (const line of [toAnn, toBob]) {
+      line.heal()
+      await w.pass(5000)
+    }
+    await count()
+    await count()
+    expect([ann.total.value, bob.total.value]).toEqual([3, 3])
+  }),
+)
+
+test(
   'a pending change to a hidden field of a newer schema version fails, and later changes count',
   story(true, async w => {
     const likes = eventual(pnCounter())

@@ -24,6 +24,7 @@ import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
+import { replacementStamp } from '../sync/brief'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
@@ -145,13 +146,13 @@ export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, del
   })
   if (!isAhead && isAligned) return delta
   const { fromMs } = timeSpan(context.clock, context.moment)
-  const stamp = hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs)))
+  const stamp = replacementStamp(hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs))))
   const { state } = isAhead ? restampDelta(type, delta, limit, stamp) : delta
   const chains = mapReplicas(delta.chains, (marks, id) => {
     let last = 0
     return marks.map(mark => {
       const wanted = known(id, mark)?.stamp ?? (mark.stamp > limit ? stamp : mark.stamp)
-      last = Math.max(wanted, last + 1)
+      last = wanted > last ? wanted : replacementStamp(last + 1)
       return { ...mark, stamp: last }
     })
   })

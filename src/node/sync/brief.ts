@@ -25,10 +25,20 @@ export interface Brief {
 /** Some bits of the hash of a change, to tell it from another one with the same number. */
 const checkOf = ({ hash }: Mark): number => hash & 0x7f
 
+/**
+ * Returns the next stamp among the last 24 of a millisecond. An authority uses only those when it replaces the stamp of a change.
+ *
+ * Replicas can hold different stamps for such a change, for example if a crash made the authority lower it twice. The short form counts
+ * from the previous stamp, so it must not follow one of them.
+ */
+export const replacementStamp = (stamp: number): number => stamp + Math.max(0, 1000 - (stamp % 1024))
+
+const mayBeReplaced = ({ stamp }: Mark): boolean => replacementStamp(stamp) === stamp
+
 /** The short form of a delta; undefined if it is not the next change of a writer. */
 export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined {
   const next = nextChangeOf(type, delta)
-  if (next === undefined) return undefined
+  if (next === undefined || mayBeReplaced(next.before)) return undefined
   const { id, before } = next
   const writer = byteWriter([id])
   writer.uint(before.counter)
@@ -57,7 +67,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
       return hasSeen(seen, writer, upTo) ? { seen: { ids: [writer], values: [[counter + 1, upTo]] } } : undefined
     }
     const before = getOf(chains, writer)?.findLast(mark => mark.counter === counter)
-    if (before === undefined || checkOf(before) !== check) return undefined
+    if (before === undefined || checkOf(before) !== check || mayBeReplaced(before)) return undefined
     const delta = readNextChange(type, reader, writer, before)
     if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
     return delta
