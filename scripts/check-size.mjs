@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 104_400, esbuild: 106_250 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 127_700, esbuild: 130_700 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 101_900, esbuild: 103_650 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 125_300, esbuild: 128_200 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -1,5 +1,5 @@
 /**
- * Stable cursors: places in a sequence that stay where they are while others edit around them.
+ * Stable cursors: positions in a sequence that follow their elements during concurrent edits.
  */
 
 import { invariant, show } from '../../core/base/error'
