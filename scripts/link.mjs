@@ -30,12 +30,14 @@ export async function link() {
   for (const [name, source] of Object.entries(entries))
     addFile(files, distName(name), { exports: exportsOf.get(source) })
   const homes = new Map()
-  for (const chunk of chunksOf(statements, roots)) {
+  for (const chunk of chunksOf(statements, roots, reach([open]))) {
     const { source } = chunk.at(-1)
     const file = addFile(files, source === command ? 'cli' : `shared/${shortName(source)}`, { statements: chunk })
     for (const name of chunk.flatMap(({ names }) => names)) homes.set(name, file)
   }
   for (const file of files.values()) file.imports = connect(file, homes, declared)
+  const checked = new Set()
+  for (const file of files.values()) checkOrder(file, checked)
   return new Map([
     ...[...files].map(([path, file]) => [path, print(file)]),
     ...[...later].map(([source, { text }]) => [lazyPath(source), text]),
@@ -43,17 +45,33 @@ export async function link() {
   ])
 }
 
-/** Groups the statements by the roots that need them, so the groups form no cycles. */
-function chunksOf(statements, roots) {
-  const reached = roots.map(reach)
+/** The folders in which all that a store needs shares one file. */
+const wholeFolders = /^src\/(core\/(collections|clock|codec)|types|replica)\//
+
+/**
+ * Groups the statements by the roots that need them, so the groups form no cycles.
+ *
+ * Bundlers keep the order of files, and related code compresses better side by side. So the `kernel`, which `open` needs, is split less.
+ */
+function chunksOf(statements, roots, kernel) {
+  const needsMost = all => [...kernel].filter(statement => all.has(statement)).length > kernel.size / 2
+  const reached = roots.map(reach).map(all => (needsMost(all) ? new Set([...all, ...kernel]) : all))
   const chunks = new Map()
   for (const statement of statements) {
-    const key = reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
+    const folder = kernel.has(statement) ? wholeFolders.exec(statement.source)?.[0] : undefined
+    const key = folder ?? reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
     if (!chunks.has(key)) chunks.set(key, [])
     chunks.get(key).push(statement)
   }
   chunks.delete('')
   return chunks.values()
+}
+
+/** Throws if files import each other: one of them would run before its constants are set. */
+function checkOrder(file, checked, importers = []) {
+  if (importers.includes(file)) throw new Error(`${importers.map(({ path }) => path).join(' imports ')}, in a cycle.`)
+  if (!checked.has(file)) for (const home of file.needs) checkOrder(home, checked, [...importers, file])
+  checked.add(file)
 }
 
 /** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
@@ -87,6 +105,7 @@ function connect(file, homes, declared) {
       imported.set(home, [...(imported.get(home) ?? []), name])
     }
   }
+  file.needs = [...imported.keys()]
   for (const [{ path }, names] of imported) lines.push(`import { ${names.join(', ')} } from ${specifier(file, path)};`)
   return lines
 }
