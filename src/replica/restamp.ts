@@ -6,6 +6,10 @@ import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
 import { isPlainObject } from '../core/codec/value'
 import { type CarriedField, carriedField, isCarriedField, withCarried } from '../types/carried'
 import type { AnyCrdt } from '../types/contract'
+import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'
+import { movesType } from '../types/sequences/tree/tree-moves'
+import { without } from '../types/settle/dot-stores'
+import { isDotStore, mapParts } from '../types/settle/structure'
 import { origin, rebuiltState } from './copies'
 import type { Delta } from './replica'
 
@@ -67,6 +71,25 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
     return type.read(reader)
   }
   return rebuiltState({ ...type, write, read }, change.state, { origin })
+}
+
+/**
+ * Returns the state of a change in which each restored value above `limit` has the stamp of the write that it replaces in `held`.
+ *
+ * An undo restores a register's value under its old stamp. With a new one, it would win over writes that it had lost to.
+ */
+export function withRestoredLowered(type: AnyCrdt, change: Delta<AnyCrdt>, held: unknown, limit: number): unknown {
+  const isRestored = ({ stamp }: DotWithStamp): boolean => stamp > limit && stamp !== change.stamp
+  const lower = (part: AnyCrdt, state: unknown, [old]: readonly unknown[]): unknown => {
+    if (!isDotStore(part)) return mapParts(part, state, [old], lower)
+    // The moves of a tree must outrank those that stay.
+    if (part.tag === movesType.tag) return state
+    const [entries, before] = [state as DotFun<unknown>, liveEntries(old as DotFun<unknown>)]
+    const replaced = latestEntry(without(before, without(before, entries)))
+    if (replaced === undefined || !entries.some(isRestored)) return state
+    return entries.map(entry => (isRestored(entry) ? { ...entry, stamp: replaced.stamp } : entry))
+  }
+  return lower(type, change.state, [held])
 }
 
 function isField(item: unknown): item is CarriedField {

@@ -17,7 +17,7 @@ import { cellOf, mapParts, partsOf } from '../types/settle/structure'
 import { usable } from './copies'
 import { merge } from './merge'
 import { type Delta, makeDelta } from './replica'
-import { restampedState } from './restamp'
+import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 
 export { insertsNextTo, meetsWaiting } from '../types/settle/waiting'
@@ -107,13 +107,24 @@ function droppedSeeds(
   return seedsOf(type).filter(seed => isDropped(writerOf(seed)) && !seed.isUntouched(delta.state))
 }
 
-/** Lowers the stamp of a change to `stamp`, and so every stamp in its state that exceeds `limit`. */
-export function restampDelta<T extends AnyCrdt>(type: T, change: Delta<T>, limit: number, stamp: number): Delta<T> {
+/**
+ * Lowers the stamp of a change to `stamp`, and so every stamp in its state that exceeds `limit`.
+ *
+ * @param held The state that the change is merged into.
+ */
+export function restampDelta<T extends AnyCrdt>(
+  type: T,
+  change: Delta<T>,
+  limit: number,
+  stamp: number,
+  held: unknown = type.bottom,
+): Delta<T> {
   const delta = usable(type, change)
   const chains = mapReplicas(delta.chains, (marks, id) =>
     id === authorOf(delta) ? marks.map((mark, i) => (i === marks.length - 1 ? { ...mark, stamp } : mark)) : marks,
   )
-  const state = restampedState(type, delta, limit, stamp) as State<T>
+  const lowered = { ...delta, state: withRestoredLowered(type, delta, held, limit) }
+  const state = restampedState(type, lowered, limit, stamp) as State<T>
   return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, stamp, state)
 }
 

@@ -1,5 +1,6 @@
 // A server lowers the stamps of a clock that is far ahead, so that later writes still win.
 
+import { undoOf } from 'meldkit/edit'
 import { pendingChanges, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { story, variants } from './stories'
@@ -167,6 +168,30 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       line.heal()
       await w.pass(2000)
       expectAll([server, fast, ben], 1, 2)
+    }),
+  )
+
+  test(
+    'the undo of a write that has lost does not win once its stamp is lowered',
+    story(true, async w => {
+      const server = await w.serve(schema)
+      const [line, tabs] = [w.at.line(), w.channel()]
+      line.cut()
+      const fast = await w.open(schema, { name: 'fast', peers: [tabs, line], aheadMs })
+      const tab = await w.open(schema, { name: 'tab', peers: [tabs], aheadMs })
+      const history = undoOf(fast, ['title', 'cells', 'total'], { groupMs: 0 })
+      tabs.cut('tab')
+      write(fast, 1)
+      write(fast, 2)
+      await w.pass(10)
+      write(tab, 3)
+      tabs.heal('tab')
+      await w.pass(2000)
+      history.undo()
+      expectAll([fast], 3, 2)
+      line.heal()
+      await w.pass(2000)
+      expectAll([server, fast, tab], 3, 2)
     }),
   )
 })

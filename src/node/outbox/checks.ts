@@ -147,7 +147,7 @@ export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, del
   if (!isAhead && isAligned) return delta
   const { fromMs } = timeSpan(context.clock, context.moment)
   const stamp = replacementStamp(hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs))))
-  const { state } = isAhead ? restampDelta(type, delta, limit, stamp) : delta
+  const { state } = isAhead ? restampDelta(type, delta, limit, stamp, version.state) : delta
   const chains = mapReplicas(delta.chains, (marks, id) => {
     let last = 0
     return marks.map(mark => {
