@@ -190,3 +190,67 @@ describe.each(['lwwRegister', 'mvRegister'] as const)('an undo in a %s between t
     }),
   )
 })
+
+describe('an edit of a list item that a rejected undo had restored', () => {
+  const item = struct({ title: lwwRegister(''), votes: resettableCounter(), note: text(), steps: list<string>() })
+  const schema = { tags: eventual(addWinsSet<string>()), items: eventual(list(item)) }
+  const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+
+  /** The deletion of the item is rejected, and so is its undo. */
+  async function restored(w: Story) {
+    const server = await w.serve(schema, { rules })
+    server.items.change(items => {
+      const first = items.push()
+      fill(first, 'milk')
+      first.note.insert(0, 'oat ')
+      first.steps.push('buy', 'pour')
+    })
+    const line = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    await w.pass(1000)
+    line.cut()
+    const history = undoOf(ann, ['tags', 'items'])
+    ann.transaction('eventual', ({ tags, items }) => {
+      tags.add('bad')
+      items.delete(0, 1)
+    })
+    history.undo()
+    // Otherwise the two would cancel each other, and be accepted.
+    ann.tags.change(tags => tags.add('bad'))
+    return { server, line, ann }
+  }
+
+  // biome-ignore format: a table
+  const edits: readonly (readonly [string, ...Edit[]])[] = [
+    ['a register and a counter', e => fill(e, 'x')],
+    ['typing', e => e.note.insert(3, 's'), e => e.note.insert(4, '!'), e => e.note.insert(10, '?')],
+    ['replacing text', e => { e.note.delete(0, 3); e.note.insert(0, 'soy') }, e => e.note.delete(2, 4)],
+    ['a list', e => e.steps.insert(1, 'open'), e => e.steps.delete(0, 1)],
+  ]
+
+  test.each(edits.map(([name, ...each]) => [name, each] as const))(
+    'goes to the original item: %s',
+    story(true, async (w, _: string, each: readonly Edit[]) => {
+      const { server, line, ann } = await restored(w)
+      const receipts = each.map(edit => ann.items.change(items => void edit(items.at(0))))
+      const wanted = json(ann.items.value)
+      line.heal()
+      for (const receipt of receipts) expect(await w.reached(receipt)).toBe('ok')
+      expect(w.rejections).toHaveLength(3)
+      expect([json(server.items.value), json(ann.items.value)]).toEqual([wanted, wanted])
+    }),
+  )
+
+  test(
+    'is rejected if another user has changed the original meanwhile',
+    story(true, async w => {
+      const { server, line, ann } = await restored(w)
+      server.items.change(items => items.at(0).note.insert(0, 'no '))
+      const wanted = json(server.items.value)
+      const receipt = ann.items.change(items => items.at(0).note.delete(0, 4))
+      line.heal()
+      expect(await w.reached(receipt)).toBe('failed')
+      expect([json(server.items.value), json(ann.items.value)]).toEqual([wanted, wanted])
+    }),
+  )
+})

@@ -16,7 +16,7 @@ import { getOf } from '../../core/clock/replica-map'
 import type { AnyCrdt } from '../contract'
 import { deletionsWithin } from '../sequences/delete-log'
 import { edit, insertAtStart, insertBehind, runsOf } from '../sequences/editor'
-import { heldAt, isShown, type ListState } from '../sequences/list/list-edit'
+import { heldAt, isShown, type ListState, patchOf } from '../sequences/list/list-edit'
 import {
   eachStretchOf,
   holderOf,
@@ -46,6 +46,7 @@ import {
 } from '../sequences/state'
 import { eachPart } from '../sequences/tombstones'
 import { deltaOfPieces } from './blank'
+import { editOfOriginal } from './copied-items'
 import { itemTypeOf, joinDeltas, type Rebasing } from './structure'
 
 /** The two versions of one sequence, and the change that is being rebased. */
@@ -53,9 +54,11 @@ interface Versions extends Rebasing {
   readonly item: AnyCrdt | undefined
   readonly was: SequenceState
   readonly now: SequenceState
+  /** Collects the edits that move from a rejected copy of an item to the item that shows in `now`. */
+  readonly moved: SequenceState[]
 }
 
-/** Returns undefined if the delta edits an item that only a rejected change inserted or restored. */
+/** Returns undefined if the delta edits an item that exists only because of a rejected change. */
 export function rebaseSequence(
   type: AnyCrdt,
   delta: SequenceState,
@@ -64,7 +67,7 @@ export function rebaseSequence(
   change: Rebasing,
 ): SequenceState | undefined {
   const { seen, last, followsOwnVoid, rebase } = change
-  const versions: Versions = { seen, last, followsOwnVoid, rebase, item: itemTypeOf(type), was, now }
+  const versions: Versions = { seen, last, followsOwnVoid, rebase, item: itemTypeOf(type), was, now, moved: [] }
   const { root, writerLogs, pending, floor } = delta
   const patches = rebasePatches(pending.patches, versions)
   const revivals = rebaseRevivals(delta.revivals, versions)
@@ -76,7 +79,8 @@ export function rebaseSequence(
   const isEmpty = isEmptyTree(root) && pieces.length + patches.length + lost.ids.length === 0
   const waiting = isEmpty ? noPending<never>() : makePending(null, pieces, gone, lost, dropped, patches)
   const rest = settledState(root, writerLogs, waiting, floor, revivals)
-  return joinDeltas(type, rest, deltaOfPieces(orphans.map(piece => anchored(piece, versions))))
+  const anchoredOrphans = deltaOfPieces(orphans.map(piece => anchored(piece, versions)))
+  return [anchoredOrphans, ...versions.moved].reduce((all, more) => joinDeltas(type, all, more), rest)
 }
 
 function rebasePatches(patches: readonly Patch[], versions: Versions): readonly Patch[] | undefined {
@@ -174,12 +178,22 @@ function rebaseRevocation(
   }
   const known = revocationIn(revivalAt(now.revivals, element), revocation)
   if (known === undefined && revocationIn(revivalAt(was.revivals, element), revocation))
-    return revocation.isEnded ? null : undefined
+    return revocation.isEnded || moveToShown(element, revocation.child?.[0], versions) ? null : undefined
   const repeated = { ...revocation, awaited: (known ?? revocation).awaited }
   const { child } = revocation
   if (child === null) return sameRevocation(repeated, revocation) ? revocation : repeated
   const delta = rebaseItem(element, child[0], versions)
   return delta === undefined ? undefined : { ...repeated, child: delta === child[0] ? child : [delta] }
+}
+
+/** Moves the edit of an item that a rejected undo or redo had copied to the item that shows in `now`. Returns false if it cannot. */
+function moveToShown({ id, counter }: Dot, delta: unknown, { item, moved, rebase, ...states }: Versions): boolean {
+  const [was, now] = [states.was as ListState, states.now as ListState]
+  const at = { id, counter, bottom: item?.bottom as unknown }
+  if (item === undefined || delta === undefined || !isShown(was, at) || !isShown(now, at)) return false
+  const edited = editOfOriginal(item, delta, heldAt(was, at), heldAt(now, at), rebase)
+  if (edited !== undefined && edited !== item.bottom) moved.push(patchOf(now, at, edited))
+  return edited !== undefined
 }
 
 function isLogged({ writerLogs }: SequenceState, { id, counter }: Dot): boolean {

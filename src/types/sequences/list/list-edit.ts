@@ -95,8 +95,13 @@ export function heldAt(state: ListState, at: Omit<ElementPlace, 'scope'>): unkno
 
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
 
-function patchAt(delta: unknown, { id, counter, scope }: ElementPlace): ListState {
-  const holder = holderOf(revivalAt(scope.peek().revivals, { id, counter }))
+function patchAt(delta: unknown, place: ElementPlace): ListState {
+  return patchOf(place.scope.peek(), place, delta)
+}
+
+/** Returns the delta of a list that edits the child under a dot. */
+export function patchOf({ revivals }: ListState, { id, counter }: Dot, delta: unknown): ListState {
+  const holder = holderOf(revivalAt(revivals, { id, counter }))
   if (holder !== undefined) {
     const revocations = [{ ...holder, child: [delta] }]
     return revivalDelta([{ id, counter, length: 1, revocations, isLost: false, content: null }])

@@ -1,0 +1,72 @@
+/**
+ * An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the original stays.
+ * This file turns an edit of the copy into an edit of the original.
+ */
+
+import { type CollectedDots, collectDot, contextOfDots } from '../../core/clock/causal-context'
+import type { Dot } from '../../core/clock/dot'
+import type { AnyCrdt } from '../contract'
+import { showsSameWhole } from '../looks-same'
+import { edit, insertAt } from '../sequences/editor'
+import { isShown, type ListState } from '../sequences/list/list-edit'
+import { right } from '../sequences/run'
+import type { Content, Span } from '../sequences/span'
+import { eachSpan } from '../sequences/span-tree'
+import { makePending, makePiece, type Piece, type SequenceState, settledState } from '../sequences/state'
+import { deltaOfLost } from './removals'
+import { isSequence, joinDeltas, mapParts, type Rebasing } from './structure'
+
+/** Returns the edit that changes `original` as `delta` changes `copy`. Returns undefined unless both show the same, before and after. */
+export function editOfOriginal(
+  type: AnyCrdt,
+  delta: unknown,
+  copy: unknown,
+  original: unknown,
+  rebase: Rebasing['rebase'],
+): unknown {
+  if (!showsSameWhole(type, copy, original)) return undefined
+  const rebased: unknown = rebase(type, byPosition(type, delta, [copy, original]), copy, original)
+  if (rebased === undefined) return undefined
+  return showsSameWhole(type, joinDeltas(type, copy, delta), joinDeltas(type, original, rebased)) ? rebased : undefined
+}
+
+/** Moves the insertions and deletions in texts and lists to the same positions of the original. O(n). */
+function byPosition(type: AnyCrdt, delta: unknown, states: readonly unknown[]): unknown {
+  if (!isSequence(type)) return mapParts(type, delta, states, byPosition)
+  const [copy, original] = states as [SequenceState, SequenceState]
+  const { root, writerLogs, pending, floor, revivals } = delta as SequenceState
+  const pieces = pending.pieces.map(piece => atSamePosition(piece, copy, original))
+  const waiting = makePending(null, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
+  const moved = pieces.length === 0 ? delta : settledState(root, writerLogs, waiting, floor, revivals)
+  const [after, targets] = [joinDeltas(type, copy, delta) as ListState, shownDots(original)]
+  let deleted: CollectedDots
+  for (const [at, dot] of shownDots(copy).entries()) {
+    const target = targets[at]
+    if (target !== undefined && !isShown(after, dot)) deleted = collectDot(deleted, target.id, target.counter)
+  }
+  return joinDeltas(type, moved, deltaOfLost(contextOfDots(deleted)))
+}
+
+function shownDots({ root }: SequenceState): readonly Dot[] {
+  const dots: Dot[] = []
+  eachSpan(root, ({ run, offset, length, isLive }: Span<Content>) => {
+    for (let at = 0; isLive && at < length; at++) dots.push({ id: run.id, counter: run.start + offset + at })
+  })
+  return dots
+}
+
+/** Returns the piece itself if it hangs on no element of the copy, but on another piece of its change. */
+function atSamePosition(piece: Piece<Content>, copy: SequenceState, original: SequenceState): Piece<Content> {
+  const { id, counter, length, parentId, parentCounter, side, content } = piece
+  let [index, isFound] = [0, false]
+  eachSpan(copy.root, ({ run, offset, length: size, isLive }: Span<Content>) => {
+    if (isFound) return
+    const before = parentCounter - run.start - offset
+    isFound = run.id === parentId && before >= 0 && before < size
+    if (isLive) index += isFound ? before + (side === right ? 1 : 0) : size
+  })
+  if (!isFound) return piece
+  // Only the parent is needed: the editor is thrown away.
+  const place = insertAt(edit(original, null), id, counter, index, content?.slice(0, 1) ?? ' ')
+  return makePiece(id, counter, length, place.parentId, place.parentCounter, place.side, content)
+}
