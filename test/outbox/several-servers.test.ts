@@ -184,6 +184,33 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'a client of two servers on a relay submits a change again that both lack, also if it has a read list',
+    story(hasRoles, async w => {
+      const [stream, disk, atA, atB] = [w.relay(), w.disk(), w.address(), w.address()]
+      const [relayOfA, toB] = [stream.line(), atB.line()]
+      const authorize = () => ({ read: ['total'], write: ['total'] })
+      const serveA = () =>
+        w.serve(schema, { replica: 'a', members: [], peers: [atA], relay: relayOfA, disk, authorize })
+      const crashing = await serveA()
+      const b = await w.serve(schema, { replica: 'b', members: [], peers: [atB], relay: stream.line(), authorize })
+      toB.cut()
+      const client = await w.open(schema, { peers: [atA.line(), toB] })
+      await w.pass(1000)
+      toB.heal()
+      await w.pass(5000)
+      disk.delayMs = 5000
+      relayOfA.cut()
+      expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')
+      w.crash(crashing)
+      disk.delayMs = 2
+      relayOfA.heal()
+      const a = await serveA()
+      await w.pass(60_000)
+      expect([a, b, client].map(({ total }) => total.value)).toEqual([1, 1, 1])
+    }),
+  )
+
+  test(
     'a client of two unrelated servers passes changes on, and a server warns once when it refuses them',
     story(hasRoles, async w => {
       const [atA, atB] = [w.address(), w.address()]

@@ -2,22 +2,31 @@
  * A client of unrelated servers takes confirmed state from all of them, and passes on to each what it lacks.
  */
 
-import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
 import { loggedChanges } from '../../replica/diff'
 import { encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
-import { classes } from '../node-message'
+import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import type { SyncState } from '../sync/sync-state'
 import { unknownPeer } from '../sync/sync-state'
-import { contactOf, followerOf, setLink } from './context'
-import { claimOf } from './follow'
+import { contactOf, followerOf, isSecondServer, markDirty, setFollower, setLink } from './context'
+import { claimOf, endLinks } from './follow'
+import { hasDots } from './ledger'
+import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import { postInOrder } from './submit'
 
 /** Sends a server the confirmed changes that came from elsewhere. They precede the entries that may depend on them. */
 export function passOn(context: StepContext, settings: OutboxSettings, name: string): void {
+  if (offerLost(context, settings)) return
   for (const of of classes) {
     const { replica, peers } = context[of].sync as SyncState<AnyCrdt>
     const { seen, out } = peers.get(name) ?? unknownPeer
@@ -39,4 +48,30 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
       bytes,
     })
   }
+}
+
+/**
+ * Offers the confirmed changes that none of the servers has as an ordinary repair, which ends in a reset if it is refused. Passing them
+ * on would leave this store ahead for ever. Returns false if there are none.
+ */
+function offerLost(context: StepContext, settings: OutboxSettings): boolean {
+  const { contacts, upstream } = context.outbox
+  const servers = [...contacts.keys()].filter(name => name === upstream || isSecondServer(context, name))
+  if (!isFollowing(context) || !servers.every(name => contactOf(context, name).source?.isOpen)) return false
+  const of = classes.find(each => hasDots(unknownTo(context, servers, each)))
+  if (of === undefined) return false
+  setFollower(context, of, { unverified: unknownTo(context, servers, of) })
+  markDirty(context, settings[of], true)
+  endLinks(context, settings)
+  arrange(context, settings)
+  return true
+}
+
+/** Returns the confirmed dots that all of some servers are known to lack. */
+function unknownTo(context: StepContext, servers: readonly string[], of: DataClass): CausalContext {
+  const { replica, peers } = context[of].sync
+  return servers.reduce((rest, name) => {
+    const peer = peers.get(name)
+    return peer?.out === undefined ? emptyContext() : subtractContexts(rest, peer.seen)
+  }, replica.seen)
 }
