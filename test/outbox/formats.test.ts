@@ -97,7 +97,7 @@ describe('messages', () => {
     answer: { round: count, verdicts: byClass(fc.record({ ...claim, action, isEmpty: flag, reasons: few(reason) })) },
     again: {},
     unfollow: {},
-    submit: { of, isRestart: flag, isJoined: flag, version: dots, standing: dots, bytes },
+    submit: { of, isRestart: flag, isJoined: flag, version: dots, missing: dots, standing: dots, bytes },
     repair: { of, unverified: dots, isPassedOn: flag, ledger, lacks, bytes },
     voids: { of, dots, reasons: few(reason) },
     taken: { of, dots },

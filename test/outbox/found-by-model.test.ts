@@ -354,3 +354,77 @@ test(
     expect([[...ann.tags.value], ann.cells.value.size]).toEqual([['saved'], 0])
   }),
 )
+
+describe('after a crash, a client that may not read the counter restores the dots of a count', () => {
+  /** The server has sent ann's count, and crashes before it has saved it. */
+  async function lostCount(w: Story) {
+    const disk = w.disk()
+    const authorize = (_: unknown, { credentials }: { credentials?: unknown }) =>
+      credentials ? { read: ['tags'], write: ['tags'] } : { write: true }
+    const crashing = await w.serve(schema, { disk, authorize })
+    const [line, tabs] = [w.at.line(), w.channel()]
+    const ann = await w.open(schema, { name: 'ann', peers: [tabs, line] })
+    await w.open(schema, { credentials: 'guest', peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    const receipt = ann.score.change(score => score.increment())
+    expect(await w.reached(receipt)).toBe('ok')
+    await w.pass(100)
+    line.cut()
+    w.crash(crashing)
+    disk.delayMs = 2
+    const server = await w.serve(schema, { disk, authorize })
+    await w.pass(5000)
+    return { server, ann, line, tabs, operation: receipt.operation! }
+  }
+
+  test(
+    'its receipt is `unknown` while nobody has returned the count',
+    story(true, async w => {
+      const { server, ann, line, operation } = await lostCount(w)
+      const ben = await w.open(schema, { peers: [w.at.line()] })
+      await w.pass(1000)
+      const outcomes = async () => [await w.reached(server.receipt(operation)), await w.reached(ben.receipt(operation))]
+      expect([await outcomes(), server.score.value]).toEqual([['unknown', 'unknown'], 0])
+      line.heal()
+      await w.pass(5000)
+      expect([await outcomes(), server.score.value, ann.score.value]).toEqual([['ok', 'ok'], 1, 1])
+    }),
+  )
+})
+
+test(
+  'a tab that lacks lost content does not submit an edit of it before its author can restore it',
+  story(true, async w => {
+    const disk = w.disk()
+    const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({
+      write: credentials ? ['total'] : true,
+    })
+    const crashing = await w.serve(schema, { disk, authorize })
+    const [line, tabs] = [w.at.line(), w.channel()]
+    const ann = await w.open(schema, { name: 'ann', peers: [tabs, line] })
+    await w.open(schema, { credentials: 'guest', peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    crashing.tags.change(tags => tags.add('lost'))
+    await w.pass(100)
+    line.cut()
+    w.crash(crashing)
+    disk.delayMs = 2
+    const server = await w.serve(schema, { disk, authorize })
+    await w.pass(5000)
+    const receipt = ann.tags.change(tags => {
+      tags.delete('lost')
+      tags.add('new')
+    })
+    tabs.cut('ann')
+    await w.open(schema, { name: 'tab', peers: [tabs, w.at.line()] })
+    await w.pass(1000)
+    tabs.heal('ann')
+    await w.pass(30_000)
+    expect(w.warnings).toEqual([expect.stringContaining('tags may lack changes')])
+    line.heal()
+    expect(await w.reached(receipt)).toBe('ok')
+    expect([...server.tags.value]).toEqual(['new'])
+  }),
+)

@@ -70,7 +70,7 @@ const formats: BodyFormats = {
   },
   again: {},
   unfollow: {},
-  submit: { of, isRestart: flag, isJoined: flag, version: dots, standing: dots, bytes },
+  submit: { of, isRestart: flag, isJoined: flag, version: dots, missing: dots, standing: dots, bytes },
   repair: { of, unverified: dots, isPassedOn: flag, ledger, lacks, bytes },
   voids: { of, dots, reasons },
   taken: { of, dots },

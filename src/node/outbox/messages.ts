@@ -90,6 +90,8 @@ export interface Submit {
   readonly isJoined: boolean
   /** For a neighbor: the confirmed dots that the entries depend on, beyond those of earlier submits. */
   readonly version: CausalContext
+  /** For a neighbor: those of `version` that the sender lacks in some field. */
+  readonly missing: CausalContext
   /** For a neighbor, at a restart: the sender's entries that are not void. Those that the neighbor has are not repeated. */
   readonly standing: CausalContext
   readonly bytes: Uint8Array

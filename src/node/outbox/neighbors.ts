@@ -13,12 +13,12 @@ import {
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
-import { sameFields } from '../field-set'
+import { noFields, sameFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { agree, joinLedgers } from './agreement'
+import { agree, joinLedgers, withoutHidden } from './agreement'
 import {
   addIrreversible,
   confirmedOf,
@@ -35,12 +35,13 @@ import {
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
 import { limitError, limitsFor, refuseForged, submittedEntries } from './incoming'
-import { commonDots, hasDots } from './ledger'
+import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
 import { answerFollow, canAnswer } from './source'
+import type { Link } from './state'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
@@ -51,8 +52,9 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   const isFromEdge = isServer(context.outbox, contact)
   if ((link.isBlocked && !isRestart) || submit.isJoined) return
   const confirmed = confirmedOf(context, of)
-  if (!contextLeq(version, confirmed.seen)) {
-    setLink(context, from, of, { isBlocked: true, needs: version })
+  const needsWhole = subtractContexts(version, submit.missing)
+  if (!hasConfirmed(context, from, of, { needs: version, needsWhole })) {
+    setLink(context, from, of, { isBlocked: true, needs: version, needsWhole })
     return
   }
   const { ledger, reasons, irreversible } = context.outbox[of]
@@ -104,6 +106,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   setLink(context, from, of, {
     isBlocked: isBlocked || needs !== undefined,
     needs,
+    needsWhole: undefined,
     received: joinContexts(link.received, received),
   })
   if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
@@ -116,6 +119,20 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     context.outbox[of].irreversible !== irreversible || outbox.voids !== before.outbox.voids,
   )
   if (!context.outbox.decides) addProvisional(context, settings, of, provisional)
+}
+
+/** Returns true if confirmed state has what a neighbor's entries build on. The server would void those that edit missing content. */
+function hasConfirmed(
+  context: StepContext,
+  name: string,
+  of: DataClass,
+  { needs, needsWhole = emptyContext() }: Pick<Link, 'needs' | 'needsWhole'>,
+): boolean {
+  if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) return false
+  const { hello, isSink } = contactOf(context, name)
+  const shared = withoutHidden(context.outbox[of].ledger, hello?.lacks[of] ?? noFields)
+  // A store that follows this one has the same missing dots.
+  return isSink || contextsDisjoint(needsWhole, missingAnywhere(shared))
 }
 
 /** Records that an edge has accepted some entries. */
@@ -170,8 +187,7 @@ export function resumeNeighbor(context: StepContext, settings: OutboxSettings, n
   if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))
     answerFollow(context, settings, name, asked)
   for (const of of classes) {
-    const { needs } = contactOf(context, name)[of]
-    if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) continue
+    if (!hasConfirmed(context, name, of, contactOf(context, name)[of])) continue
     setLink(context, name, of, { needs: undefined })
     post(context, name, { kind: 'resend', of, isSplit: true })
   }

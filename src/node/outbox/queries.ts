@@ -84,21 +84,17 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   // A dropped change has no void, so another store that holds it can still get it accepted.
   if (reason !== undefined)
     return { kind: 'dropped', reason: `The server refused the change, but keeps no record of that. ${reason}` }
-  if (follower === undefined) return undefined
-  if (has(follower.doubtful))
+  // Only the entry of a change shows whether it wrote to a field that lacks its dots.
+  const isMissing = has(missingAnywhere(ledger))
+  if (follower ? has(follower.doubtful) || (isMissing && !has(follower.outbox.dots)) : isMissing)
     return { kind: 'doubtful', reason: 'The server has lost the change, and did not take all of it back.' }
+  if (follower === undefined) return undefined
+  if (has(follower.outbox.voids)) return { kind: 'pending' }
   const isPending =
     !has(confirmedOf(state, of).seen) ||
     has(follower.unverified) ||
-    has(follower.outbox.voids) ||
-    (has(missingAnywhere(ledger)) && has(pendingDots(state, { of, type: types[of] })))
-  return {
-    kind: !isPending
-      ? 'accepted'
-      : has(follower.provisional) && !has(follower.outbox.voids)
-        ? 'provisional'
-        : 'pending',
-  }
+    (isMissing && has(pendingDots(state, { of, type: types[of] })))
+  return { kind: !isPending ? 'accepted' : has(follower.provisional) ? 'provisional' : 'pending' }
 }
 
 /** Returns true if a follower has met a server, and knows of no confirmed change that only one of the two has. */

@@ -215,6 +215,8 @@ export interface Link {
   readonly resend: 'no' | 'due' | 'asked'
   /** The confirmed dots that a neighbor's blocked entries wait for. */
   readonly needs: CausalContext | undefined
+  /** Those of `needs` that must not be missing in any field, because the neighbor has them whole. */
+  readonly needsWhole?: CausalContext | undefined
   readonly parked: Parked | undefined
   /** The round in which its entries wait for holds. */
   readonly round?: number | undefined

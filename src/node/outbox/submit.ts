@@ -41,7 +41,7 @@ import {
   startTimer,
 } from './context'
 import { dotsOf, type Entry, encodeEntries } from './entry'
-import { hasDots } from './ledger'
+import { commonDots, hasDots, missingAnywhere } from './ledger'
 import { writeBody } from './message-codec'
 import type { Body } from './messages'
 import { endOf, entriesOf, joinOf, type Page } from './pages'
@@ -172,7 +172,8 @@ function submitNext(context: StepContext, settings: OutboxSettings, name: string
     : withBlobs(to => to.head.list([...pages.map(page => page.bytes), encodeEntries(type, entries)], to.blob))
   if (typeof bytes === 'number') return bytes
   const standing = isRestart && !isAuthority ? subtractContexts(dots, voids) : emptyContext()
-  postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, standing, bytes })
+  const missing = commonDots(version, missingAnywhere(context.outbox[of].ledger))
+  postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, missing, standing, bytes })
   return bytes.length > chunkBytes(settings) ? 0 : bytes.length
 }
 
