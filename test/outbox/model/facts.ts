@@ -1,7 +1,7 @@
 // What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
 // it.
 
-import { type Change, type History, keyOf, type Loss, mayWrite, rolesOf } from './history'
+import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge } from './schedule'
@@ -58,8 +58,11 @@ export class Facts {
     return !rolesOf(this.history, life.user, atMs).some(role => mayWrite(role, field))
   }
 
+  /** An edit keeps a row that another tab deletes meanwhile, and so returns the bad title of that row. */
   writesBadToken({ effects }: Change): boolean {
-    return effects.some(({ adds }) => adds.some(isBad))
+    return effects.some(
+      ({ field, adds, touches }) => adds.some(isBad) || (this.traitsOf(field).keeps === true && touches.some(isBad)),
+    )
   }
 
   /**
@@ -85,7 +88,11 @@ export class Facts {
         .flatMap(token => [token, ...this.ancestorsOf(field, token)])
         .flatMap(token => creators.get(keyOf(field, token)) ?? [])
     })
-    return [...needed, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
+    // The undo of a write that repeats a value restores the earlier write of that value.
+    const repeated = (change.reverts ?? []).flatMap(({ effects }) =>
+      effects.flatMap(({ field, adds }) => adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])),
+    )
+    return [...needed, ...repeated, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
   }
 
   /** Returns true if an undo may have reverted the change while the removal of another store was hiding the token. */
@@ -118,6 +125,41 @@ export class Facts {
   mayBeMissing(change: Change): boolean {
     if (this.lossesOf(change).length === 0 || this.isDurable(change)) return false
     return this.schedule.users.some(({ name }) => !this.isAlwaysPermitted(change, name))
+  }
+
+  /** Returns true if the author's ledger may say nothing about a field of the change, because it could not read it. */
+  mayBeHidden(change: Change): boolean {
+    return rolesOf(this.history, change.life.user, change.atMs).some(role =>
+      this.fieldsOf(change).some(field => !mayRead(role, field)),
+    )
+  }
+
+  /**
+   * The exception "A restored server decides differently about a change": it had accepted another lost change to one of these fields,
+   * and has now rejected that for lack of permission.
+   */
+  sharesDisputedField(change: Change): boolean {
+    const isDisputed = (other: Change): boolean => {
+      const failure = other.answers.find(({ kind }) => kind === 'failed')
+      const isShown = [...other.shownBy.keys()].some(({ user }) => user !== other.life.user)
+      const wasAccepted = isShown || other.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
+      return wasAccepted && this.lossesOf(other).some(({ atMs }) => failure !== undefined && atMs <= failure.atMs)
+    }
+    const sharesField = (other: Change): boolean =>
+      this.fieldsOf(other).some(field => this.fieldsOf(change).includes(field))
+    return (
+      this.lossesOf(change).length > 0 &&
+      this.history.changes.some(other => other !== change && sharesField(other) && isDisputed(other))
+    )
+  }
+
+  /**
+   * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt: it empties the
+   * store, or restores several entries under one writer.
+   */
+  mayLookLikeLog(field: string): boolean {
+    const isUndo = ({ reverts, effects }: Change): boolean => !!reverts && effects.some(each => each.field === field)
+    return this.traitsOf(field).isUndeclared === true && this.history.changes.some(isUndo)
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */

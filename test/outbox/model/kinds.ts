@@ -32,6 +32,8 @@ export interface Traits {
   readonly isLww?: boolean
   /** A write replaces everything that its author has seen. */
   readonly overwrites?: boolean
+  /** It overwrites without declaring `isRegister`, so the store must guess. */
+  readonly isUndeclared?: boolean
   /** An edit of an element needs the creation of that element. */
   readonly hasWholeRows?: boolean
   /** A concurrent edit or move can keep a deleted element. */
@@ -239,7 +241,9 @@ export const kinds: Readonly<Record<string, Kind>> = {
     value => value,
     { add: (edit, _, pen) => edit.set(pen.token()) },
   ),
-  custom: kind(opinions, { overwrites: true }, value => value, { add: (edit, _, pen) => edit.say(pen.token()) }),
+  custom: kind(opinions, { overwrites: true, isUndeclared: true }, value => value, {
+    add: (edit, _, pen) => edit.say(pen.token()),
+  }),
   flags: kind(
     () => orMap(enableWinsFlag()),
     {},

@@ -81,9 +81,9 @@ class Oracle {
     const success = answers.findLast(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
     const isConfirmed = success !== undefined && (losses.length === 0 || success.to.isLast)
 
-    // Once the server had saved it, its author keeps only the dots, and cannot tell which fields it had.
     const wasSaved = answers.some(({ level, kind, to }) => level === 'all' && kind === 'ok' && !to.isLast)
-    if (facts.mayBeMissing(change) && (!isConfirmed || wasSaved) && !(failure && !success)) {
+    const mayBeMissing = facts.mayBeMissing(change) || facts.sharesDisputedField(change)
+    if (mayBeMissing && (!isConfirmed || (wasSaved && facts.mayBeHidden(change))) && !(failure && !success)) {
       history.count('limit: a lost change that nobody may restore')
       return 'open'
     }
@@ -133,6 +133,7 @@ class Oracle {
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
+    else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
   }
@@ -154,7 +155,18 @@ class Oracle {
     )
   }
 
-  /** The exception "Pending edits of the lost content are rejected", for an insertion whose neighbor stays lost. */
+  /** The exception "Pending edits of the lost content are rejected", for content that no client has restored. */
+  private editsMissing({ effects }: Change): boolean {
+    const { facts, history } = this
+    return effects.some(({ field, adds, removes, touches }) =>
+      [...adds, ...removes, ...touches].some(token => {
+        const creator = history.creators.get(keyOf(field, token))
+        return !!creator && facts.sharesDisputedField(creator) && !this.end.get(field)?.get(token)
+      }),
+    )
+  }
+
+  /** The same exception, for an insertion whose neighbor stays lost. */
   private isNextToLost({ effects }: Change): boolean {
     const { facts, history } = this
     return effects.some(({ field, adds, order }) => {
@@ -245,14 +257,14 @@ class Oracle {
     const { isLww, overwrites } = this.facts.traitsOf(field)
     const writer = this.sureWriterOf(field, token)!
     const slot = writer.effects.find(effect => effect.field === field)!.slot
+    // An edge shows pending changes to other users too. A reset leaves no token that would prove it.
+    const isShownByEdge = (other: Change, change: Change): boolean =>
+      this.hasEdge && (isDigit(token) || this.isReplacedBy(other, change, field))
     const isHiddenFrom = (change: Change): boolean =>
       this.facts
         .changesThat('removes', field, token)
         .filter(other => !this.isSure(other) && other.number < change.number)
-        // An edge shows pending changes to other users too.
-        .some(
-          other => other.life.user === change.life.user || (this.hasEdge && this.isReplacedBy(other, change, field)),
-        )
+        .some(other => other.life.user === change.life.user || isShownByEdge(other, change))
     return this.history.changes.some(change => {
       const effect = change.effects.find(effect => effect.field === field)
       if (change === writer || effect === undefined || !this.isPossible(change)) return false
@@ -300,7 +312,7 @@ class Oracle {
   /** Returns a write that replaced the void write which had replaced the token. It must remove the token too. */
   private overwriterOf(field: string, token: string): Change | undefined {
     const { facts } = this
-    if (!facts.traitsOf(field).overwrites) return undefined
+    if (!facts.traitsOf(field).overwrites || facts.mayLookLikeLog(field)) return undefined
     return facts
       .changesThat('removes', field, token)
       .filter(change => !this.isPossible(change) && !change.reverts)
