@@ -43,9 +43,10 @@ if (values.seed !== undefined)
   for (const seed of values.seed.split(','))
     console.log(await replay(Number(seed), minutes * 60_000, features, values.kind))
 else {
-  const result = await search(values.write ? matrixSeeds : seedsInTime(), features)
+  const result = await search(values.write ? matrixSeeds : seedsInTime(), features, (seed, { kind, text }) =>
+    console.log(`Seed ${seed}, ${kind}: ${text}`),
+  )
   for (const [what, times] of [...result.statistics].sort()) console.log(`${String(times).padStart(9)} ${what}`)
-  for (const [seed, [finding]] of result.wrong) console.log(`Seed ${seed}, ${finding?.kind}: ${finding?.text}`)
   console.log([...summaryOf(result), `${result.wrong.size} of ${result.schedules} schedules wrong`].join('\n'))
   if (values.write && result.wrong.size === 0)
     writeFileSync('test/outbox/combined.json', `${JSON.stringify(result.combined, null, 2)}\n`)

@@ -13,10 +13,11 @@ import {
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
-import { noFields, sameFields } from '../field-set'
+import { noFields, sameFields, unite } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { agree, joinLedgers, withoutHidden } from './agreement'
 import {
@@ -40,7 +41,7 @@ import type { Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
-import { answerFollow, canAnswer } from './source'
+import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Link } from './state'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
@@ -53,7 +54,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   if ((link.isBlocked && !isRestart) || submit.isJoined) return
   const confirmed = confirmedOf(context, of)
   const needsWhole = subtractContexts(version, submit.missing)
-  if (!hasConfirmed(context, from, of, { needs: version, needsWhole })) {
+  if (!hasConfirmed(context, settings[of], from, { needs: version, needsWhole })) {
     setLink(context, from, of, { isBlocked: true, needs: version, needsWhole })
     return
   }
@@ -124,15 +125,16 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
 /** Returns true if confirmed state has what a neighbor's entries build on. The server would void those that edit missing content. */
 function hasConfirmed(
   context: StepContext,
+  settings: ClassSettings,
   name: string,
-  of: DataClass,
   { needs, needsWhole = emptyContext() }: Pick<Link, 'needs' | 'needsWhole'>,
 ): boolean {
+  const { of } = settings
   if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) return false
-  const { hello, isSink } = contactOf(context, name)
-  const shared = withoutHidden(context.outbox[of].ledger, hello?.lacks[of] ?? noFields)
-  // A store that follows this one has the same missing dots.
-  return isSink || contextsDisjoint(needsWhole, missingAnywhere(shared))
+  const { ledger } = context.outbox[of]
+  if (contextsDisjoint(needsWhole, missingAnywhere(ledger))) return true
+  const hidden = unite(contactOf(context, name).hello?.lacks[of] ?? noFields, lacksFor(context, settings, name))
+  return contextsDisjoint(needsWhole, missingAnywhere(withoutHidden(ledger, hidden)))
 }
 
 /** Records that an edge has accepted some entries. */
@@ -187,7 +189,7 @@ export function resumeNeighbor(context: StepContext, settings: OutboxSettings, n
   if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))
     answerFollow(context, settings, name, asked)
   for (const of of classes) {
-    if (!hasConfirmed(context, name, of, contactOf(context, name)[of])) continue
+    if (!hasConfirmed(context, settings[of], name, contactOf(context, name)[of])) continue
     setLink(context, name, of, { needs: undefined })
     post(context, name, { kind: 'resend', of, isSplit: true })
   }

@@ -116,6 +116,9 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   setLacks(context, settings, of, lacks)
   if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
   else settleOutbox(context, settings, of, base)
+  // Entries that the old state had decided may be due again.
+  for (const [name, { hello }] of context.outbox.contacts)
+    if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
   markDirty(context, settings[of], true)

@@ -18,7 +18,11 @@ export function* seedsFrom(first: number, count: number): Iterable<number> {
   for (let seed = first; seed < first + count; seed++) yield seed
 }
 
-export async function search(seeds: Iterable<number>, features?: readonly Feature[]): Promise<Search> {
+export async function search(
+  seeds: Iterable<number>,
+  features?: readonly Feature[],
+  onWrong?: (seed: number, first: Finding) => void,
+): Promise<Search> {
   const result: Search = { schedules: 0, wrong: new Map(), statistics: new Map(), combined: {} }
   for (const seed of seeds) {
     const schedule = scheduleOf(seed, features)
@@ -26,6 +30,7 @@ export async function search(seeds: Iterable<number>, features?: readonly Featur
     countCombined(result.combined, schedule.topology, statistics)
     result.schedules++
     if (findings.length > 0) result.wrong.set(seed, findings)
+    if (findings[0]) onWrong?.(seed, findings[0])
     for (const [what, times] of statistics) result.statistics.set(what, (result.statistics.get(what) ?? 0) + times)
   }
   return result
