@@ -148,8 +148,7 @@ const replicatedCode: ReplicatedCode = {
   offer: () => features.offer.get().offerAgain,
   peers: () => features.peers.get().peers,
   sync: {
-    rejections: () => features.peers.get().peers.rejections,
-    anyOrder: () => features.peers.get().peers.receiveAnyOrder,
+    receiving: () => features.peers.get().peers.receiving,
     ranges: () => features.ranges.get().ranges,
     fragments: () => features.fragments.get().fragments,
     sending: () => features.sending.get().sending,

@@ -36,8 +36,7 @@ function onDemand(isEveryStep = false) {
     const machine = syncMachine(options, {
       ranges: getter('ranges', allExtensions.ranges()),
       fragments: getter('fragments', allExtensions.fragments()),
-      rejections: allExtensions.rejections,
-      anyOrder: allExtensions.anyOrder,
+      receiving: allExtensions.receiving,
       sending: getter('sending', allExtensions.sending()),
       isLoaded: name => isEveryStep || loaded.has(node + name),
     })

@@ -8,8 +8,7 @@ import { areAble } from '../member-quorums'
 import type { NodeStart } from '../node-event'
 import type { StepContext } from '../part'
 import type { SyncExtensions } from '../sync/extensions'
-import { receiveAnyOrder } from '../sync/receive-early'
-import { rejections } from '../sync/rejections'
+import { receiving } from '../sync/receiving'
 import type { ClassSettings } from './class-settings'
 import { compactClass } from './compaction'
 import { judge } from './judge'
@@ -19,8 +18,7 @@ import type { ReplicatedSettings } from './settings'
 
 export const peers = {
   compactClass,
-  rejections,
-  receiveAnyOrder,
+  receiving,
   judge,
   areAble,
   joinCopy,

@@ -1,46 +1,34 @@
 /**
- * Applies a peer's delta: decodes it, filters it and joins it with the replica. Nothing changes if a check fails.
+ * Applies a peer's delta: decodes it, filters it and joins it with the replica. If a check fails, the step only reports that.
  */
 
-import { contextsDisjoint, highestOf } from '../../core/clock/causal-context'
+import {
+  type CausalContext,
+  contextsDisjoint,
+  highestOf,
+  joinContexts,
+  sharedContext,
+} from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { diff } from '../../replica/diff'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, deltaOf, type Replica } from '../../replica/replica'
-import { seedingOf } from '../../replica/seeding'
+import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
 import { limitsOf } from './decode-limit'
-import type { Context, Filtered } from './extensions'
-import { placesOf } from './leaf-fields'
-import { outboxPush } from './outbox'
-import type { SyncEffect } from './sync'
+import type { PeerDraft, Step } from './extensions'
+import { heldBytesMax, memoryOf, type OutboxEntry } from './outbox'
+import { note, refuse } from './step'
 import type { SyncSession } from './sync-message'
-import { type SyncState, withReplica } from './sync-state'
 
-/** The result of applying a delta: the next state, or the reason why it was not joined. */
-export type Applied<T extends AnyCrdt> =
-  | {
-      readonly kind: 'joined'
-      readonly state: SyncState<T>
-      readonly effects: readonly SyncEffect<T>[]
-      readonly seen: Delta<T>['seen']
-    }
-  | { readonly kind: 'upgrade' }
-  | Filtered
-
-/** Decodes and applies a peer's delta. */
-export function applyBytes<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  from: string,
-  life: SyncSession,
-  bytes: Uint8Array,
-  brief?: Brief,
-): Applied<T> {
-  const { type, room, schemas } = context
+/** Decodes and applies a delta of a peer's session. Returns true if the replica has it now. */
+export function applyBytes(step: Step, peer: PeerDraft, life: SyncSession, bytes: Uint8Array, brief?: Brief): boolean {
+  const { type, limits: given } = step.options
+  const { room, schemas } = step.event
+  const { replica } = step.state
+  // Bytes of another schema are neither saved nor forwarded: only this connection describes them.
   let isTranslated = false
   const noting =
     schemas &&
@@ -48,110 +36,90 @@ export function applyBytes<T extends AnyCrdt>(
       isTranslated = true
       return schemas()
     })
-  const limits = limitsOf({ limits: context.limits, room, schemas: noting })
-  return catchInvalid(() => {
+  const limits = limitsOf({ limits: given, room, schemas: noting })
+  const apply = (): boolean => {
     if (brief === undefined || bytes.length > 0) {
       const whole = decode(type, bytes, limits)
-      return applyDelta(context, state, whole, { from, life, bytes, isTranslated })
+      return applyDelta(step, peer, life, whole, bytes, isTranslated)
     }
-    let delta = deltaOfBrief(type, state.replica, brief, limits)
+    let delta = deltaOfBrief(type, replica, brief, limits)
     if (isTranslated && delta !== undefined && 'state' in delta)
-      delta = withWritersHash(delta, state.replica, brief, limitsOf(context))
-    if (delta === undefined) return { kind: 'later', note: 'change before it is missing' } as const
-    return 'state' in delta
-      ? applyDelta(context, state, delta, { from, life, bytes: undefined })
-      : ({ kind: 'joined', state, effects: [], seen: delta.seen } as const)
-  })
-}
-
-/** Applies a decoded delta. */
-export function applyDelta<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  delta: Delta<T>,
-  source: Source,
-): Applied<T> {
-  const { type, canApply } = context
-  const { replica } = state
-  const { id, seen } = replica
-  if (Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id)) > highestOf(seen, id)) {
-    const reason = `A message has changes that ${id} never made. It is forged, or two nodes use the same id.`
-    return { kind: 'refused', reason }
+      delta = withWritersHash(delta, replica, brief, limitsOf({ limits: given, room, schemas }))
+    if (delta === undefined) note(step, 'change before it is missing')
+    else if ('state' in delta) return applyDelta(step, peer, life, delta)
+    else addSeen(step, peer, life, delta.seen, replica)
+    return delta !== undefined
   }
-  return catchInvalid(() => {
-    // Also what is no news is compared: it may be a fork.
-    const merged = merge(type, replica, delta)
-    if (merged === replica) return { kind: 'joined', state, effects: [], seen: delta.seen }
-    const forgery =
-      state.peers.get(source.from)?.role === 'server' ? undefined : seedingOf(type)?.forgery(type, delta, merged)
-    const answer = forgery ?? canApply?.(delta, source.from, { before: replica, after: merged }) ?? true
-    if (answer !== true) return { kind: 'refused', reason: answer || 'It is forbidden by canApply.' }
-    const isTrusted = state.peers.get(source.from)?.role === 'server' && context.judge === undefined
-    const judged =
-      isTrusted && context.fits?.(delta, { before: replica, after: merged }, context.elsewhere) === undefined
-        ? undefined
-        : context.extensions.rejections().filterChange(context, state, source.from, delta, merged)
-    if (judged !== undefined) return judged
-    return recordJoin(type, state, merged, delta, source)
-  })
+  return catchInvalid(step, peer, apply) ?? false
 }
 
-/** The result for bytes that are invalid or of a newer schema. */
-export type Unreadable = Extract<Applied<AnyCrdt>, { kind: 'upgrade' | 'refused' }>
+/** Applies a decoded delta. Returns true if the replica has it now. Throws for a fork, so call it within `catchInvalid`. */
+export function applyDelta(
+  step: Step,
+  peer: PeerDraft,
+  life: SyncSession,
+  delta: Delta<AnyCrdt>,
+  encoded?: Uint8Array,
+  isTranslated = false,
+): boolean {
+  const { type, canApply, judge, fits } = step.options
+  const { replica: before } = step.state
+  const { id, seen } = before
+  const from = peer.name
+  if (Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id)) > highestOf(seen, id)) {
+    refuse(step, from, `A message has changes that ${id} never made. It is forged, or two nodes use the same id.`)
+    return false
+  }
+  // Known changes are compared too: they may be a fork.
+  const after = merge(type, before, delta)
+  if (after !== before) {
+    const isTrusted = peer.role === 'server' && judge === undefined && canApply === undefined
+    const needsCheck = !isTrusted || fits?.(delta, { before, after }, step.event.elsewhere ?? 0) !== undefined
+    if (needsCheck && !step.extensions.receiving().accepts(step, peer, life, delta, after)) return false
+    const isWhole = delta.names || contextsDisjoint(delta.seen, seen) || step.sending?.isVague(type, delta, encoded)
+    const added = isWhole ? delta : newsFor(type, after, before)
+    const bytes = isWhole && !isTranslated ? encoded : undefined
+    record(step, after, { delta: added, bytes, from, life }, peer)
+    step.effects.push({ kind: 'joined', delta: added, bytes, from })
+  }
+  addSeen(step, peer, life, delta.seen, before)
+  return true
+}
 
-/** Turns decoding errors and forks into results. Other errors pass through. */
-export function catchInvalid<Result>(take: () => Result): Result | Unreadable {
+/** Records that a peer has the changes that it has sent. */
+function addSeen(step: Step, peer: PeerDraft, life: SyncSession, seen: CausalContext, before: Replica<AnyCrdt>): void {
+  const all = step.state.replica.seen
+  if (peer.out?.life === life)
+    peer.seen = peer.seen === before.seen ? all : sharedContext(joinContexts(peer.seen, seen), all)
+  step.sending?.addAuthors(step, peer.name, seen)
+}
+
+/** Stores a replica that has gained a delta. Without an outbox, this limits the memory of the replica's log. */
+export function record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry<AnyCrdt>, sender?: PeerDraft): void {
+  const { state, sending } = step
+  if (sending !== undefined) {
+    sending.record(step, replica, entry, sender)
+    return
+  }
+  const bytes = state.loggedBytes + memoryOf(step.options.type, entry)
+  state.loggedBytes = bytes > heldBytesMax ? 0 : bytes
+  state.replica = bytes > heldBytesMax ? replicaOf(replica.id, replica, emptyDeltaLog()) : replica
+}
+
+/** Reports a peer's bytes that are invalid, forked or of a newer schema, and then returns undefined. Other errors pass through. */
+export function catchInvalid<Result>(step: Step, peer: PeerDraft, take: () => Result): Result | undefined {
   try {
     return take()
   } catch (error) {
-    if (error instanceof DecodeError && error.code === 'upgrade') return { kind: 'upgrade' }
-    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
-    return { kind: 'refused', reason: error.message }
+    if (error instanceof DecodeError && error.code === 'upgrade') {
+      peer.needsUpgrade = true
+      note(step, 'needs upgrade')
+    } else if (error instanceof DecodeError || error instanceof ForkedReplicaError)
+      refuse(step, peer.name, error.message)
+    else throw error
+    return undefined
   }
 }
-
-/** The sender of a delta, and its encoding if available. */
-export interface Source {
-  readonly from: string
-  readonly life: SyncSession
-  readonly bytes: Uint8Array | undefined
-  /** True for bytes of another schema. They are neither saved nor forwarded: only this connection describes them. */
-  readonly isTranslated?: boolean
-}
-
-/** Stores the merged replica, and adds what was new to the outbox. */
-function recordJoin<T extends AnyCrdt>(
-  type: T,
-  state: SyncState<T>,
-  merged: Replica<T>,
-  delta: Delta<T>,
-  { from, life, bytes, isTranslated }: Source,
-): Extract<Applied<T>, { kind: 'joined' }> {
-  const before = state.replica
-  const isWhole = delta.names || contextsDisjoint(delta.seen, before.seen) || isVague(type, delta, bytes)
-  const added = isWhole ? delta : newsFor(type, merged, before)
-  const entry = { delta: added, bytes: isWhole && !isTranslated ? bytes : undefined, from, life }
-  const pushed = outboxPush(type, state.outbox, entry, before.seen)
-  // Long bytes are kept for other peers: a client of one server has none.
-  const outbox = state.peers.size > 1 ? pushed : { ...pushed, known: state.outbox.known }
-  return {
-    kind: 'joined',
-    state: withReplica(state, merged, outbox),
-    effects: [{ kind: 'joined', delta: added, bytes: entry.bytes, from }],
-    seen: delta.seen,
-  }
-}
-
-/**
- * Returns true if a short delta must be forwarded whole. In a lattice two changes may add the same value, so a difference could omit
- * what a peer lacks after discarding the earlier change.
- */
-function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean {
-  if (bytes === undefined || bytes.length > vagueBytesMax) return false
-  return placesOf(type, state).some(place => place.type.kind === 'lattice' && place.get(state) !== place.type.bottom)
-}
-
-const vagueBytesMax = 16_384
 
 /**
  * Returns what a version has gained, as a delta for any peer. If a gap was filled, that is the whole state: a difference would claim

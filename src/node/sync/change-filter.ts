@@ -1,5 +1,6 @@
 /**
- * Decides if a peer's changes are accepted. It checks changes discarded earlier, the application's rule, memory and stamps, in that order.
+ * Decides if a peer's changes are accepted. It checks initial content, `canApply`, changes discarded earlier, the application's rule,
+ * memory and stamps, in that order.
  */
 
 import {
@@ -14,59 +15,69 @@ import { countReplicas } from '../../core/clock/replica-map'
 import type { DotWithStamp, Writer } from '../../core/codec/format'
 import { sizeWriter } from '../../core/codec/size-writer'
 import type { Delta, Replica } from '../../replica/replica'
+import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
-import type { Context, Filtered, RejectionBody } from './extensions'
+import type { PeerDraft, Step } from './extensions'
 import type { Barred, Rejection, Span } from './rejection'
-import type { SyncState } from './sync-state'
+import { note, refuse, send } from './step'
+import type { SyncSession } from './sync-message'
 
-/** Returns the reason not to join a valid delta, or undefined to accept it. */
-export function filterChange<T extends AnyCrdt>(
-  { type, judge: rule, fits, elsewhere, clockAheadMs, now }: Context<T>,
-  state: SyncState<T>,
-  from: string,
-  delta: Delta<T>,
-  after: Replica<T>,
-): Filtered | undefined {
-  const { replica: before } = state
-  const rejected = (why: Rejection, wallMs?: number) =>
-    ({ kind: 'rejected', answer: rejectionBody(state, why, before, after, wallMs) }) as const
-  const barred = barredIn(state, from, before, after)
-  if (barred !== undefined) return rejected({ ...barred, word: barred.peer }, barred.isFast ? now?.fromMs : undefined)
-  const rejection = rule?.(from, { before, after }, delta)
+/** Returns true if a valid delta may be joined. Otherwise it refuses the peer, sends it a rejection, or waits for its retry. */
+export function accepts(
+  step: Step,
+  peer: PeerDraft,
+  life: SyncSession,
+  delta: Delta<AnyCrdt>,
+  after: Replica<AnyCrdt>,
+): boolean {
+  const { type, canApply, judge: rule, fits, clockAheadMs } = step.options
+  const { wallMs, time, elsewhere = 0 } = step.event
+  const { replica: before, barred, session } = step.state
+  const { name, role } = peer
+  const now = clockAheadMs < Number.POSITIVE_INFINITY ? (time ?? { fromMs: wallMs, toMs: wallMs }) : undefined
+  const refused = (reason: string): false => {
+    refuse(step, name, reason)
+    return false
+  }
+  const rejected = ({ reason, data, word }: Rejection, wallMs?: number): false => {
+    const seen = subtractContexts(after.seen, before.seen)
+    const again = barred.reduce(
+      (all, each) => (each.reason === '' ? joinContexts(all, each.dots) : all),
+      emptyContext(),
+    )
+    note(step, 'change rejected')
+    send(step, name, { kind: 'rejected', session: life, by: session, seen, again, reason, data, word, wallMs })
+    return false
+  }
+  const forgery = role === 'server' ? undefined : seedingOf(type)?.forgery(type, delta, after)
+  const answer = forgery ?? canApply?.(delta, name, { before, after }) ?? true
+  if (answer !== true) return refused(answer || 'It is forbidden by canApply.')
+  const earlier = role === 'server' ? undefined : barredIn(barred, name, before, after)
+  if (earlier !== undefined)
+    return rejected({ ...earlier, word: earlier.peer }, earlier.isFast ? now?.fromMs : undefined)
+  const rejection = rule?.(name, { before, after }, delta)
   if (rejection !== undefined) return rejected(rejection)
-  const role = state.peers.get(from)?.role
   const problem = fits?.(delta, { before, after }, elsewhere)
   // Without a server it is not said who gives way: a small device must not make others give up what they hold.
-  if (problem !== undefined)
-    return role === undefined ? { kind: 'refused', reason: problem } : rejected({ reason: problem, data: [] })
-  if (now === undefined || role === 'server') return undefined
+  if (problem !== undefined) return role === undefined ? refused(problem) : rejected({ reason: problem, data: [] })
+  if (now === undefined || role === 'server') return true
   const judging = { aheadMs: clockAheadMs, isClient: role === 'client', hasRule: rule !== undefined }
   const isAhead = isTooFarAhead(type, before, delta, judging, now)
-  if (isAhead === 'unknown') return { kind: 'later', note: 'clock in doubt' }
-  return isAhead ? rejected({ reason: tooFarAhead, data: [] }, now.toMs) : undefined
+  if (isAhead === true) return rejected({ reason: tooFarAhead, data: [] }, now.toMs)
+  if (isAhead === 'unknown') note(step, 'clock in doubt')
+  return isAhead === false
 }
 
 const tooFarAhead = 'Its timestamp is too far ahead of the clock of the other store.'
 
-function rejectionBody(
-  { barred }: SyncState<AnyCrdt>,
-  { reason, data, word }: Rejection,
-  before: Delta<AnyCrdt>,
-  after: Delta<AnyCrdt>,
-  wallMs?: number,
-): RejectionBody {
-  const again = barred.reduce((all, each) => (each.reason === '' ? joinContexts(all, each.dots) : all), emptyContext())
-  return { seen: subtractContexts(after.seen, before.seen), again, reason, data, word, wallMs }
-}
-
-/** Finds a change that was discarded here earlier. Changes from a server are always accepted. */
+/** Finds a change that was discarded here earlier. */
 function barredIn(
-  { barred, peers }: SyncState<AnyCrdt>,
+  barred: readonly Barred[],
   from: string,
   before: Delta<AnyCrdt>,
   after: Delta<AnyCrdt>,
 ): Barred | undefined {
-  if (barred.length === 0 || peers.get(from)?.role === 'server') return undefined
+  if (barred.length === 0) return undefined
   const seen = subtractContexts(after.seen, before.seen)
   // Of what was made again nothing may come in, also where several changes were made again as one.
   return barred.find(

@@ -7,8 +7,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { SyncExtensions } from './extensions'
 import { fragments } from './fragments/fragments'
 import { ranges } from './ranges/ranges'
-import { receiveAnyOrder } from './receive-early'
-import { rejections } from './rejections'
+import { receiving } from './receiving'
 import { sending } from './sending'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { syncMachine } from './sync-machine'
@@ -18,8 +17,7 @@ export const allExtensions: SyncExtensions = {
   ranges: () => ranges,
   fragments: () => fragments,
   sending: () => sending,
-  rejections: () => rejections,
-  anyOrder: () => receiveAnyOrder,
+  receiving: () => receiving,
   isLoaded: () => true,
 }
 

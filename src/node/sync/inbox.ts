@@ -6,7 +6,7 @@
 import type { SyncSession } from './sync-message'
 
 /** An interval that came before what precedes it. */
-export interface Early {
+interface Early {
   readonly from: number
   readonly upTo: number
   /** To be joined when its turn comes; undefined when it is joined already. */
@@ -48,10 +48,4 @@ export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
 export function advanced(inbox: Inbox, upTo: number): Inbox {
   const { life, position, early } = inbox
   return upTo <= position ? inbox : { life, position: upTo, early }
-}
-
-/** Removes and returns the first early interval, if it is now in order. */
-export function released(inbox: Inbox): readonly [Early, Inbox] | undefined {
-  const [first, ...early] = inbox.early
-  return first === undefined || first.from > inbox.position ? undefined : [first, { ...inbox, early }]
 }

@@ -66,7 +66,7 @@ export interface Reader {
 }
 
 /** How much memory the deltas take at most, but for the newest: a value that is replaced often would be there a thousand times. */
-const heldBytesMax = 32 * 1024 * 1024
+export const heldBytesMax = 32 * 1024 * 1024
 /** What a delta takes in memory that has fewer bytes, about. */
 const smallBytes = 1024
 /** What more writers made is not small. */
@@ -136,7 +136,7 @@ export function outboxPush<T extends AnyCrdt>(
 }
 
 /** The memory that a delta takes, about. Small ones count alike: to look through their objects takes as long as to encode them. */
-function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
+export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
   // What came in many bytes, or from many writers, need not be measured, which would go through each letter of a text.
   const mayBeSmall = bytes === undefined ? countReplicas(seen) < fewWriters : bytes.length < smallBytes
   const isSmall = mayBeSmall && bytesOf(type, state) < smallBytes

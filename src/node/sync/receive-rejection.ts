@@ -2,7 +2,6 @@
  * Handles a peer's rejection: finds the rejected delta by resending one at a time, then reports it to the node.
  */
 
-import type { Moment } from '../../core/base/protocol'
 import {
   type CausalContext,
   contextLeq,
@@ -13,60 +12,46 @@ import {
 import { authoredDots } from '../../core/clock/initial-writer'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
-import type { Context } from './extensions'
+import type { Receiver, Step } from './extensions'
 import { placesOf } from './leaf-fields'
 import { outboxFirst } from './outbox'
-import type { Rejected } from './rejection'
-import { sentSingly, stopped } from './stream'
+import { activePeer, note, streamOf } from './step'
+import { rewind } from './stream'
 import type { MessageOf } from './sync-message'
-import { markActive, type Next, peerWith, type SyncState, withPeer } from './sync-state'
+import type { Peer, SyncState } from './sync-state'
 
 /** Resends rejected deltas one at a time. When a single one is rejected, reports it and stops the stream. */
-export function receiveRejection<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  { session, by, seen: rejected, again, data, reason, word, wallMs }: MessageOf<'rejected'>,
-  { monotonicMs: nowMs }: Moment,
-): Next<T> {
-  const peer = state.peers.get(name)
-  if (session !== state.session || peer?.out === undefined || by !== peer.out.life)
-    return { state, effects: [{ kind: 'note', note: 'old session dropped' }] }
-  const { out } = peer
-  const seen = authoredDots(rejected)
-  // It is told each time that it is sent the same.
-  if (out.isStopped || contextLeq(seen, peer.seen)) return { state, effects: [] }
-  const told = peerWith(markActive(peer, nowMs), { transfer: undefined })
-  const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(context.type, state, name, out.base, seen)
+export function receiveRejection(step: Step, name: string, message: MessageOf<'rejected'>): void {
+  const { state } = step
+  const { again, data, reason, word, wallMs } = message
+  const out = streamOf(step, name, message)
+  const seen = authoredDots(message.seen)
+  if (out === undefined) note(step, 'old session dropped')
+  // The peer repeats its rejection each time that it is sent the same.
+  if (out === undefined || out.isStopped || contextLeq(seen, (state.peers.get(name) as Peer).seen)) return
   const [flight] = out.flights
   const isSingle = out.base < out.singlyUpTo
   // It may be about what was sent before: then what is in flight is answered as well.
-  if (isSingle && !(flight && contextLeq(seen, flight.seen))) return { state, effects: [] }
-  if (!isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)) {
-    const next = withPeer(state, name, peerWith(told, { out: sentSingly(out, upTo) }))
-    return context.extensions.sending().sendTo(context, next, name, nowMs, false)
-  }
-  const halted = withPeer(state, name, peerWith(told, { out: stopped(out) }))
+  if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
+  const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(
+    step.options.type,
+    state,
+    name,
+    out.base,
+    seen,
+  )
+  const isSplit = !isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)
+  const peer = activePeer(step, name) as Receiver
+  peer.transfer = undefined
+  rewind(peer.out)
+  Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
+  if (isSplit) step.sending?.sendTo(step, name)
   // That server tells this one itself. To give way would only bring the change back from there.
-  if (isServed) return { state: halted, effects: [{ kind: 'note', note: 'change of another server rejected' }] }
-  // Several that were sent as one all the same, with what the peer lacked from before.
-  const origin: Rejected['origin'] =
-    isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
-  return {
-    state: halted,
-    effects: [
-      {
-        kind: 'rejected',
-        from: name,
-        dots: seen,
-        again,
-        data: data.length > 0 ? data : fields,
-        reason,
-        word,
-        wallMs,
-        origin,
-      },
-    ],
+  else if (isServed) note(step, 'change of another server rejected')
+  else {
+    // Several that were sent as one all the same, with what the peer lacked from before.
+    const origin = isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
+    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: data.length > 0 ? data : fields, reason, word, wallMs, origin }) // biome-ignore format: one line
   }
 }
 

@@ -1,11 +1,13 @@
-import type { AnyCrdt } from '../../types/contract'
-import { detachPeer } from './batching'
-import { broadcast } from './broadcast'
-import type { Context, Times } from './extensions'
+/**
+ * The `tick` timer, which sends heartbeats and resends what was not acknowledged.
+ */
+import { detach, waitingSince } from './broadcast'
+import type { Receiver, Step } from './extensions'
 import { sendHandshake } from './handshake'
 import { sendTo } from './send'
-import { rewound } from './stream'
-import { after, type Next, type Peer, peerWith, type SyncState, setTick, stateWith, withPeer } from './sync-state'
+import { editPeer, isMember, note, setTimer } from './step'
+import { rewind } from './stream'
+import type { Peer } from './sync-state'
 
 /** How often a waiting time doubles at most. */
 const doublingsMax = 5
@@ -14,46 +16,59 @@ const doublingsMax = 5
 const hellosMax = 12
 
 /** Sends the heartbeats and retries that are due, and sets the timer again. */
-export function tick<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, nowMs: number): Next<T> {
-  let next: Next<T> = { state: stateWith(state, { tickMs: Number.POSITIVE_INFINITY }), effects: [] }
+export function tick(step: Step): void {
+  const { state, nowMs } = step
+  state.tickMs = Number.POSITIVE_INFINITY
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     if (peer.isLost) continue
-    if (peer.unanswered > hellosMax && !state.members.includes(name)) {
-      next = { state: withoutPeer(next.state, name), effects: next.effects }
-      continue
+    if (peer.unanswered > hellosMax && !isMember(step, name)) state.peers = state.peers.without(name)
+    else {
+      if (retryDue(step, peer) <= nowMs) retry(step, name)
+      if (helloDue(step, peer) <= nowMs) sendHandshake(step, name)
     }
-    if (retryDue(context, state, peer) <= nowMs) next = after(next, now => retry(context, now, name, nowMs))
-    if (helloDue(context, peer) <= nowMs) next = after(next, now => sendHandshake(now, name, nowMs))
   }
-  return after(next, now => setTick(now, firstDue(context, now), nowMs))
+  setTick(step)
 }
 
-function withoutPeer<T extends AnyCrdt>(state: SyncState<T>, name: string): SyncState<T> {
-  return stateWith(state, { peers: state.peers.without(name) })
+/** Sets the timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires. */
+export function scheduleRetry(step: Step): void {
+  const { options, state, effects } = step
+  const dueMs = step.nowMs + Math.min(options.retryMs, options.heartbeatMs)
+  if (state.tickMs <= dueMs) return
+  if (effects.some(effect => effect.kind === 'broadcast' || (effect.kind === 'send' && effect.message.kind !== 'ack')))
+    setTick(step, dueMs)
+}
+
+/** Sets the timer, unless it fires earlier. */
+export function setTick(step: Step, dueMs = firstDue(step)): void {
+  if (dueMs >= step.state.tickMs) return
+  step.state.tickMs = dueMs
+  setTimer(step, 'tick', Math.max(1, dueMs - step.nowMs))
 }
 
 /** Resends everything in flight to a peer as one message. */
-function retry<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>, name: string, nowMs: number): Next<T> {
-  const alone = detachPeer(context, state, name)
-  const peer = alone.peers.get(name)
-  if (peer?.out === undefined) return { state, effects: [] }
-  const ready = withPeer(alone, name, peerWith(peer, { out: rewound(peer.out) }))
-  return after({ state: ready, effects: [{ kind: 'note', note: 'sent again' }] }, now =>
-    sendTo(context, now, name, nowMs, false),
-  )
+function retry(step: Step, name: string): void {
+  detach(step, name)
+  const { out } = editPeer(step, name) as Receiver
+  rewind(out)
+  out.retries++
+  note(step, 'sent again')
+  sendTo(step, name)
 }
 
-function firstDue<T extends AnyCrdt>(context: Context<T>, state: SyncState<T>): number {
+function firstDue(step: Step): number {
+  const { peers } = step.state
   let dueMs = Number.POSITIVE_INFINITY
-  for (const name of state.peers.keys()) {
-    const peer = state.peers.get(name) as Peer
-    if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(context, peer), retryDue(context, state, peer))
+  for (const name of peers.keys()) {
+    const peer = peers.get(name) as Peer
+    if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(step, peer), retryDue(step, peer))
   }
   return dueMs
 }
 
-function helloDue({ isReliable, heartbeatMs, retryMs }: Times, { helloMs, unanswered }: Peer): number {
+function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
+  const { isReliable, heartbeatMs, retryMs } = options
   // Where none is lost, a hello needs no answer.
   const waitMs =
     unanswered === 0 || isReliable
@@ -62,8 +77,8 @@ function helloDue({ isReliable, heartbeatMs, retryMs }: Times, { helloMs, unansw
   return helloMs + waitMs
 }
 
-function retryDue({ retryMs }: Times, { shared }: SyncState<AnyCrdt>, { out }: Peer): number {
-  if (out?.isInStep === true) return (broadcast.waitingSince(out, shared) ?? Number.POSITIVE_INFINITY) + retryMs
+function retryDue({ options: { retryMs }, state }: Step, { out }: Peer): number {
+  if (out?.isInStep === true) return (waitingSince(out, state.shared) ?? Number.POSITIVE_INFINITY) + retryMs
   // What a slow connection holds is not sent again.
   if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
   return out.sinceMs + retryMs * doubled(out.retries)

@@ -3,8 +3,11 @@
  *
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on disk.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
+import { type CausalContext, joinContexts } from '../../core/clock/causal-context'
 import type { SyncSession } from './sync-message'
+
+/** A step's own copy of a value. */
+export type Draft<Value> = { -readonly [Name in keyof Value]: Value[Name] }
 
 /** One message that was sent and not yet acknowledged. */
 export interface Flight {
@@ -57,78 +60,46 @@ export interface OutStream {
   readonly isSlow: boolean
 }
 
-/** Returns the stream to a session that has everything before `base`. */
-export function outStream(life: SyncSession, base: number): OutStream {
-  return {
-    life,
-    base,
-    next: base,
-    at: 0,
-    isInStep: false,
-    flights: [],
-    retries: 0,
-    sinceMs: 0,
-    sentMs: never,
-    singlyUpTo: 0,
-    isStopped: false,
-    isSlow: false,
-  }
-}
-
-const never = Number.NEGATIVE_INFINITY
-
-/** The stream with some parts changed. Written out, so that all share a hidden class. */
-export function streamWith(stream: OutStream, parts: Partial<OutStream>): OutStream {
-  const { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow } = stream
-  return Object.assign(
-    { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow },
-    parts,
-  )
-}
-
 /** Returns the number of unacknowledged bytes. */
 export function bytesInFlight({ flights }: OutStream): number {
   return flights.reduce((sum, flight) => sum + flight.bytes, 0)
 }
 
-/** The stream after a message was sent. */
-export function sent(stream: OutStream, flight: Flight, nowMs: number): OutStream {
-  const { flights, sinceMs } = stream
-  const since = flights.length === 0 ? nowMs : sinceMs
-  return streamWith(stream, {
-    next: flight.upTo,
-    at: flight.upTo,
-    flights: [...flights, flight],
-    sinceMs: since,
-    sentMs: nowMs,
-    isStopped: false,
-  })
+/** Records that a message was sent. */
+export function addFlight(out: Draft<OutStream>, flight: Flight, nowMs: number): void {
+  if (out.flights.length === 0) out.sinceMs = nowMs
+  out.next = flight.upTo
+  out.at = flight.upTo
+  out.flights = [...out.flights, flight]
+  out.sentMs = nowMs
+  out.isStopped = false
 }
 
-/** The stream when the peer is known to have all before `upTo`; the same when that is no news. */
-export function acknowledged(stream: OutStream, upTo: number, nowMs: number): OutStream {
-  if (upTo <= stream.base) return stream
-  const flights = stream.flights.filter(flight => flight.upTo > upTo)
-  const next = Math.max(stream.next, upTo)
-  return streamWith(stream, { base: upTo, next, flights, retries: 0, sinceMs: nowMs, isStopped: false })
+/** Records that the peer has everything before `upTo`. Returns false if that is no news. */
+export function acknowledge(out: Draft<OutStream>, upTo: number, nowMs: number): boolean {
+  if (upTo <= out.base) return false
+  out.base = upTo
+  out.next = Math.max(out.next, upTo)
+  out.flights = out.flights.filter(flight => flight.upTo > upTo)
+  out.isStopped = false
+  restartWait(out, nowMs)
+  return true
+}
+
+/** Postpones the next retry, because the peer has made progress. */
+export function restartWait(out: Draft<OutStream>, nowMs: number): void {
+  out.retries = 0
+  out.sinceMs = nowMs
 }
 
 /** Forgets the messages in flight, so that they are resent as one. */
-export function rewound(stream: OutStream): OutStream {
-  return streamWith(stream, { next: stream.base, flights: [], retries: stream.retries + 1 })
+export function rewind(out: Draft<OutStream>): void {
+  out.next = out.base
+  out.flights = []
 }
 
-/** The stream after a peer has rejected something before `upTo`, which is sent again delta by delta. */
-export function sentSingly(stream: OutStream, upTo: number): OutStream {
-  return streamWith(stream, { next: stream.base, flights: [], retries: 0, singlyUpTo: upTo, isStopped: false })
-}
-
-/** The stream after a peer has rejected the next delta. */
-export function stopped(stream: OutStream): OutStream {
-  return streamWith(sentSingly(stream, 0), { isStopped: true })
-}
-
-/** Returns the shared stream at a later position, with no peer in step. */
-export function skippedTo({ sentMs }: SharedStream, end: number): SharedStream {
-  return { next: end, flights: [], first: end, sentMs }
+/** Returns what a peer has seen once it has joined all messages before `upTo`. */
+export function seenWith(seen: CausalContext, { flights }: OutStream, upTo: number): CausalContext {
+  // The last of them mostly holds the others.
+  return flights.reduceRight((all, flight) => (flight.upTo <= upTo ? joinContexts(all, flight.after) : all), seen)
 }

@@ -50,7 +50,7 @@ export interface LastTransfer {
 /** The whole state at a position of the outbox. */
 export interface Snapshot<T extends AnyCrdt> {
   readonly upTo: number
-  readonly version: Delta<T>
+  readonly delta: Delta<T>
   /** Undefined if it goes in fragments. */
   readonly bytes: Uint8Array | undefined
   /** The peer that it was given to last. */

@@ -5,8 +5,7 @@ import { byteReader } from '../../../src/core/codec/byte-reader'
 import { byteWriter } from '../../../src/core/codec/byte-writer'
 import type { Inbox } from '../../../src/node/sync/inbox'
 import { outboxEnd, outboxInterval } from '../../../src/node/sync/outbox'
-import { streamWith } from '../../../src/node/sync/stream'
-import { type Peer, peerWith, type SyncState, stateWith } from '../../../src/node/sync/sync-state'
+import type { Peer, SyncState } from '../../../src/node/sync/sync-state'
 import { writeNextChange } from '../../../src/replica/next-change'
 import { dataClasses } from '../support/connections'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
@@ -38,7 +37,7 @@ const withPeers = (state: NodeState, change: (peer: Peer, name: string, sync: Sy
       const next = change(peer, name, sync, of)
       if (next !== peer) peers = peers.with(name, next)
     }
-    return peers === sync.peers ? all : withSync(all, of, stateWith(sync, { peers }))
+    return peers === sync.peers ? all : withSync(all, of, { ...sync, peers })
   }, state)
 
 /** A machine of which each step is changed. */
@@ -101,9 +100,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     wrap: stepping(({ state, effects }) => {
       const told = new Set(effects.flatMap(each => (each.kind === 'send' && 'sync' in each.message && each.message.sync.kind === 'changes' ? [each.to] : []))) // biome-ignore format: one line
       const next = withPeers(state, (peer, name) =>
-        told.has(name) && peer.out?.isInStep === false
-          ? peerWith(peer, { out: streamWith(peer.out, { isInStep: true }) })
-          : peer,
+        told.has(name) && peer.out?.isInStep === false ? { ...peer, out: { ...peer.out, isInStep: true } } : peer,
       )
       return { state: next, effects }
     }),
@@ -114,9 +111,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     from: 19,
     wrap: remembering((state, event) => {
       const from = changesFrom(event)
-      return withPeers(state, (peer, name, { replica }) =>
-        name === from ? peerWith(peer, { seen: replica.seen }) : peer,
-      )
+      return withPeers(state, (peer, name, { replica }) => (name === from ? { ...peer, seen: replica.seen } : peer))
     }),
   },
   {
@@ -168,7 +163,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
           if (inbox === undefined || inbox.life === before?.life) return peer
           const next = before === undefined ? inbox : { ...inbox, position: Math.max(inbox.position, before.position) }
           known.set(`${of} ${other}`, next)
-          return peerWith(peer, { inbox: next })
+          return { ...peer, inbox: next }
         }),
       ) as NonNullable<Mistake['wrap']>
       return wrong(machine, name)
@@ -191,7 +186,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
           if (peer.out === undefined || out === undefined || peer.out.life !== out.life) return peer
           gone.delete(`${of} ${name}`)
           const next = Math.min(out.next, outboxEnd(outbox))
-          return peerWith(peer, { out: streamWith(peer.out, { base: next, next, flights: [] }) })
+          return { ...peer, out: { ...peer.out, base: next, next, flights: [] } }
         })
       }) as NonNullable<Mistake['wrap']>
       return wrong(machine, name)

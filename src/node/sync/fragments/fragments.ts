@@ -2,20 +2,17 @@
  * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in one step.
  */
 import { heapSize } from '../../../core/base/heap-size'
-import type { Moment } from '../../../core/base/protocol'
 import type { MemoryLimits } from '../../../core/codec/format'
-import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { scheduleAck, sendAck } from '../acks'
-import { type Applied, applyDelta, catchInvalid } from '../apply-delta'
+import { applyDelta, catchInvalid } from '../apply-delta'
 import { limitsOf } from '../decode-limit'
-import type { Context, FragmentsExtension, Times } from '../extensions'
-import { restartHandshake } from '../handshake'
-import { emptyInbox } from '../inbox'
-import { forward, recordResult, reportUnreadable } from '../receive-changes'
-import { advance, releaseAll } from '../receive-early'
-import type { MessageOf, SyncSession } from '../sync-message'
-import { after, markActive, type Next, peerOf, peerWith, type SyncState, withPeer } from '../sync-state'
+import type { FragmentsExtension, Receiver, Sender, Step } from '../extensions'
+import { advanced } from '../inbox'
+import { senderOf } from '../receive-changes'
+import { releaseAll } from '../receive-early'
+import { activePeer, send, streamOf } from '../step'
+import type { MessageOf } from '../sync-message'
 import type { IncomingTransfer } from '../transfer'
 import { assembled, assemblyOf, fragmentsHad, withFragment } from './fragment'
 import { type Fragment, type Part, withPart } from './part'
@@ -25,132 +22,71 @@ import { beginFragments, moreFragments, moreParts, resendFragment } from './send
 export const fragments: FragmentsExtension = {
   begin: beginFragments,
   resend: resendFragment,
-  receive(context, state, name, message, moment) {
-    switch (message.kind) {
-      case 'fragment':
-      case 'part':
-        return receiveFragment(context, state, name, message, moment)
-      case 'had':
-        return receiveProgress(context, state, name, message, moment)
-      case 'had part':
-        return receivePartProgress(state, name, message, moment)
+  receive(step, name, message) {
+    if (message.kind === 'had' || message.kind === 'had part') receiveProgress(step, name, message)
+    else {
+      const peer = senderOf(step, name, message)
+      if (peer === undefined) return
+      if (message.upTo <= peer.inbox.position) sendAck(step, peer)
+      else receiveFragment(step, peer, message)
     }
   },
 }
 
-/** Adds a fragment or a part, and joins the version when it is complete. */
-function receiveFragment<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  message: Fragment | Part,
-  { monotonicMs: nowMs }: Moment,
-): Next<T> {
-  const { session: life, upTo } = message
-  if (message.to !== state.session) return restartHandshake(state, name, nowMs)
-  const peer = markActive(peerOf(state, name), nowMs)
-  const inbox = peer.inbox?.life === life ? peer.inbox : emptyInbox(life)
-  const start = withPeer(state, name, peerWith(peer, { inbox }))
-  if (upTo <= inbox.position) return sendAck(start, name)
-  const known = peer.incoming?.life === life && peer.incoming.upTo === upTo ? peer.incoming : undefined
-  const incoming = catchInvalid(() => assemble(context, state, known, message))
-  if (incoming === undefined) return sendProgress(start, name, message, 0)
-  if ('kind' in incoming) return reportUnreadable(start, name, incoming)
+/** Adds a fragment or a part, and joins the version when it is complete. It covers the peer's outbox before `upTo`. */
+function receiveFragment(step: Step, peer: Sender, message: Fragment | Part): void {
+  const { session, upTo } = message
+  const reply = { session, by: step.state.session, upTo }
+  const known = peer.incoming?.life === session && peer.incoming.upTo === upTo ? peer.incoming : undefined
+  // It has arrived before the head.
+  if (known === undefined && message.head === undefined) {
+    send(step, peer.name, { kind: 'had', ...reply, count: 0 })
+    return
+  }
+  const incoming = catchInvalid(step, peer, () => assemble(step, known, message))
+  if (incoming === undefined) return
   const { assembly, partial } = incoming
   const whole = partial === undefined ? assembled(assembly) : undefined
-  if (whole === undefined) {
-    const next = withPeer(start, name, peerWith(peer, { inbox, incoming }))
-    if (partial === undefined) return sendProgress(next, name, message, fragmentsHad(assembly))
-    const { number, had } = partial
-    const progress = { kind: 'had part', session: life, by: state.session, upTo, number, had } as const
-    return { state: next, effects: [{ kind: 'send', to: name, message: progress }] }
+  peer.incoming = whole === undefined ? incoming : undefined
+  if (partial !== undefined)
+    send(step, peer.name, { kind: 'had part', ...reply, number: partial.number, had: partial.had })
+  else if (whole === undefined) send(step, peer.name, { kind: 'had', ...reply, count: fragmentsHad(assembly) })
+  else {
+    if (catchInvalid(step, peer, () => applyDelta(step, peer, session, whole))) peer.inbox = advanced(peer.inbox, upTo)
+    releaseAll(step, peer)
+    scheduleAck(step, peer)
   }
-  const ready = withPeer(start, name, peerWith(peer, { inbox, incoming: undefined }))
-  const taken = applyDelta(context, ready, whole as Delta<T>, { from: name, life, bytes: undefined })
-  const next = finishTransfer(context, ready, name, { life, upTo }, taken, nowMs)
-  return forward(context, state, next, nowMs)
 }
 
-/** Adds a fragment or a part to a transfer. Returns undefined if it arrives before the head. */
-function assemble<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  known: IncomingTransfer | undefined,
-  message: Fragment | Part,
-): IncomingTransfer | undefined {
+/** Adds a fragment or a part to a transfer, or starts one with its head. */
+function assemble(step: Step, known: IncomingTransfer | undefined, message: Fragment | Part): IncomingTransfer {
   const { session: life, upTo, number, isLast, head } = message
-  const limits = transferLimits(context, state)
-  const assembly = known?.assembly ?? (head && assemblyOf<AnyCrdt>(context.type, head, limits))
-  if (assembly === undefined) return undefined
+  const limits = transferLimits(step)
+  const assembly = known?.assembly ?? assemblyOf<AnyCrdt>(step.options.type, head as Uint8Array, limits)
   if (message.kind === 'fragment')
     return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), partial: undefined }
   const partial = withPart(known?.partial, message, limits)
   if (partial.had < partial.size) return { life, upTo, assembly, partial }
-  return assemble(context, state, known, { ...message, kind: 'fragment', bytes: partial.bytes })
+  return assemble(step, known, { ...message, kind: 'fragment', bytes: partial.bytes })
 }
 
-function sendProgress<T extends AnyCrdt>(
-  state: SyncState<T>,
-  name: string,
-  message: Fragment | Part,
-  count: number,
-): Next<T> {
-  const { session, upTo } = message
-  const had = { kind: 'had', session, by: state.session, upTo, count } as const
-  return { state, effects: [{ kind: 'send', to: name, message: had }] }
-}
-
-/** Sends the next fragments after a `had` message. */
-function receiveProgress<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  { session, by, upTo, count }: MessageOf<'had'>,
-  { monotonicMs: nowMs }: Moment,
-): Next<T> {
-  const peer = state.peers.get(name)
-  if (session !== state.session || peer?.out === undefined || by !== peer.out.life) return { state, effects: [] }
-  const { transfer, out } = peer
-  if (transfer?.kind !== 'fragments' || transfer.life !== by || transfer.upTo !== upTo) return { state, effects: [] }
-  return moreFragments(context, state, name, markActive(peer, nowMs), out, transfer, count, nowMs)
-}
-
-/** Sends the next parts after a `had part` message. */
-function receivePartProgress<T extends AnyCrdt>(
-  state: SyncState<T>,
-  name: string,
-  { session, by, upTo, number, had }: MessageOf<'had part'>,
-  { monotonicMs: nowMs }: Moment,
-): Next<T> {
-  const peer = state.peers.get(name)
-  if (session !== state.session || peer?.out === undefined || by !== peer.out.life) return { state, effects: [] }
-  const { transfer, out } = peer
-  const isOther =
-    transfer?.kind !== 'fragments' || transfer.upTo !== upTo || transfer.sending?.fragment.number !== number
-  return isOther ? { state, effects: [] } : moreParts(state, name, markActive(peer, nowMs), out, transfer, had, nowMs)
+/** Sends the next fragments or parts. */
+function receiveProgress(step: Step, name: string, message: MessageOf<'had' | 'had part'>): void {
+  const transfer = streamOf(step, name, message) && step.state.peers.get(name)?.transfer
+  if (transfer?.kind !== 'fragments' || transfer.life !== message.by || transfer.upTo !== message.upTo) return
+  const peer = activePeer(step, name) as Receiver
+  if (message.kind === 'had') moreFragments(step, peer, transfer, message.count)
+  else moreParts(step, peer, transfer, message)
 }
 
 /** Returns the decoding limits, less the memory that unfinished transfers take. O(peers + what is new). */
-export function transferLimits({ limits, room, schemas }: Times, { peers }: SyncState<AnyCrdt>): MemoryLimits {
+export function transferLimits({ options: { limits }, event: { room, schemas }, state }: Step): MemoryLimits {
   if (room === undefined) return limitsOf({ limits, schemas })
   let { bytes } = room
-  for (const { incoming, transfer } of peers.values()) {
+  for (const { incoming, transfer } of state.peers.values()) {
     if (incoming !== undefined) bytes -= heapSize(incoming.assembly.version.state)
     if (transfer?.kind === 'ranges')
       bytes -= Math.max(0, heapSize(transfer.asker.state) - heapSize(transfer.asker.own.state))
   }
   return limitsOf({ limits, schemas, room: { ...room, bytes } })
-}
-
-/** Records the result of a complete transfer, which covers the peer's outbox before `upTo`. */
-function finishTransfer<T extends AnyCrdt>(
-  context: Context<T>,
-  state: SyncState<T>,
-  name: string,
-  { life, upTo }: { readonly life: SyncSession; readonly upTo: number },
-  taken: Applied<T>,
-  nowMs: number,
-): Next<T> {
-  const next = advance(name, upTo, recordResult(name, life, taken, state))
-  return after(releaseAll(context, next, name, life), now => scheduleAck(context, now, name, nowMs))
 }

@@ -1,0 +1,41 @@
+/**
+ * Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other clients are spared.
+ */
+import { type CausalContext, versionOf } from '../../core/clock/causal-context'
+import { replicaIdParts } from '../../core/clock/replica-id'
+import { versionLeq } from '../../core/clock/version-vector'
+import { scheduleAckAt } from './acks'
+import type { Step } from './extensions'
+import { editPeer, isMember } from './step'
+import { none } from './sync-state'
+
+/** Schedules acknowledgements for the peers that wait to learn what is saved here. */
+export function announceSaved(step: Step): void {
+  const { state, options } = step
+  const { members, authors, authorsBefore, peers, saved } = state
+  if (options.isReliable && !isMember(step)) return
+  state.authors = none
+  state.authorsBefore = isAllSaved(step) ? none : authors
+  for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
+    const peer = peers.get(name)
+    if (peer === undefined || peer.isLost || peer.announcedSaved === saved) continue
+    scheduleAckAt(step, editPeer(step, name), Math.min(peer.ackDueMs, step.nowMs + options.batchMs))
+  }
+}
+
+function isAllSaved({ state }: Step): boolean {
+  return versionLeq(versionOf(state.replica.seen), state.saved)
+}
+
+/**
+ * Adds the sender and the writers of some changes. A writer may have moved here from the server that forwards its changes.
+ * Without changes, it adds the receiver of a handshake, which may have been the first to have what is not saved here yet.
+ */
+export function addAuthors(step: Step, name: string, seen?: CausalContext): void {
+  const { state } = step
+  const { authors, peers } = state
+  if (!isMember(step) || (seen === undefined && isAllSaved(step))) return
+  const names = [name, ...(seen?.ids ?? none).map(id => replicaIdParts(id).name)]
+  const more = names.filter(each => peers.has(each) && !authors.includes(each))
+  if (more.length > 0) state.authors = [...authors, ...more]
+}

@@ -1,0 +1,147 @@
+/**
+ * Brings a peer up to date without the outbox.
+ *
+ * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox. It is released
+ * when its last recipient acknowledges it.
+ */
+
+import { contextsDisjoint } from '../../core/clock/causal-context'
+import { countReplicas } from '../../core/clock/replica-map'
+import { diff, loggedChanges } from '../../replica/diff'
+import { encode } from '../../replica/encode'
+import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { ExtensionName, Receiver, Step } from './extensions'
+import { isLarge, isLong } from './item-size'
+import { outboxEnd, outboxFirst } from './outbox'
+import { note, scheduleBatch, send } from './step'
+import { addFlight, type OutStream } from './stream'
+import type { Peer } from './sync-state'
+import type { Lacking, Snapshot } from './transfer'
+
+/** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
+export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {
+  const { transfer } = peer
+  if (out.next < outboxFirst(step.state.outbox)) return true
+  // Deltas that were rejected together are tried one by one: as a whole they would be rejected again.
+  if (out.flights.length > 0 || out.next < out.singlyUpTo) return false
+  if (transfer?.kind === 'fragments' && transfer.life === out.life) return true
+  return needsSnapshot(step, peer, out) || (hasLargeState(step) && hasNothing(step, peer))
+}
+
+function hasLargeState({ options, state }: Step): boolean {
+  return isLarge(options.type, state.replica.state, options.largeEntries)
+}
+
+function hasNothing({ state }: Step, { seen }: Peer): boolean {
+  return contextsDisjoint(seen, state.replica.seen)
+}
+
+/** Up to this many changes are sent instead of a snapshot. */
+const fewChanges = 8
+
+/** Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the client). */
+function needsSnapshot(step: Step, peer: Peer, { next, flights, singlyUpTo }: OutStream): boolean {
+  const { outbox } = step.state
+  if (!step.options.isReliable || peer.role !== 'client' || flights.length > 0 || next < singlyUpTo) return false
+  const isMuch = next < outboxFirst(outbox) || outboxEnd(outbox) - next > fewChanges
+  return (isMuch || hasLargeState(step)) && hasNothing(step, peer)
+}
+
+/** Continues a running transfer, or else chooses a method. */
+export function catchUp(step: Step, peer: Receiver): void {
+  const { options, state, extensions } = step
+  const { out } = peer
+  const transfer = peer.transfer?.life === out.life ? peer.transfer : undefined
+  if (transfer?.kind === 'fragments') {
+    if (isReady(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
+  } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
+  else if (transfer !== undefined) sendLacking(step, peer, 'found', diff(options.type, state.replica, transfer.theirs))
+  else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
+  else if (sendBegin(step, peer)) return
+  // Before the log is asked, which may have all of it in one piece.
+  else if (hasLargeState(step) && hasNothing(step, peer)) startFragments(step, peer)
+  else {
+    const { kind, delta } = loggedChanges(options.type, state.replica, peer.seen)
+    sendLacking(step, peer, kind, delta)
+  }
+}
+
+/** After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if it does not. */
+function sendBegin(step: Step, peer: Receiver): boolean {
+  const { type, largeEntries, windowBytes } = step.options
+  const { begin, replica, outbox } = step.state
+  if (!begin || peer.out.base >= peer.out.singlyUpTo || isLarge(type, begin.state, largeEntries)) return false
+  const { kind, delta } = loggedChanges(type, replicaOf(replica.id, begin, emptyDeltaLog()), peer.seen)
+  const bytes = encode(type, delta)
+  if (bytes.length > windowBytes) return false
+  sendWhole(step, peer, kind === 'state', { upTo: outboxFirst(outbox), delta }, bytes)
+  return true
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+
+/** Sends a delta in one message or in fragments. If it is large and no comparison has `found` it, one looks for a smaller difference. */
+function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
+  const { type, messageBytes, windowBytes } = step.options
+  const lacking = { upTo: outboxEnd(step.state.outbox), delta }
+  const isMuch = kind === 'state' && hasLargeState(step)
+  const isTooLong = !isMuch && isLong(type, delta.state)
+  const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? nothing : encode(type, delta)
+  if (isTooLong || bytes.length > messageBytes) startFragments(step, peer, lacking)
+  else if (!isMuch && (kind === 'found' || bytes.length <= windowBytes))
+    sendWhole(step, peer, kind === 'state', lacking, bytes)
+  else if (hasNothing(step, peer)) startFragments(step, peer)
+  else if (isReady(step, 'ranges')) step.extensions.ranges().compare(step, peer)
+}
+
+/** Sends a delta that covers everything before `upTo`, regardless of messages in flight. */
+function sendWhole(
+  step: Step,
+  { name, out }: Receiver,
+  isState: boolean,
+  { upTo, delta: { seen } }: Lacking,
+  bytes: Uint8Array,
+  isPatient?: boolean,
+): void {
+  if (countReplicas(seen) === 0) out.next = upTo
+  else {
+    addFlight(out, { upTo, bytes: bytes.length, seen, after: seen }, step.nowMs)
+    note(step, isState ? 'full-state fallback' : 'changes since')
+    send(step, name, { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes, isPatient })
+  }
+}
+
+function sendSnapshot(step: Step, peer: Receiver): void {
+  const snapshot = snapshotFor(step, peer)
+  const { bytes } = snapshot
+  step.state.snapshot = snapshot
+  if (bytes === undefined) startFragments(step, peer, snapshot)
+  else sendWhole(step, peer, true, snapshot, bytes, bytes.length < step.options.windowBytes)
+}
+
+/** A snapshot is reused until this many changes have followed it. */
+const newerMax = 64
+
+/** Returns a recent snapshot, or encodes a new one. */
+function snapshotFor({ options, state }: Step, { name, out }: Receiver): Snapshot<AnyCrdt> {
+  const { snapshot, outbox } = state
+  const upTo = outboxEnd(outbox)
+  const least = Math.max(out.next, outboxFirst(outbox), upTo - newerMax)
+  if (snapshot !== undefined && snapshot.upTo >= least) return { ...snapshot, last: name }
+  const delta = deltaOf(state.replica)
+  const bytes = isLong(options.type, delta.state) ? undefined : encode(options.type, delta)
+  return { upTo, delta, bytes: bytes && bytes.length <= options.messageBytes ? bytes : undefined, last: name }
+}
+
+/** Starts a transfer in fragments, by default of the whole state. */
+export function startFragments(step: Step, peer: Receiver, lacking?: Lacking): void {
+  if (isReady(step, 'fragments')) step.extensions.fragments().begin(step, peer, lacking)
+}
+
+/** Returns true if this step may call the getter of an extension. Otherwise it leaves the sending to the `batch` timer, which may. */
+function isReady(step: Step, name: ExtensionName): boolean {
+  if (step.event.timer === 'batch' || step.extensions.isLoaded(name)) return true
+  scheduleBatch(step)
+  return false
+}

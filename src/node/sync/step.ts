@@ -1,0 +1,105 @@
+/**
+ * A step of the sync machine in progress.
+ *
+ * The step has a copy of the state, and copies a peer when it first edits it. Handlers change those copies and add effects. So the
+ * machine stays pure, and a step that throws has changed nothing.
+ */
+import { matrixUpdate } from '../../core/clock/matrix-clock'
+import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
+import { getOf, setOf } from '../../core/clock/replica-map'
+import { type VersionVector, versionLeq } from '../../core/clock/version-vector'
+import type { AnyCrdt } from '../../types/contract'
+import type { PeerDraft, Step } from './extensions'
+import type { Draft, OutStream } from './stream'
+import type { SyncMessage, SyncSession } from './sync-message'
+import { type Peer, type SyncState, unknownPeer } from './sync-state'
+
+// The copies are written out, since a spread takes ten times as long and has a hidden class of its own.
+
+export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
+  const { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, hello, snapshot } = state // biome-ignore format: one line
+  return { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, hello, snapshot } // biome-ignore format: one line
+}
+
+function copyPeer(name: string, peer: Peer): PeerDraft {
+  const { seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } = peer // biome-ignore format: one line
+  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } // biome-ignore format: one line
+}
+
+/** Returns the stream to a session. By default, nothing was sent to it yet. */
+export function copyStream(life: SyncSession, from: Partial<OutStream> = {}): Draft<OutStream> {
+  const { base = 0, next = 0, at = 0, isInStep = false, flights = [], retries = 0, sinceMs = 0, sentMs = Number.NEGATIVE_INFINITY, singlyUpTo = 0, isStopped = false, isSlow = false } = from // biome-ignore format: one line
+  return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
+}
+
+/** Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. */
+export function editPeer({ state, before }: Step, name: string, builder?: object): PeerDraft {
+  const known = state.peers.get(name)
+  if (known !== undefined && known !== before.peers.get(name)) return known
+  const peer = copyPeer(name, known ?? unknownPeer)
+  state.peers = state.peers.with(name, peer, builder)
+  return peer
+}
+
+/** The same for a peer whose message has just arrived. */
+export function activePeer(step: Step, name: string): PeerDraft {
+  const peer = editPeer(step, name)
+  peer.heardMs = step.nowMs
+  peer.unanswered = 0
+  peer.isLost = false
+  return peer
+}
+
+/** Returns the stream that a reply is about, or undefined if one of its sessions has ended. */
+export function streamOf(
+  { state }: Step,
+  name: string,
+  { session, by }: { readonly session: SyncSession; readonly by: SyncSession },
+): OutStream | undefined {
+  const out = state.peers.get(name)?.out
+  return session === state.session && by === out?.life ? out : undefined
+}
+
+export function isMember({ state }: Step, name = state.self): boolean {
+  return state.members.includes(name)
+}
+
+/** Records what a member has saved. Other peers and other epochs are ignored. After a restart, it may have less than before. */
+export function setRow(step: Step, name: string, epoch: number, row: VersionVector, isRestarted = false): void {
+  const { state } = step
+  const { matrix } = state
+  if (epoch !== state.epoch || !isMember(step, name) || !isReplicaId(name)) return
+  state.matrix =
+    isRestarted && !versionLeq(getOf(matrix.rows, name as ReplicaId) ?? row, row)
+      ? { epoch, rows: setOf(matrix.rows, name as ReplicaId, row) }
+      : matrixUpdate(matrix, epoch, name, row)
+}
+
+export function send({ effects }: Step, to: string, message: SyncMessage): void {
+  effects.push({ kind: 'send', to, message })
+}
+
+export function note({ effects }: Step, text: string): void {
+  effects.push({ kind: 'note', note: text })
+}
+
+/** Reports a message that is malformed, forged or forbidden. */
+export function refuse({ effects }: Step, from: string, reason: string): void {
+  effects.push({ kind: 'refused', from, reason })
+}
+
+export function setTimer({ effects }: Step, timer: 'batch' | 'saved' | 'tick' | 'warm', afterMs: number): void {
+  effects.push({ kind: 'timer', timer, afterMs })
+}
+
+/** Sets the `batch` timer, unless it is running. */
+export function scheduleBatch(step: Step): void {
+  if (step.state.isBatching) return
+  step.state.isBatching = true
+  setTimer(step, 'batch', Math.max(step.options.batchMs, spacingMs(step)))
+}
+
+/** Returns the least time between two messages to a peer. It grows with the number of peers, to leave time for other work. */
+export function spacingMs({ options, state }: Step): number {
+  return options.isReliable ? Math.min(100, Math.floor(state.peers.size / 20)) : 0
+}
