@@ -1,10 +1,17 @@
 // Members, edges, tabs and clients with hidden fields in one run, under crashes and broken connections.
 
 import { expect, test } from 'vitest'
+import type { NodeCode } from '../../src/node/node'
 import { byDepth } from '../support/depth'
 import { mixedRun } from './support/mixed-run'
 
 test('all nodes end with the same bytes, and each change counts once', () => {
   for (let seed = 1; seed <= byDepth(10, 40, 2000); seed++)
     expect(mixedRun(seed).problem, `seed ${seed}`).toBeUndefined()
+})
+
+test('also if each sync machine only receives until it has something to send', () => {
+  const code = (all: NodeCode): NodeCode => ({ ...all, sync: { ...all.sync, isLoaded: name => name !== 'sending' } })
+  for (let seed = 1; seed <= byDepth(10, 30, 2000); seed++)
+    expect(mixedRun(seed, {}, code).problem, `seed ${seed}`).toBeUndefined()
 })

@@ -10,6 +10,7 @@ import { syncMachine } from '../../src/node/sync/sync-machine'
 import { root } from '../support/source'
 import { tampered } from './mutants/tampering'
 import { network } from './support/by-hand'
+import { inner } from './support/checks'
 import { same } from './support/same'
 import { syncScenario, Tags } from './support/scenarios'
 
@@ -86,7 +87,9 @@ test('the machine imports no extension and no sequence code', async () => {
   const entryPoints = ['src/node/sync/sync-machine.ts']
   const { metafile } = await build({ entryPoints, absWorkingDir: root, bundle: true, write: false, metafile: true })
   expect(
-    Object.keys(metafile.inputs).filter(path => /ranges\/|fragments\/|broadcast|send|retries|sequence/.test(path)),
+    Object.keys(metafile.inputs).filter(path =>
+      /ranges\/|fragments\/|broadcast|send|retries|catch-up|authors|payload|sequence/.test(path),
+    ),
   ).toEqual([])
 })
 
@@ -122,6 +125,39 @@ test('a client that only receives loads nothing, also when it reconnects', () =>
   net.pass(60_000)
   expect(net.isSynced('ann')).toBe(true)
   expect(loads).toEqual([])
+})
+
+test('such a client keeps no outbox, and serves a peer that connects later', () => {
+  const { machineOf, loads } = onDemand()
+  const net = star(machineOf, 'client')
+  net.join('ann')
+  for (const tag of 'abc') net.add('server', tag)
+  net.pass(100)
+  loads.length = 0
+  // A store that closes ends its batch early.
+  net.step('ann', { kind: 'timer', timer: 'batch' })
+  expect([loads, inner(net.state('ann')).outbox.entries.length]).toEqual([[], 0])
+  net.start('tab')
+  net.step('ann', { kind: 'connected', peer: 'tab' })
+  net.step('tab', { kind: 'connected', peer: 'ann' })
+  net.pass(100)
+  net.add('server', 'd')
+  net.pass(100)
+  expect(net.isSynced('tab')).toBe(true)
+  expect(loads).toEqual(['sending by batch'])
+})
+
+test('a member that only receives announces what it has saved', () => {
+  const { machineOf, loads } = onDemand()
+  const net = star(machineOf, 'client')
+  net.join('ann')
+  net.add('ann', 'a')
+  net.pass(100)
+  expect(loads.splice(0)).toEqual(['sending by batch'])
+  net.saved('server')
+  net.pass(100)
+  expect(loads).toEqual(['sending by batch'])
+  expect(net.state('ann').matrix.rows).toEqual(net.state('server').matrix.rows)
 })
 
 test('a large local change leaves the loading to the timer', () => {

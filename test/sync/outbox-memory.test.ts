@@ -3,7 +3,8 @@
 import { change, lwwMap, replica, text, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { heapSize } from '../../src/core/base/heap-size'
-import { sync } from '../../src/node/sync/full-sync'
+import { allExtensions } from '../../src/node/sync/full-sync'
+import { syncMachine } from '../../src/node/sync/sync-machine'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { loggedDeltas } from '../../src/replica/replica'
 import { noise } from '../codec/pack-samples'
@@ -12,8 +13,8 @@ import { network } from './support/by-hand'
 const Files = lwwMap<string>()
 const now = { wallMs: 0, monotonicMs: 0, random: 7 }
 
-test('a large value that is replaced a hundred times is not kept a hundred times', () => {
-  const machine = sync({ type: Files, delivery: 'arrival' })
+test.each([true, false])('a large value that is replaced often is not kept each time (sending: %s)', isLoaded => {
+  const machine = syncMachine({ type: Files, delivery: 'arrival' }, { ...allExtensions, isLoaded: () => isLoaded })
   const start = { ...now, kind: 'start', replica: replica(Files, 'alice'), members: ['alice'], epoch: 1 } as const
   let state = machine.step(machine.initial, start).state as SyncState<typeof Files>
   for (let i = 0; i < 100; i++) {
@@ -26,7 +27,7 @@ test('a large value that is replaced a hundred times is not kept a hundred times
   expect(heapSize(state.outbox.entries)).toBeLessThan(40_000_000)
   const logged = [...loggedDeltas(state.replica.log)].reduce((sum, delta) => sum + heapSize(delta.state), 0)
   expect(logged).toBeLessThan(40_000_000)
-  expect(state.outbox.entries.length).toBeGreaterThan(5)
+  expect(state.outbox.entries.length > 5).toBe(isLoaded)
 })
 
 test.each([
