@@ -110,9 +110,9 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [...toGuarantees, 'development'],
     impure: true,
     classes: [
-      ...['access', 'context', 'disk', 'few', 'first-sync', 'frame', 'heartbeat', 'inbound-queue', 'inbox', 'link'],
-      ...['link-cache', 'links', 'network', 'node-instance', 'open', 'outbound-queue', 'peer-events', 'pending-peers'],
-      ...['refusals', 'rights', 'rules', 'shell', 'supervisor', 'timers', 'waiters', 'watchers'],
+      ...['disk', 'few', 'first-sync', 'frame', 'inbound-queue', 'input-scheduler', 'link', 'links', 'open-store'],
+      ...['outbound-queue', 'peers', 'pending-peers', 'queue', 'refusals', 'rights', 'rules', 'shell', 'supervisor'],
+      ...['timers', 'waiters', 'watchers'],
     ],
   },
   'adapters/transport': {

@@ -8,7 +8,7 @@ import { checkValue } from '../core/codec/check-value'
 import type { Storage } from '../store/adapter'
 import type { Permissions, Refusal } from '../store/connections/grant'
 import type { RelayEngine } from '../store/engine-adapter'
-import { checkOptions, type StoreOptions } from '../store/options'
+import { checkEngines, checkOptions, type StoreOptions } from '../store/options'
 import type { Rules } from '../store/rule-check'
 import type { Store } from '../store/store'
 
@@ -185,7 +185,9 @@ export function checkRoomsOptions(options: RoomsOptions): void {
     `address must look like "ws://10.0.0.5:8080", without a path, got ${show(address)}.`,
   )
   for (const time of [idle, saveAfter]) duration(time)
-  checkOptions(storeOptionsOf(options))
+  const ofStores = storeOptionsOf(options)
+  checkOptions(ofStores)
+  checkEngines(ofStores)
 }
 
 /** What the name of a room may be. It is safe as a file name, and as a key in a database. */

@@ -105,8 +105,8 @@ class LocalRoom implements Room, Transport {
   }
 
   async save(): Promise<boolean> {
-    const { supervisor } = this.opened
-    await this.rush(() => saved(supervisor.current()))
+    const { supervisor } = this.opened.context
+    await this.rush(() => saved(supervisor.instance))
     return supervisor.storage().kind === 'open'
   }
 

@@ -8,7 +8,7 @@ import { escapeControls } from '../core/base/escape'
 import type { Schema } from '../guarantees/schema'
 import type { CheckedSchema } from '../store/checked-schema'
 import { linkLimits } from '../store/connections/link-limits'
-import { strangers } from '../store/connections/pending-peers'
+import { Strangers } from '../store/connections/pending-peers'
 import { features } from '../store/features'
 import { openWithParts } from '../store/open'
 import type { Plan } from '../store/plan'
@@ -162,7 +162,7 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
     open: async (name, evict) => processes?.open(name, evict) ?? openRoom(kindOf(name), name, await storageOf(name)),
   })
   const lobby: Lobby = {
-    ...{ clock, limits, onError, registry: open, visits: new Set(), strangers: strangers(limits.handshakesMax) },
+    ...{ clock, limits, onError, registry: open, visits: new Set(), strangers: new Strangers(limits.handshakesMax) },
     exists: async room => exists === undefined || Boolean(await exists(room)),
     admit: request => admit(options.authorize, request, plan),
     refused(room, reason) {

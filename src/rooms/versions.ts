@@ -79,15 +79,15 @@ export const versionsSchema = () => ({ versions: eventual(lwwMap<Saved>()) })
 type Shelf = Store<ReturnType<typeof versionsSchema>>
 
 /** Rewrites the storage of versions after a removal: its earlier records still hold the bytes. */
-export function freeRemoved({ store, context, supervisor }: Opened): void {
+export function freeRemoved({ store, context }: Opened): void {
   const handle = (store as unknown as Shelf).versions
   let before = handle.value
   handle.subscribe(async now => {
     const isRemoval = [...before.keys()].some(id => !now.has(id))
     before = now
     if (!isRemoval) return
-    await saved(supervisor.current())
-    if (!context.isClosed) supervisor.current().shell.request({ kind: 'rewrite' })
+    await saved(context.currentNode())
+    if (!context.isClosed) context.currentNode().shell.request({ kind: 'rewrite' })
   })
 }
 

@@ -8,7 +8,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { DecodeError } from '../core/codec/decode-error'
 import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
-import { frameReader } from '../store/connections/frame'
+import { FrameReader } from '../store/connections/frame'
 import { isRefusal, type Refusal } from '../store/connections/grant'
 import { decodeHello, type Hello, protocol } from '../store/connections/hello'
 import type { LinksLimits } from '../store/connections/link-limits'
@@ -166,7 +166,7 @@ class RoomVisit implements Visit {
 
   private helloIn(frame: Uint8Array): Hello | undefined {
     try {
-      const received = frameReader(this.lobby.limits).take(frame)
+      const received = new FrameReader(this.lobby.limits).take(frame)
       if (received?.kind !== 'hello') throw new DecodeError('malformed', 1, 'hello as the first frame', received?.kind)
       const hello = decodeHello(received.body, protocol)
       // A client that names its document must not be merged into another.

@@ -9,8 +9,9 @@ import { type OperationId, operationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import type { Unreachable } from '../guarantees/facts'
 import type { NodeReply, NodeRequest } from '../node/node-event'
-import type { CurrentNode, ReplyListener, StoreContext } from './context'
+import type { StoreContext } from './context'
 import { FewMap } from './few'
+import type { ReplyListener } from './host'
 import { soon } from './platform'
 import type { AskOptions } from './receipt'
 import { checkDeadline } from './waiters'
@@ -47,8 +48,7 @@ interface Questions extends ReplyListener {
 }
 
 function questions(store: StoreContext): Questions {
-  const { clock, waiters, rights, isWaitedFor } = store
-  const currentNode = (): CurrentNode => store.currentNode()
+  const { plan, clock, waiters, rights, isWaitedFor } = store
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
 
@@ -59,7 +59,9 @@ function questions(store: StoreContext): Questions {
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
     if (instead !== undefined) return instead()
-    const denied = isRead || request.key === undefined ? undefined : rights.problemOfKey(request.key)
+    // The registers of one group are permitted as one.
+    const label = plan.agreed.find(({ key }) => key === request.key)?.label ?? request.key
+    const denied = isRead || label === undefined ? undefined : rights.problemOf(label)
     if (denied !== undefined) return notBegun(denied)
     const isQueued = otherwise === 'queue'
     const { deadline: given, signal } = options
@@ -73,10 +75,10 @@ function questions(store: StoreContext): Questions {
     }
     store.assertOpen()
     const deadline = leftMs()
-    const { name, shell } = currentNode()
+    const { name, shell } = store.currentNode()
     // After an unknown outcome there is another writer, so that its row in the register stays for who resumes it.
-    const operation = options.operation ?? operationId(`${name}:${shell.state().life + unknowns}`, ++asked)
-    const again = () => currentNode().shell.ask(operation, request, true)
+    const operation = options.operation ?? operationId(`${name}:${shell.state.life + unknowns}`, ++asked)
+    const again = () => store.currentNode().shell.ask(operation, request, true)
     const slot: Slot = { outcome: undefined, isRead, again: isQueued ? again : undefined }
     slots.set(operation, [...(slots.get(operation) ?? []), slot])
     shell.ask(operation, request, options.operation !== undefined)
@@ -101,10 +103,10 @@ function questions(store: StoreContext): Questions {
   function end(operation: OperationId): Outcome<NodeReply> | undefined {
     const request = { kind: 'end', of: operation } as const
     try {
-      return currentNode().shell.request(request)
+      return store.currentNode().shell.request(request)
     } catch {
       // A recipe has ended its own wait, in the middle of a step.
-      soon(() => currentNode().shell.request(request))
+      soon(() => store.currentNode().shell.request(request))
       return undefined
     }
   }
@@ -127,15 +129,15 @@ function questions(store: StoreContext): Questions {
 
   /** A store that joins others hears from them who the members are. */
   function whoIsUnknown(): string | undefined {
-    const areKnown = !isWaitedFor || currentNode().shell.state().members.epoch > 0
+    const areKnown = !isWaitedFor || store.state().members.epoch > 0
     return areKnown ? undefined : `No peer has sent the list of members.${store.refusal()}`
   }
 
   /** Mostly the reason why members do not agree. */
   function whoIsMissing(): string {
-    const { name: self, shell, connected } = currentNode()
-    const { members, voting } = shell.state()
-    const missing = members.members.filter(name => name !== self && !connected.has(name))
+    const { name: self, shell, peers } = store.currentNode()
+    const { members, voting } = shell.state
+    const missing = members.members.filter(name => name !== self && !peers.names.has(name))
     const away = missing.length === 0 ? [] : [`Not connected: ${missing.join(', ')}.`]
     return ['', ...away, ...voting.lost.values()].join(' ')
   }
@@ -152,6 +154,7 @@ function questions(store: StoreContext): Questions {
           else slot.again()
         }
       }
+      waiters.settle()
     },
   }
 }

@@ -7,28 +7,6 @@
 import { isReliedOn } from '../node/members'
 import type { RecordChange, StorageSession } from './adapter'
 
-/** What is written, and what is known about it. */
-export interface Disk {
-  /** Writes a record; undefined deletes it. `token` comes back with `saved`. */
-  readonly put: (key: string, value: Uint8Array | undefined, token: number) => void
-  /** Writes a record that is not the node's, no later than anything that is put after it. */
-  readonly keep: (record: RecordChange) => void
-  /** Begins to write what was put since the last write; does nothing while one is under way. */
-  readonly flush: () => void
-  /** Why nothing is saved any more. */
-  readonly problem: () => string | undefined
-  /** Whether nothing waits to be written. */
-  readonly isIdle: () => boolean
-  /** Resolves when the write that is under way has ended, well or not. */
-  readonly written: () => Promise<void>
-  /** Gives the storage back. */
-  readonly close: () => Promise<void>
-  /** The same before it returns, if the storage can do that. `write` puts what has gathered; all of it is in one last write then. */
-  readonly closeNow: (write: () => void) => void
-  /** Missing without a storage. */
-  readonly undo?: UndoRecords
-}
-
 /** Lets undo histories keep records beside the node's, in the same atomic writes. */
 export interface UndoRecords {
   /** What the storage held when it was opened. */
@@ -39,103 +17,104 @@ export interface UndoRecords {
   readonly write: () => void
 }
 
-/** What the disk tells. */
+/** Receives the failure of a disk. */
 export interface DiskHost {
-  /** All that was put up to this token will survive a crash. */
-  readonly saved: (token: number) => void
-  /** A write failed. Called once. */
+  /** Called once, when a write has failed. */
   readonly failed: () => void
-}
-
-/** Writes to an open storage. */
-export function openDisk(session: StorageSession, host: DiskHost): Disk {
-  return new StorageDisk(session, host)
 }
 
 type Changes = Map<string, Uint8Array | undefined>
 
-class StorageDisk implements Disk, UndoRecords {
+/** Writes to an open storage. Without one, a write is done at once: it is as safe as the process is. */
+export class Disk {
   declare collect?: NonNullable<UndoRecords['collect']>
-  private changes: Changes | undefined = undefined
-  private token: number | undefined = undefined
-  private writing: Promise<void> | undefined = undefined
+  /** Why nothing is saved any more. */
+  failure: string | undefined
+  /** Resolves when the write that is under way has ended, well or not. */
+  writing: Promise<void> | undefined
+  private changes: Changes | undefined
+  private token: number | undefined
   /** What is in the write under way, and up to which token. */
-  private under: { readonly changes: Changes; readonly upTo: number } | undefined = undefined
+  private under: { readonly changes: Changes; readonly upTo: number } | undefined
   /** What the last write will have, once it is being prepared. */
-  private last: Changes | undefined = undefined
-  private isClosed = false
-  private failure: string | undefined = undefined
+  private last: Changes | undefined
   private latest = 0
+  /** True after a failure and after the last write. */
+  private isOver = false
   private isReleased = false
 
+  /** @param node receives the token up to which all that was put will survive a crash. */
   constructor(
-    readonly found: StorageSession,
+    readonly found: StorageSession | undefined,
+    private readonly node: { readonly saved: (token: number) => void },
     private readonly host: DiskHost,
   ) {}
 
-  get undo(): UndoRecords {
-    return this
+  /** Undefined without a storage. */
+  get undo(): UndoRecords | undefined {
+    return this.found && (this as UndoRecords)
   }
 
+  /** Adds a record to the next write; undefined deletes it. `token` comes back with `saved`. */
   put(key: string, value: Uint8Array | undefined, token: number): void {
-    if (this.failure !== undefined || this.isClosed) return
-    this.gathered().set(key, value)
+    if (this.isOver) return
     this.token = this.latest = token
+    if (this.found === undefined) return
+    this.gathered().set(key, value)
     if (isUrgent(key)) this.found.hurry?.()
   }
 
+  /** Writes a record that is not the node's, no later than anything that is put after it. */
   keep({ key, value }: RecordChange): void {
+    if (this.found === undefined) return
     this.put(key, value, this.latest)
     this.flush()
   }
 
   write(): void {
-    if (this.failure !== undefined || this.isClosed || this.isReleased) return
+    if (this.isOver || this.isReleased) return
     this.collect?.(this.gathered(), this.latest)
     if (this.gathered().size > 0) this.token = this.latest
     this.flush()
   }
 
+  /** Starts to write what was put since the last write. Does nothing while one is under way. */
   flush(): void {
-    const { token, last } = this
+    const { token, last, found } = this
     if (token === undefined) return
     this.collect?.(this.gathered(), token)
-    if (last === undefined) {
-      this.writing ??= this.writeUpTo(token)
+    if (found !== undefined && last === undefined) {
+      this.writing ??= this.writeUpTo(found, token)
       return
     }
-    // It is left to the last write, which counts as done: a page that returns writes all that is not on the disk.
-    for (const [key, value] of this.take()) last.set(key, value)
-    this.host.saved(token)
+    // The last write counts as done: a page that returns writes all that is not on the disk.
+    if (last !== undefined) for (const [key, value] of this.gathered()) last.set(key, value)
+    this.changes = this.token = undefined
+    this.node.saved(token)
   }
 
-  problem(): string | undefined {
-    return this.failure
-  }
-
+  /** Returns true if nothing waits to be written. */
   isIdle(): boolean {
     return this.writing === undefined && this.token === undefined
   }
 
-  async written(): Promise<void> {
-    return this.writing
-  }
-
-  close(): Promise<void> {
+  /** Releases the storage. */
+  async close(): Promise<void> {
     this.isReleased = true
-    return this.found.close()
+    await this.found?.close()
   }
 
+  /** Releases it before returning, if the storage can do that. All that `gather` puts is in one last write then. */
   closeNow(gather: () => void): void {
-    const { found: session, under } = this
-    if (this.failure !== undefined || this.isClosed) return
-    if (session.closeNow === undefined) {
+    const { found, under } = this
+    if (this.isOver) return
+    if (found?.closeNow === undefined) {
       gather()
       return
     }
     // Also what is under way: so this write is whole, whatever becomes of that one.
     this.last = new Map(under?.changes)
-    if (under !== undefined) this.host.saved(under.upTo)
+    if (under !== undefined) this.node.saved(under.upTo)
     this.flush()
     // The node starts a class's next write only when the previous one is saved.
     for (let done: number | undefined; done !== this.latest; ) {
@@ -143,8 +122,8 @@ class StorageDisk implements Disk, UndoRecords {
       gather()
       this.flush()
     }
-    this.isClosed = true
-    session.closeNow(changesOf(this.last))
+    this.isOver = true
+    found.closeNow(changesOf(this.last))
     this.last = undefined
   }
 
@@ -153,70 +132,29 @@ class StorageDisk implements Disk, UndoRecords {
     return this.changes
   }
 
-  private take(): Changes {
-    const changes = this.gathered()
+  private async writeUpTo(session: StorageSession, upTo: number): Promise<void> {
+    this.under = { changes: this.gathered(), upTo }
     this.changes = this.token = undefined
-    return changes
-  }
-
-  private async writeUpTo(upTo: number): Promise<void> {
-    this.under = { changes: this.take(), upTo }
     try {
-      await this.found.write(changesOf(this.under.changes))
+      await session.write(changesOf(this.under.changes))
     } catch (error) {
-      this.failure = error instanceof Error ? error.message : String(error)
+      this.failure = messageOf(error)
+      this.isOver = true
+      this.changes = this.token = undefined
     }
     this.writing = this.under = undefined
-    if (this.failure === undefined) {
-      this.host.saved(upTo)
-      this.flush()
-    } else {
-      this.take()
+    if (this.failure !== undefined) {
       this.host.failed()
+      return
     }
+    this.node.saved(upTo)
+    this.flush()
   }
 }
 
-const changesOf = (changes: ReadonlyMap<string, Uint8Array | undefined>): readonly RecordChange[] =>
-  Array.from(changes, ([key, value]) => ({ key, value }))
+const changesOf = (changes: Changes): readonly RecordChange[] => Array.from(changes, ([key, value]) => ({ key, value }))
 
-/** Memory in place of a disk: what is put is as safe as the process is. */
-export function memoryDisk(host: DiskHost): Disk {
-  return new MemoryDisk(host)
-}
-
-class MemoryDisk implements Disk {
-  private token: number | undefined = undefined
-
-  constructor(private readonly host: DiskHost) {}
-
-  put(_key: string, _value: Uint8Array | undefined, of: number): void {
-    this.token = of
-  }
-
-  flush(): void {
-    if (this.token === undefined) return
-    const upTo = this.token
-    this.token = undefined
-    this.host.saved(upTo)
-  }
-
-  keep(): void {}
-
-  problem(): undefined {}
-
-  isIdle(): boolean {
-    return this.token === undefined
-  }
-
-  async written(): Promise<void> {}
-
-  async close(): Promise<void> {}
-
-  closeNow(write: () => void): void {
-    write()
-  }
-}
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)

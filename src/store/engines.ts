@@ -4,16 +4,15 @@
 
 import { type EngineRelay, engineRelay } from '../guarantees/eventual/engine'
 import { type EngineStrong, engineStrong } from '../guarantees/strong/engine'
+import type { OtherVersions } from '../guarantees/strong/field-data'
 import { engineWeak } from '../guarantees/weak/engine'
-import type { Translator } from '../types/versions/version-reader'
 import type { StoreContext } from './context'
 import type { StoreOptions } from './options'
-import type { Plan } from './plan'
 import { fieldsWith } from './plan'
-import type { Clock } from './platform'
 import { changeFilterOf } from './rules'
 import type { EnginesStatus } from './status'
-import type { Waiters } from './waiters'
+
+export { checkEngines } from './options'
 
 /** What the engines of a store do for it. */
 export interface StoreEngines {
@@ -24,31 +23,21 @@ export interface StoreEngines {
   readonly caughtUpWith: () => string | undefined
   /** Ends them, when the node has said its last; the stream has an end of its own. */
   readonly close: () => Promise<void>
-  /** Begins to bring data to others and back. With a stream, returns the check of its types. */
-  readonly begin: () => Promise<void> | undefined
+  /** Calls `begin`, which starts the node, and then starts the engines. Rejects if they hold other types. */
+  readonly around: (begin: () => Promise<void>, given: StoreOptions) => Promise<void>
   /** Looks after each batch what is new. */
   readonly look: () => void
 }
 
-/** What they need. */
-export interface EnginesParts {
-  readonly options: StoreOptions
-  readonly plan: Plan
-  readonly translator: () => Translator
-  readonly clock: Clock
-  readonly random: () => number
-  readonly waiters: Waiters
-  readonly context: Pick<StoreContext, 'state' | 'self' | 'take'>
-  readonly onError: (error: unknown) => void
-  /** The content of an engine was not taken in. */
-  readonly refused: (from: string, reason: string) => void
-  readonly settled: () => void
-}
-
 /** Puts the engines of a store in charge. */
-export function enginesOf({ options, waiters, onError, refused, settled, ...parts }: EnginesParts): StoreEngines {
+export function enginesOf(
+  context: StoreContext & { readonly close: () => Promise<void> },
+  versions: OtherVersions,
+): StoreEngines {
+  const { options, plan, clock, random, waiters, onError, refusals } = context
+  const { translator } = versions
+  const parts = { plan, clock, random, context, translator }
   const { engine = {}, store = 'meldkit', limits = {}, stream = {} } = options
-  const { context, plan } = parts
   const writer = () => `${context.self()}:${context.state().life}`
   const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
   const changeFilter = options.canApply && changeFilterOf(options.canApply, onError, plan)
@@ -64,17 +53,26 @@ export function enginesOf({ options, waiters, onError, refused, settled, ...part
       limits,
       options: stream,
       changeFilter,
-      refused: reason => refused(engine.relay?.label ?? '', reason),
-      settled,
+      refused(reason) {
+        const label = engine.relay?.label ?? ''
+        refusals.log(label, reason)
+        refusals.tell(label, reason)
+      },
+      settled: () => context.settled(),
       onError,
     })
   const weak = engine.cache && engineWeak({ ...parts, engine: engine.cache, store, changeFilter })
   return {
     strong,
     relay,
-    begin() {
+    async around(begin, given) {
+      if (given.engine?.strong) await strong?.checkTypes(versions, given.engine.strong)
+      await begin()
       weak?.begin()
-      return relay?.begin()
+      await relay?.begin().catch(async error => {
+        await context.close().catch(onError)
+        throw error
+      })
     },
     look() {
       relay?.look()

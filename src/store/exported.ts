@@ -18,7 +18,7 @@ import type { Limits } from '../core/codec/format'
 import { covers, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
 import { classes } from '../node/node-message'
-import { heldLimits, type StoreLimits } from '../node/node-state'
+import { heldLimits } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
 import { decodeEntries, type Exported, encodeEntries } from '../node/outbox/entry'
 import { hasDots } from '../node/outbox/ledger'
@@ -115,8 +115,9 @@ function joined(start: readonly number[], lengths: readonly number[], parts: rea
  * Joins exported bytes, or makes what only they hold anew. Throws before anything is changed: `DecodeError` for what is no export,
  * another error for a fork, and for fields that this store can only read.
  */
-export function imported(context: StoreContext, bytes: Uint8Array, limits: StoreLimits, how: 'join' | 'offer'): void {
+export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' | 'offer'): void {
   context.assertOpen()
+  const { limits = {} } = context.options
   const [data, outbox] = unwrapped(bytes)
   const [first, second, third] = partsOf(data)
   const { plan } = context
@@ -169,7 +170,7 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
 
 /** What it would change is only known from trying. */
 function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
-  if (context.rights.readOnly().length === 0) return
+  if (context.rights.readOnly.length === 0) return
   const replica = shownOf(context.state(), of)
   const after =
     how === 'join'

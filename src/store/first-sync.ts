@@ -3,10 +3,9 @@
  */
 
 import { type CausalContext, contextLeq, countDots, emptyContext, subtractContexts } from '../core/clock/causal-context'
-import type { DataClass } from '../node/node-message'
+import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { awaitsServer } from '../node/outbox/queries'
-import { FewMap } from './few'
 
 /** The progress of a store's first sync. */
 export interface FirstSync {
@@ -18,26 +17,6 @@ export interface FirstSync {
   readonly isDone: boolean
 }
 
-/** Follows a first sync. */
-export interface FirstSyncWatch {
-  /** Looks at the state after a batch of events. */
-  readonly look: (state: NodeState) => FirstSync
-}
-
-/**
- * @param isAlone whether there is nobody to hear: then it is done.
- * @param stream the engine whose stream was read to its end, once that is so: then it is done, too.
- * @param hasCausal whether there are causal data: without them nobody says what it has of them.
- */
-export function firstSync(isAlone: boolean, stream: () => string | undefined, hasCausal: boolean): FirstSyncWatch {
-  return new StoreFirstSync(isAlone ? alone : notBegun, stream, hasCausal ? bothClasses : onlyEventual)
-}
-
-const alone: FirstSync = { from: undefined, missing: 0, isDone: true }
-const notBegun: FirstSync = { from: undefined, missing: 0, isDone: false }
-const bothClasses: readonly DataClass[] = ['eventual', 'causal']
-const onlyEventual: readonly DataClass[] = ['eventual']
-
 /** What a peer had of a class of data, and how much of it was missing when this replica had `seen`. */
 interface Wanted {
   readonly had: CausalContext
@@ -45,35 +24,44 @@ interface Wanted {
   readonly missing: number
 }
 
-class StoreFirstSync implements FirstSyncWatch {
-  private wanted: FewMap<DataClass, Wanted> | undefined = undefined
+/** The engines of a store. `caughtUpWith` returns the label of one whose stream was read to its end. */
+type Engines = { readonly caughtUpWith: () => string | undefined }
 
-  constructor(
-    private last: FirstSync,
-    private readonly stream: () => string | undefined,
-    private readonly classes: readonly DataClass[],
-  ) {}
+/** Follows a first sync. */
+export class FirstSyncWatch {
+  private last: FirstSync
+  private readonly classes: readonly DataClass[]
+  private wanted: { [Of in DataClass]?: Wanted } | undefined
 
-  look(state: NodeState): FirstSync {
-    if (!this.last.isDone) this.last = this.next(state)
+  /**
+   * @param isAlone true without peers and a stream: then it is done.
+   * @param hasCausal false without causal fields: then no peer reports causal data.
+   */
+  constructor(isAlone: boolean, hasCausal: boolean) {
+    this.last = { from: undefined, missing: 0, isDone: isAlone }
+    this.classes = hasCausal ? classes : ['eventual']
+  }
+
+  /** Returns the progress after a batch of events. */
+  look(state: NodeState, engines?: Engines): FirstSync {
+    if (!this.last.isDone) this.last = this.next(state, engines?.caughtUpWith())
     if (this.last.isDone) this.wanted = undefined
     return this.last
   }
 
-  /** The same reference until something is another. */
-  private next(state: NodeState): FirstSync {
+  /** Returns the same reference until something changes. */
+  private next(state: NodeState, read: string | undefined): FirstSync {
     const { last } = this
-    const read = this.stream()
     if (read !== undefined) return { from: read, missing: 0, isDone: true }
     // A follower moves on to its next upstream.
-    const from = (awaitsServer(state) ? this.firstHeard(state) : (last.from ?? this.firstHeard(state))) ?? last.from
+    const from = awaitsServer(state) || last.from === undefined ? (this.firstHeard(state) ?? last.from) : last.from
     if (from === undefined) return last
-    this.wanted ??= new FewMap()
+    this.wanted ??= {}
     let missing = 0
     for (const of of this.classes) {
       const { peers, replica } = state[of].sync
       const { seen } = replica
-      const before = this.wanted.get(of)
+      const before = this.wanted[of]
       const peer = peers.get(from)
       // A peer that has restarted may have lost writes, which would never arrive.
       const isKept = before && (peer?.heardMs === undefined || contextLeq(before.had, peer.seen))
@@ -81,7 +69,7 @@ class StoreFirstSync implements FirstSyncWatch {
       // There are many looks for each message that arrives.
       const now =
         isKept && before.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
-      this.wanted.set(of, now)
+      this.wanted[of] = now
       missing += now.missing
     }
     const isSame = from === last.from && missing === last.missing && missing > 0

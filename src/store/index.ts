@@ -39,17 +39,14 @@ export type { FrameLimits } from './connections/frame'
 // What is said between nodes before they sync
 export type { Grant, Permissions, Refusal } from './connections/grant'
 export type { Hello } from './connections/hello'
-export type { LinkEnd } from './connections/link'
+export type { Admission, LinkEnd, LinkEvents, LinkedPeer } from './connections/link-events'
 export type { LinkLimits, LinksLimits } from './connections/link-limits'
 export {
-  type Admission,
-  type LinkEvents,
-  type LinkedPeer,
   type Links,
   type LinksOptions,
   type LinkTimers,
   links,
-} from './connections/links'
+} from './connections/standalone-links'
 export { type FieldRules, rulesOf } from './content-rules'
 // What engines offer
 export {

@@ -11,6 +11,7 @@ import type { Schema } from '../guarantees/schema'
 import type { StrongMessage } from '../guarantees/strong/messages'
 import type { NodeMessage } from '../node/node-message'
 import type { Engines } from './engine-adapter'
+import type { OwnObserver } from './host'
 import { propertiesOf } from './made-when-read'
 import type { ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 import type { StoreOptions } from './options'
@@ -66,7 +67,8 @@ export function observedHandle<T extends object>(handle: T, on: ObservedData, ob
 export function observedOptions(options: StoreOptions, onError: (error: unknown) => void): StoreOptions {
   const { observer: given, engine } = options
   if (given === undefined) return options
-  const observer = harmless(given, onError)
+  const quiet = harmless(given, onError)
+  const observer: OwnObserver = { ...quiet, sending: roundsOf(quiet.round) }
   return { ...options, observer, ...(engine && { engine: observedEngines(engine, observer) }) }
 }
 
@@ -149,7 +151,7 @@ function observedEngines(engines: Engines, { call }: StoreObserver): Engines {
 const operationsMax = 1000
 
 /** Hears what goes to members, and tells of each round once, to however many it goes. */
-export function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => void) | undefined {
+function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => void) | undefined {
   if (round === undefined) return undefined
   const last = new Map<string, string>()
   return sent => {

@@ -9,8 +9,8 @@ import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
 import { quorumMembersMax } from '../quorum/quorums'
 import type { Connection, Storage, Transport } from './adapter'
 import type { Hello } from './connections/hello'
+import type { Admission } from './connections/link-events'
 import type { LinksLimits } from './connections/link-limits'
-import type { Admission } from './connections/links'
 import type { Engines } from './engine-adapter'
 import type { StoreObserver } from './observer'
 import type { PageEvents } from './page-events'
@@ -167,7 +167,7 @@ const engineNames = {
   cache: 'redis or memcached',
 }
 
-/** Refuses names that a node cannot have, what is no adapter, and engines for what they cannot do. */
+/** Refuses names that a node cannot have, and what is no adapter. */
 export function checkOptions(options: StoreOptions): void {
   invariant(typeof options === 'object' && options !== null, 'argument', () => {
     return `Store: expected options such as { replica: "till-1" }, got ${show(options)}.`
@@ -178,7 +178,7 @@ export function checkOptions(options: StoreOptions): void {
       logWarning(
         `Store: open has no option ${show(name)} and ignores it. The options are ${Object.keys(known).join(', ')}.`,
       )
-  const { replica, members = [], peers = [], storage, engine = {}, rules } = options
+  const { replica, members = [], peers = [], storage, rules } = options
   if (replica !== undefined) checkNames([replica])
   checkNames(members)
   invariant(members.length <= quorumMembersMax, 'argument', () => {
@@ -199,6 +199,10 @@ export function checkOptions(options: StoreOptions): void {
   invariant(storage === undefined || typeof storage.open === 'function', 'argument', () => {
     return `Store: storage must come from meldkit/storage/…, such as indexedDbStorage(name), got ${showUncalled(storage)}.`
   })
+}
+
+/** Refuses engines that lack the capability that they are given for. It is loaded with the engines. */
+export function checkEngines({ engine = {} }: StoreOptions): void {
   for (const capability of ['strong', 'relay', 'cache'] as const) {
     const given = engine[capability]
     invariant(given === undefined || given.capability === capability, 'argument', () => {

@@ -7,14 +7,16 @@
  */
 
 import type { NodeRequest } from '../node/node-event'
-import { type NodeInstance, resumeRequests, saved } from './node-instance'
-import { noPage, type PageEvents } from './page-events'
+import type { NodeInstance } from './context'
+import { saved } from './node-instance'
+import type { PageEvents } from './page-events'
 
-/** What this needs of the store's instances. */
-export interface PageLifecycleHost {
-  readonly page: PageEvents
-  /** The instance that goes on; undefined before the first. */
-  readonly instance: () => NodeInstance | undefined
+/** What this needs of the supervisor. */
+export interface PageHost {
+  /** True while the page is hidden, perhaps for good. Nothing is opened then. */
+  isAway: boolean
+  /** Undefined before the first one has started. */
+  readonly instance: NodeInstance | undefined
   /** Runs it once the change of instances is over that is under way. */
   readonly enqueue: (run: () => Promise<void>) => void
   /** Waits no longer for a storage that another tab holds. */
@@ -23,63 +25,40 @@ export interface PageLifecycleHost {
   readonly goOn: () => Promise<void>
 }
 
-/** Follows the page of a store. */
-export interface PageLifecycle {
-  /** Whether the page is hidden, perhaps for good: nothing is opened then. */
-  readonly isAway: () => boolean
-  readonly stop: () => void
-}
-
-/** Nothing happens to a store without a page. */
-const staying: PageLifecycle = { isAway: () => false, stop() {} }
-
-export function pageLifecycle({ page, instance, enqueue, stopWaiting, goOn }: PageLifecycleHost): PageLifecycle {
-  if (page === noPage) return staying
-  let isAway = false
-  let said: readonly NodeRequest[] = []
-
-  function leave(): void {
-    if (isAway) return
-    isAway = true
-    const leaving = instance()
-    // At once: there may be no later.
-    said = leaving === undefined ? [] : resumeRequests(leaving)
-    leaving?.shell.quit()
-    void leaving?.network.pause()
-    // The last write counts as done when it is asked for, which others must not be told.
-    leaving?.mute()
-    closeNow()
-    enqueue(letGo)
-  }
+/** Follows the page of a store. Returns an unsubscribe function. */
+export function followPage(page: PageEvents, host: PageHost): () => void {
+  let withdrawn: readonly NodeRequest[] = []
 
   async function letGo(): Promise<void> {
-    const leaving = instance()
-    if (!isAway || leaving === undefined) return
-    stopWaiting()
-    await leaving.network.pause()
-    await saved(leaving)
-    if (isAway) await leaving.disk.close()
+    const { instance } = host
+    if (!host.isAway || instance === undefined) return
+    host.stopWaiting()
+    await instance.peers.pause()
+    await saved(instance)
+    if (host.isAway) await instance.disk.close()
   }
 
-  /** Perhaps nothing runs after this event: what is not written would be lost, and a lock would stay with a page that may return. */
-  function closeNow(): void {
-    if (!isAway) return
-    stopWaiting()
-    const last = instance()
-    last?.disk.closeNow(() => last.shell.write())
-  }
-
-  function comeBack(): void {
-    if (!isAway) return
-    isAway = false
-    for (const request of said) instance()?.shell.request(request)
-    enqueue(goOn)
-  }
-
-  const unsubscribe = page.subscribe(event => {
-    if (event === 'hide') leave()
-    else if (event === 'freeze') closeNow()
-    else if (event === 'show') comeBack()
+  return page.subscribe(event => {
+    const { instance, isAway } = host
+    const isLeaving = event === 'hide' && !isAway
+    if (isLeaving) {
+      host.isAway = true
+      // At once: there may be no later.
+      withdrawn = instance?.shell.resumeRequests() ?? []
+      instance?.shell.quit()
+      void instance?.peers.pause()
+      // The last write counts as done when it is asked for, which others must not be told.
+      instance?.peers.mute()
+      host.enqueue(letGo)
+    }
+    if (isLeaving || (event === 'freeze' && isAway)) {
+      // Perhaps nothing runs after this event: what is not written would be lost, and a lock would stay with a page that may return.
+      host.stopWaiting()
+      instance?.disk.closeNow(() => instance.shell.write())
+    } else if (event === 'show' && isAway) {
+      host.isAway = false
+      for (const request of withdrawn) instance?.shell.request(request)
+      host.enqueue(() => host.goOn())
+    }
   })
-  return { isAway: () => isAway, stop: unsubscribe }
 }

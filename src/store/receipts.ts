@@ -97,7 +97,9 @@ function fateOf(context: StoreContext, operation: OperationId): Fate | undefined
 function hasVerdict(context: StoreContext, fate: Fate | undefined): boolean {
   const state = context.state()
   if (awaitsServer(state)) return fate?.kind === 'accepted' || fate?.kind === 'provisional'
-  return context.decides || state.outbox.role === 'authority'
+  const { authorize, peers } = context.options
+  const isServer = authorize !== undefined && !peers?.some(({ role }) => role === 'client')
+  return !context.isWaitedFor || isServer || state.outbox.role === 'authority'
 }
 
 /** Who has the change on disk. What was not changed everybody has. */

@@ -5,88 +5,59 @@
  */
 
 import { contextLeq, countDots, joinContexts } from '../core/clock/causal-context'
-import type { DataClass } from '../node/node-message'
+import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import { confirmedOf, savedOf, shownOf } from '../node/outbox/context'
 import { hasDots } from '../node/outbox/ledger'
-import {
-  awaitsServer,
-  countPending,
-  isConfirmedSynced,
-  knownBy,
-  reachesServer,
-  type Types,
-} from '../node/outbox/queries'
-import type { SchemaStatus } from '../node/schema/status'
+import { awaitsServer, countPending, isConfirmedSynced, knownBy, reachesServer } from '../node/outbox/queries'
+import { schemaStatus } from '../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
 import type { StructState } from '../types/struct'
-import type { Ended } from './connections/peer-events'
-import type { FewSet } from './few'
+import type { StoreContext } from './context'
+import type { StoreEngines } from './engines'
 import type { FirstSync } from './first-sync'
-import type { LocalField } from './plan'
-import type { Clock } from './platform'
-import type { EnginesStatus, FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
+import { labelOf, shownFields } from './plan'
+import type { FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
+import { versionsOf } from './versions'
 
 /** What a status is made from. */
-export interface ReportSource {
-  readonly clock: Clock
-  readonly types: Types
-  readonly local: readonly LocalField[]
-  readonly self: () => string
-  readonly state: () => NodeState
-  readonly storage: () => StorageStatus
+export interface ReportSource extends StoreContext {
+  readonly supervisor: { readonly storage: () => StorageStatus }
+  readonly engines: StoreEngines | undefined
   readonly firstSync: () => FirstSync
-  /** The peers to which there is a way. */
-  readonly connected: () => FewSet<string>
-  readonly isSlow: (peer: string) => boolean
-  /** How the last way to a peer ended. */
-  readonly ended: (peer: string) => Ended | undefined
-  /** When a connected peer has sent something last, by the monotonic clock. The node hears nothing while nothing changes. */
-  readonly heardMs: (peer: string) => number | undefined
-  /** The connections that are refused now, with the reason. */
-  readonly refused: () => StoreStatus['refused']
-  readonly isRefusedForGood: () => boolean
-  readonly user: () => unknown
-  readonly readOnly: () => readonly string[]
-  readonly schema: () => SchemaStatus
-  readonly engines: () => EnginesStatus
-  /** Whether a stream in an engine has all that is here, and the other way round. */
-  readonly isInStream: () => boolean
 }
 
 /** A status, kept up to date. */
 export interface Report {
   /** The status; the same reference until something is another; of when a peer was heard ten seconds count. */
   readonly status: () => StoreStatus
-  /** Notes at which versions everything was saved, or synced, once somebody has asked. */
+  /** Notes at which versions everything was saved, or synced. */
   readonly settle: () => void
 }
 
 /** The newest version of a class that was saved as a whole, and that a peer had as a whole. */
 interface Marks {
-  saved: StructState | undefined
-  synced: StructState | undefined
+  saved?: StructState
+  synced?: StructState
 }
-
-const classes = ['eventual', 'causal'] as const
 
 /** Follows a store. */
 export function report(source: ReportSource): Report {
-  const marks = { eventual: newMarks(), causal: newMarks() }
-  let last: { readonly status: StoreStatus; readonly key: string } | undefined
+  const marks: { readonly [Of in DataClass]: Marks } = { eventual: {}, causal: {} }
+  let last: StoreStatus | undefined
+  let lastKey: string | undefined
 
   function settle(): void {
-    if (last === undefined) return
-    for (const of of classes) mark(marks[of], source.state(), of, source)
+    for (const of of classes) mark(marks[of], source, of)
   }
 
   function status(): StoreStatus {
-    const state = source.state()
-    for (const of of classes) mark(marks[of], state, of, source)
-    const next = statusOf(source, marks, last?.status.peers)
+    settle()
+    const next = statusOf(source, marks, last?.peers)
     const key = JSON.stringify(next)
-    if (last?.key !== key) last = { status: next, key }
-    return last.status
+    if (key !== lastKey) last = next
+    lastKey = key
+    return last as StoreStatus
   }
 
   return { status, settle }
@@ -100,14 +71,8 @@ function coarse(heardMs: number, saidMs: number | undefined): number {
   return saidMs !== undefined && Math.abs(heardMs - saidMs) < 10_000 ? saidMs : heardMs
 }
 
-const newMarks = (): Marks => ({ saved: undefined, synced: undefined })
-
-function mark(
-  marks: Marks,
-  node: NodeState,
-  of: DataClass,
-  { connected, isInStream }: Pick<ReportSource, 'connected' | 'isInStream'>,
-): void {
+function mark(marks: Marks, source: ReportSource, of: DataClass): void {
+  const node = source.state()
   const { peers } = node[of].sync
   const replica = shownOf(node, of)
   const state = replica.state as StructState
@@ -125,10 +90,10 @@ function mark(
       : state
     return
   }
-  let isSynced = isInStream()
-  const ways = connected()
+  let isSynced = source.relay?.isEqual()
+  const { names } = source.currentNode().peers
   for (const [name, { seen }] of peers) {
-    if (!ways.has(name)) continue
+    if (!names.has(name)) continue
     if (!contextLeq(seen, replica.seen)) return
     isSynced ||= contextLeq(replica.seen, knownBy(node, of, name, seen))
   }
@@ -140,12 +105,13 @@ function statusOf(
   marks: { readonly [of in DataClass]: Marks },
   said: StoreStatus['peers'] | undefined,
 ): StoreStatus {
+  const { plan, refusals, rights } = source
   const state = source.state()
   const { members, isMember, isRemoved, peers, damaged, kept } = nodeStatus(state)
   const needsUpgrade = (of: DataClass) =>
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
   const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
-  const data = source.local.map(({ label, of, at, type }): [string, FieldStatus] => {
+  const data = shownFields(plan.local).map(({ label, of, at, type }): [string, FieldStatus] => {
     const now = (shownOf(state, of).state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
     const { saved, synced } = marks[of]
@@ -156,20 +122,20 @@ function statusOf(
   })
   return {
     replica: source.self(),
-    storage: source.storage(),
+    storage: source.supervisor.storage(),
     firstSync: source.firstSync(),
-    server: { isConnected: reachesServer(state), pending: countPending(state, source.types) },
+    server: { isConnected: reachesServer(state), pending: countPending(state, plan) },
     members,
     isMember,
     isRemoved,
     recovering: Object.fromEntries(state.voting.lost),
-    peers: peersOf(source, peers, state, said),
-    refused: source.refused(),
-    isRefusedForGood: source.isRefusedForGood(),
-    user: source.user(),
-    readOnly: source.readOnly(),
-    schema: source.schema(),
-    engines: source.engines(),
+    peers: peersOf(source, peers, said),
+    refused: refusals.reasons,
+    isRefusedForGood: refusals.isFinal(),
+    user: rights.grant?.user,
+    readOnly: rights.readOnly,
+    schema: schemaStatus(state, plan, versionsOf(plan).usedTranslator(), name => labelOf(plan, name)),
+    engines: source.engines?.status() ?? {},
     data: Object.fromEntries(data),
     damaged,
     kept,
@@ -177,34 +143,38 @@ function statusOf(
 }
 
 function peersOf(
-  { clock, connected, ended, heardMs: heardLastMs, isSlow }: ReportSource,
+  source: ReportSource,
   known: NodeStatus['peers'],
-  state: NodeState,
   said: StoreStatus['peers'] = {},
-): { readonly [name: string]: PeerStatus } {
-  const isConnected = connected()
+): StoreStatus['peers'] {
+  const { clock } = source
+  const { peers } = source.currentNode()
+  const state = source.state()
+  const ended = (name: string) => peers.known.get(name)?.ended
   const sinceMs = clock.wallMs() - clock.monotonicMs()
-  const entries = [...new Set([...isConnected, ...known.keys(), ...state.members.members.filter(ended)])]
+  const entries = [...new Set([...peers.names, ...known.keys(), ...state.members.members.filter(ended)])]
     .sort()
     .map((name): [string, PeerStatus] => {
       const { behind, ahead, heardMs, needsUpgrade = false } = known.get(name) ?? {}
       const end = ended(name)
       // Neighbors that both reach the server exchange only their pending changes.
       const isNeighbor = state.outbox.contacts.get(name)?.hello?.role === 'follower' && state.outbox.role === 'follower'
+      const link = peers.links.to(name)
+      // The node receives nothing while nothing changes, but the link does.
       const lastMs =
         heardMs === undefined
           ? isNeighbor
-            ? heardLastMs(name)
+            ? link?.heardMs
             : undefined
-          : Math.max(heardMs, heardLastMs(name) ?? end?.heardMs ?? 0)
+          : Math.max(heardMs, link?.heardMs ?? end?.heardMs ?? 0)
       return [
         name,
         {
-          isConnected: isConnected.has(name),
+          isConnected: peers.names.has(name),
           ended: end?.reason,
           // Of a peer that the node has not met yet nothing is known, so it may lack everything.
           behind: behind === undefined ? writesIn(state) : sumOf(behind),
-          isSlow: isSlow(name),
+          isSlow: link?.outbound.isSlow ?? false,
           ahead: sumOf(ahead),
           heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, said[name]?.heardMs),
           needsUpgrade,

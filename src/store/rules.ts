@@ -9,54 +9,85 @@ import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
 import type { RegisterValue } from '../guarantees/strong/register-value'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
 import { shownBy } from '../node/change-filter'
-import type { Access, AccessParts, KnownPeer } from './access'
-import { OpenAccess } from './access'
+import type { Access } from './access'
 import type { Connection } from './adapter'
+import { gateOf, permit } from './connections/gate'
 import type { Grant, Permissions, Refusal } from './connections/grant'
 import { everything, grantOf, includes, isRefusal } from './connections/grant'
 import type { Hello } from './connections/hello'
-import type { Admission, Links } from './connections/links'
+import type { Admission, LinkedPeer } from './connections/link-events'
+import type { NodeLinks } from './connections/links'
 import { refusePromise } from './context'
-import { FewSet } from './few'
+import { FewMap, FewSet } from './few'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { labelOf } from './plan'
 import { ruledChange } from './rule-check'
 
-/** Makes the access of a store with rules. */
-export function accessOf(parts: AccessParts, versions?: OtherVersions): Access {
-  return new RuledAccess(parts, versions)
+/** What the rules need of a store. */
+export interface AccessParts {
+  readonly plan: Plan
+  readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules'>
+  readonly onError: (error: unknown) => void
 }
 
-class RuledAccess extends OpenAccess {
-  override readonly authorize: Access['authorize']
-  override readonly changeFilter: ChangeFilter
+/** What the rules need to know of the peers of an instance. */
+export interface AccessPeers {
+  readonly members: () => readonly string[]
+  readonly names: { readonly has: (peer: string) => boolean }
+  /** Returns true until the node has processed the newest connection to a peer. Its messages came over an earlier one until then. */
+  readonly isUnmet: (peer: string) => boolean
+}
+
+interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
+  /** Its permissions in earlier connections, whose changes may still wait. */
+  readonly before: readonly (Grant | undefined)[]
+}
+
+/** How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait. */
+const goneMax = 1000
+const none: KnownPeer['before'] = []
+
+export class RuledAccess implements Access {
+  readonly gate: Access['gate']
+  readonly changeFilter: ChangeFilter
+  private readonly known = new FewMap<string, KnownPeer>()
+  private count = 0
   /** The classes of data in which `canApply` has forbidden changes of a server. */
-  private apart: FewSet<string> | undefined = undefined
+  private apart: FewSet<string> | undefined
 
   constructor(
-    parts: AccessParts,
-    private readonly versions: OtherVersions | undefined,
+    private readonly parts: AccessParts,
+    private readonly peers: AccessPeers,
+    private readonly versions?: OtherVersions,
   ) {
-    super(parts)
     const { authorize, canApply } = parts.options
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
-    this.authorize = authorize && ((connection, hello) => this.admitted(authorize, connection, hello))
+    this.gate = authorize && gateOf((connection, hello) => this.admitted(authorize, connection, hello))
     this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights, allows)
   }
 
-  override permit(wires: Links, peer: string, permissions: Permissions | boolean): void {
-    super.permit(wires, peer, permissions)
-    const { plan } = this.parts
+  follow({ name, given, role }: LinkedPeer, isNew: boolean): void {
+    const { known, peers } = this
+    const last = known.get(name)
+    const before = last !== undefined && peers.isUnmet(name) ? last.before : none
+    known.delete(name)
+    known.set(name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    if (++this.count % goneMax > 0) return
+    // A connected peer is never forgotten, however many names others use.
+    for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
+  }
+
+  permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
     const given =
       permissions === true
         ? everything
         : permissions === false
           ? undefined
-          : checkedGrant(permissions, 'permit got', plan)
-    const known = this.peers.get(peer)
-    if (given === undefined && known !== undefined) this.peers.set(peer, { ...known, given })
-    invariant(wires.permit(peer, given), 'argument', () => {
+          : checkedGrant(permissions, 'permit got', this.parts.plan)
+    const known = this.known.get(peer)
+    if (given === undefined && known !== undefined) this.known.set(peer, { ...known, given })
+    invariant(permit(links, peer, given), 'argument', () => {
       return `permit: no peer ${show(peer)} is connected. See status().peers for the names.`
     })
   }
@@ -81,24 +112,24 @@ class RuledAccess extends OpenAccess {
     if (isRefusal(answer)) return checkedRefusal(answer)
     const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
     // Unless `authorize` checks names, one user could otherwise push another off the server.
-    const present = this.parts.isConnected(name) ? this.peers.get(name)?.given?.user : undefined
+    const present = this.peers.names.has(name) ? this.known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
-    return grant.members || !this.parts.members().includes(name)
+    return grant.members || !this.peers.members().includes(name)
       ? grant
       : `the name ${name} is that of a member, and needs the permission members`
   }
 
   /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
   private isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
-    return given.forward || (given === everything && (role === 'server' || this.parts.members().includes(name)))
+    return given.forward || (given === everything && (role === 'server' || this.peers.members().includes(name)))
   }
 
   /** @param allows `canApply`, if there is one. */
   private problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
     const { options, plan } = this.parts
     const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
-    const peer = this.peers.get(change.from)
-    const grants = [peer?.given, ...(peer !== undefined && this.parts.isUnmet(change.from) ? peer.before : [])]
+    const peer = this.known.get(change.from)
+    const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`

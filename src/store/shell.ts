@@ -16,17 +16,14 @@ import type { NodeState } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
 import type { Disk } from './disk'
-import { type InboundQueue, inboundQueue } from './inbound-queue'
-import type { Suspended } from './lazy'
-import { NotLoadedError, suspended } from './lazy'
-import { type Clock, logWarning, soon } from './platform'
-import { namedTimers, type Timers } from './timers'
+import type { StoreHost } from './host'
+import { InboundQueue } from './inbound-queue'
+import { NotLoadedError, type Suspended, suspended } from './lazy'
+import { logWarning, soon } from './platform'
+import { Timers } from './timers'
 
-/** What a shell needs. */
-export interface ShellOptions {
-  readonly node: NodeMachine
-  readonly clock: Clock
-  readonly random: () => number
+/** Runs the effects that concern peers. */
+export interface ShellPeers {
   readonly send: (to: string, message: NodeMessage) => void
   readonly broadcast: (effect: Extract<NodeEffect, { kind: 'broadcast' }>) => void
   readonly disconnect: (peer: string, reason: string) => void
@@ -34,12 +31,6 @@ export interface ShellOptions {
   readonly met: (peer: string) => void
   /** A peer rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
-  /** An operation that was asked for is over. */
-  readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
-  /** After a batch of events, when all their effects are under way. */
-  readonly settled: () => void
-  /** Is called with what a step for which nobody waits throws: a bug. The state is as before that step. */
-  readonly onError: (error: unknown) => void
 }
 
 /** What the node is started with. */
@@ -60,85 +51,53 @@ export type OutsideEvent =
 /** An event, or a function that decodes it when its turn has come. */
 type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
 
-/** A running node. */
-export interface Shell {
-  readonly state: () => NodeState
-  readonly parts: () => readonly Part[]
-  /** Resolves when the code that steps wait for is loaded, or has failed to; undefined if no step ever waited. */
-  readonly loading: () => Promise<void> | undefined
-  /** Throws what the node does not start with; nothing was written then. */
-  readonly start: (start: ShellStart, disk: Disk) => void
-  /** Asks for what is answered at once, as changes are. Throws what the recipe throws. */
-  readonly request: (request: NodeRequest, wallMs?: number) => Outcome<NodeReply> | undefined
-  /** Asks for what is answered later, through `replied`. */
-  readonly ask: (operation: OperationId, request: NodeRequest, isRetry: boolean) => void
-  /** Takes something in after what came before it. */
-  readonly push: (event: Inbound) => void
-  /** Calls `run` once all that came was taken in. */
-  readonly idle: (run: () => void) => void
-  /** Lets the node write now what it has gathered, since it ends. */
-  readonly write: () => void
-  /** Lets the node tell others now what it has gathered for them, and that it goes. */
-  readonly quit: () => void
-  /** Says that what was written up to this token is safe. */
-  readonly saved: (token: number) => void
-  /** Carries out what is to be done, and ends it. */
-  readonly stop: () => void
-}
-
 /** An event without its moment. */
 type Happening = NodeEvent extends infer Event ? (Event extends NodeEvent ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
 
 /** The name of requests that are answered at once: nobody else hears of it. */
 const atOnce = /* @__PURE__ */ operationId('local', 1)
 
-/** Makes a shell; nothing happens before its start. */
-export function shell(options: ShellOptions): Shell {
-  return new NodeShell(options)
-}
-
-class NodeShell implements Shell {
-  private now: NodeState
-  private disk: Disk | undefined = undefined
+/** A running node. Nothing happens before `start`. */
+export class Shell {
+  state!: NodeState
+  readonly inbound: InboundQueue<Inbound>
+  /** The steps that wait for code, once there was one. */
+  suspended: Suspended | undefined
+  private node!: NodeMachine
+  private peers!: ShellPeers
+  private disk!: Disk
   private waiting: NodeEffect[] = []
   private isStepping = false
   private isSettling = false
   private isStopped = false
   private readonly timers: Timers
-  private readonly outside: InboundQueue<Inbound>
-  private suspended: Suspended | undefined = undefined
 
-  constructor(private readonly options: ShellOptions) {
-    const { node, clock } = options
-    this.now = node.initial
-    this.timers = namedTimers(clock, (timer, detail) => this.happen({ kind: 'timer', timer, detail }))
-    this.outside = inboundQueue<Inbound>(
-      clock,
+  constructor(private readonly host: StoreHost) {
+    this.timers = new Timers(host.clock, (timer, detail) => this.happen({ kind: 'timer', timer, detail }))
+    this.inbound = new InboundQueue<Inbound>(
+      host.clock,
       event => this.take(event),
       () => this.settle(),
     )
   }
 
-  state(): NodeState {
-    return this.now
-  }
-
-  parts(): readonly Part[] {
-    return this.options.node.partsIn(this.now)
-  }
-
-  loading(): Promise<void> | undefined {
-    return this.suspended?.settled()
-  }
-
-  start(start: ShellStart, onto: Disk): void {
-    this.step({ kind: 'start', ...start, ...this.moment() })
-    this.disk = onto
+  /** Throws if the node cannot start with these records. Nothing was written then. */
+  start(node: NodeMachine, peers: ShellPeers, disk: Disk, start: ShellStart): void {
+    this.node = node
+    this.peers = peers
+    this.disk = disk
+    this.state = node.initial
+    this.stepNow({ kind: 'start', ...start })
     this.schedule()
   }
 
-  request(request: NodeRequest, wallMs: number = this.options.clock.wallMs()): Outcome<NodeReply> | undefined {
-    const { clock, random } = this.options
+  parts(): readonly Part[] {
+    return this.node.partsIn(this.state)
+  }
+
+  /** Makes a request that is answered in the same step, such as a change. */
+  request(request: NodeRequest, wallMs: number = this.host.clock.wallMs()): Outcome<NodeReply> | undefined {
+    const { clock, random } = this.host
     const monotonicMs = clock.monotonicMs()
     const effects = this.step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
     this.schedule()
@@ -146,42 +105,46 @@ class NodeShell implements Shell {
     return undefined
   }
 
+  /** Makes a request that is answered later, through the store's `questions`. */
   ask(operation: OperationId, request: NodeRequest, isRetry: boolean): void {
     this.happen({ kind: 'request', operation, request, isRetry })
   }
 
-  push(event: Inbound): void {
-    this.outside.push(event)
-  }
-
-  idle(run: () => void): void {
-    this.outside.idle(run)
-  }
-
+  /** Lets the node write what it has gathered, because it ends. */
   write(): void {
     this.command('save', 'leave')
   }
 
+  /** Lets the node send what it has gathered, and tell its peers that it leaves. */
   quit(): void {
     this.command('flush', 'quit')
   }
 
+  /** Returns the requests that repeat what `quit` withdraws, such as presence. */
+  resumeRequests(): readonly NodeRequest[] {
+    return this.parts().flatMap(part => part.resume?.(this.state) ?? [])
+  }
+
+  /** Reports that all writes up to this token are durable. */
   saved(token: number): void {
     this.happen({ kind: 'persisted', token })
   }
 
+  /** Runs the remaining effects, and stops. */
   stop(): void {
     this.settle()
     this.isStopped = true
     this.timers.stop()
-    this.outside.stop()
+    this.inbound.stop()
     this.suspended?.stop()
     this.waiting = []
   }
 
-  private moment(): Pick<NodeEvent, 'wallMs' | 'monotonicMs' | 'random'> {
-    const { clock, random } = this.options
-    return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs(), random: random() }
+  /** Happenings are made for one call each, so they become the event. */
+  private stepNow(happening: Happening): void {
+    const { clock, random } = this.host
+    const moment = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs(), random: random() }
+    this.step(Object.assign(happening, moment) as NodeEvent)
   }
 
   /** One step. What it asks for is done later, in the order of the steps. */
@@ -193,8 +156,8 @@ class NodeShell implements Shell {
       )
     this.isStepping = true
     try {
-      const next = this.options.node.step(this.now, event)
-      this.now = next.state
+      const next = this.node.step(this.state, event)
+      this.state = next.state
       for (let i = 0; i < next.effects.length; i++) this.waiting.push(next.effects[i] as NodeEffect)
       return next.effects
     } finally {
@@ -207,14 +170,14 @@ class NodeShell implements Shell {
     this.drain()
   }
 
-  /** Happenings are made for one call each, so they become the event. One that lacks code is repeated later; others go on. */
+  /** A happening that lacks code is repeated later; others go on. */
   private happen(happening: Happening): void {
     if (this.isStopped) return
     try {
-      this.step(Object.assign(happening, this.moment()) as NodeEvent)
+      this.stepNow(happening)
     } catch (error) {
       if (error instanceof NotLoadedError) this.suspend(error, () => this.happen(happening))
-      else this.options.onError(error)
+      else this.host.onError(error)
     }
     this.schedule()
   }
@@ -223,21 +186,21 @@ class NodeShell implements Shell {
   private take(inbound: Inbound): void {
     try {
       const event = typeof inbound === 'function' ? inbound() : inbound
-      if (event !== undefined) this.step(Object.assign(event, this.moment()))
+      if (event !== undefined) this.stepNow(event)
     } catch (error) {
       if (error instanceof NotLoadedError) {
-        this.outside.pause()
-        this.suspend(error, () => this.outside.resume())
+        this.inbound.pause()
+        this.suspend(error, () => this.inbound.resume())
         return
       }
-      this.options.onError(error)
+      this.host.onError(error)
     }
-    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.options.met(inbound.peer)
+    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.peers.met(inbound.peer)
     this.drain()
   }
 
   private suspend(missing: NotLoadedError, resume: () => void): void {
-    this.suspended ??= suspended(this.options.clock, this.options.onError)
+    this.suspended ??= suspended(this.host.clock, this.host.onError)
     this.suspended.add(missing, resume)
   }
 
@@ -251,7 +214,7 @@ class NodeShell implements Shell {
     this.isSettling = false
     if (this.isStopped) return
     this.drain()
-    this.options.settled()
+    this.host.settled()
   }
 
   private drain(): void {
@@ -261,17 +224,17 @@ class NodeShell implements Shell {
       this.waiting = []
       for (const effect of now) this.run(effect)
     }
-    this.disk?.flush()
+    this.disk.flush()
   }
 
   private run(effect: NodeEffect): void {
-    const { options } = this
+    const { host, peers } = this
     switch (effect.kind) {
       case 'send':
-        options.send(effect.to, effect.message)
+        peers.send(effect.to, effect.message)
         break
       case 'broadcast':
-        options.broadcast(effect)
+        peers.broadcast(effect)
         break
       case 'timer':
         this.timers.set(effect.timer, effect.afterMs, effect.detail)
@@ -280,22 +243,22 @@ class NodeShell implements Shell {
         this.timers.cancel(effect.timer)
         break
       case 'persist':
-        this.disk?.put(effect.key, effect.value, effect.token)
+        this.disk.put(effect.key, effect.value, effect.token)
         break
       case 'disconnect':
-        options.disconnect(effect.peer, effect.reason)
+        peers.disconnect(effect.peer, effect.reason)
         break
       case 'rejected':
-        options.rejected(effect)
+        peers.rejected(effect)
         break
       case 'warning':
         logWarning(effect.text)
         break
       case 'error':
-        options.onError(new Error(effect.text))
+        host.onError(new Error(effect.text))
         break
       case 'reply':
-        if (effect.operation !== atOnce) options.replied(effect.operation, effect.outcome)
+        if (effect.operation !== atOnce) host.questions?.replied(effect.operation, effect.outcome)
     }
   }
 }

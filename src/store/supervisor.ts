@@ -6,31 +6,21 @@
  * many. What an instance has is joined into the next, beside what the storage holds.
  */
 
-import { invariant, show } from '../core/base/error'
-import {
-  type CausalContext,
-  countDots,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../core/clock/causal-context'
-import { classes, type DataClass } from '../node/node-message'
-import type { NodeState } from '../node/node-state'
-import { savedOf, shownOf } from '../node/outbox/context'
-import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
-import { namesHeld } from '../node/sync/leaf-fields'
-import { loggedChanges } from '../replica/diff'
+import { invariant } from '../core/base/error'
+import { classes } from '../node/node-message'
+import { heldElsewhere } from '../node/outbox/queries'
 import type { StorageSession, WaitingForLock } from './adapter'
-import { StorageError } from './adapter'
+import type { NodeInstance } from './context'
+import { messageOf } from './disk'
+import type { StoreHost } from './host'
 import { withCode } from './lazy'
-import { type InstanceHost, type NodeInstance, resumeRequests, saved, startInstance } from './node-instance'
+import { saved, startInstance } from './node-instance'
 import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
 import { type OwnRoom, roomRecord, storedRoom } from './own-room'
-import { type PageLifecycle, pageLifecycle } from './page-lifecycle'
-import type { Plan } from './plan'
-import { labelOf } from './plan'
-import { afterTurn, type Clock, soon } from './platform'
+import { followPage, type PageHost } from './page-lifecycle'
+import { afterTurn, soon } from './platform'
 import type { StorageStatus } from './status'
+import { unsavedError } from './unsaved'
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000
@@ -38,32 +28,14 @@ const diskMsMax = 10_000
 const retryMsMin = 100
 const retryMsMax = 30_000
 
-/** The instance that goes on, and what was before and comes after. */
-export interface Supervisor {
-  readonly current: () => NodeInstance
-  /** Takes the storage, or a place in the queue for it, and connects. A room's own store passes its `room`. */
-  readonly begin: (room?: string) => Promise<void>
-  /** Saves what can be saved and ends everything. */
-  readonly end: () => Promise<void>
-  readonly storage: () => StorageStatus
-}
-
-/** What the instances of a store need of it. */
-export interface SupervisorHost extends InstanceHost {
-  /** An instance is over: what it was asked for it will not answer. */
-  readonly ended: (reason: string) => void
-}
-
-export function supervisor(parts: SupervisorHost): Supervisor {
-  return new NodeSupervisor(parts)
-}
-
-class NodeSupervisor implements Supervisor, OwnRoom {
-  room: string | undefined = undefined
+export class Supervisor implements OwnRoom, PageHost {
+  /** The instance that runs now. It is set once `begin` has resolved. */
+  instance!: NodeInstance
+  room: string | undefined
+  isAway = false
   /** The name of this store once it is known: without `replica` the storage may have one. */
   private own: string | undefined
-  private instance: NodeInstance | undefined = undefined
-  private waiting: WaitingForLock | undefined = undefined
+  private waiting: WaitingForLock | undefined
   /** A change of instances that is under way. */
   private changing = Promise.resolve()
   private retryMs = retryMsMin
@@ -72,30 +44,24 @@ class NodeSupervisor implements Supervisor, OwnRoom {
   private isEnding = false
   private isOver = false
   /** Why the storage cannot be used: it was given back when it became free, or it did not reopen. */
-  private refused: string | undefined = undefined
-  private readonly page: PageLifecycle
+  private refused: string | undefined
+  private readonly unsubscribe: () => void
 
-  constructor(private readonly parts: SupervisorHost) {
-    this.own = parts.options.replica
-    this.page = pageLifecycle({
-      page: parts.page,
-      instance: () => this.instance,
-      enqueue: run => this.enqueue(run),
-      stopWaiting: () => this.stopWaiting(),
-      goOn: () => this.goOn(),
-    })
+  constructor(private readonly host: StoreHost) {
+    this.own = host.options.replica
+    this.unsubscribe = followPage(host.page, this)
   }
 
-  current(): NodeInstance {
-    return this.instance as NodeInstance
-  }
-
-  /** The first change of instances: a storage that becomes free, or fails, meanwhile is looked at after it. */
+  /**
+   * Takes the storage, or a place in the queue for it, and connects. A room's own store passes its `room`.
+   *
+   * This is the first change of instances: a storage that becomes free or fails meanwhile is handled after it.
+   */
   async begin(room?: string): Promise<void> {
     this.room = room
     const begun = this.changing.then(async () => {
       await this.startOrClose(await this.take())
-      await this.current().network.start()
+      await this.instance.peers.start()
     })
     this.changing = begun.catch(nothing)
     try {
@@ -106,89 +72,96 @@ class NodeSupervisor implements Supervisor, OwnRoom {
     }
   }
 
+  /** Saves what can be saved, and ends everything. */
   async end(): Promise<void> {
-    const { clock, plan, onError } = this.parts
+    const { plan, onError } = this.host
     this.isEnding = true
-    this.page.stop()
+    this.unsubscribe()
     this.cancelRetry()
     this.cancelConnect()
     this.waiting?.cancel()
     // A storage that is opened again may never answer.
-    await atMost(clock, this.changing)
+    await this.atMost(this.changing)
     if (this.instance === undefined) return
-    const { network, shell } = this.instance
+    const { peers, shell } = this.instance
     shell.quit()
-    const loading = shell.loading()
-    if (loading !== undefined) await atMost(clock, loading)
+    if (shell.suspended !== undefined) await this.atMost(shell.suspended.settled())
     // Not every transport sends what waits before it closes.
     await new Promise<void>(afterTurn)
-    const [eventual, causal] = classes.map(of => heldElsewhere(shell.state(), plan, of))
-    await network.stop('closed')
-    await atMost(clock, saved(this.current()))
+    const elsewhere = classes.map(of => heldElsewhere(shell.state, plan, of))
+    await peers.stop('closed')
+    await this.atMost(saved(this.instance))
     if (this.storage().kind === 'failing' || this.waiting !== undefined) {
-      await atMost(clock, this.lastTry().catch(nothing))
-      await atMost(clock, saved(this.current()))
+      await this.atMost(this.lastTry().catch(nothing))
+      await this.atMost(saved(this.instance))
     }
     this.isOver = true
-    const last = this.current()
+    const last = this.instance
     last.shell.stop()
-    const unsaved = unsavedError(
-      plan,
-      last.shell.state(),
-      last.name,
-      this.storage(),
-      { eventual, causal },
-      last.disk.undo === undefined,
-    )
+    const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
     if (unsaved !== undefined) onError(unsaved)
-    await atMost(clock, last.disk.close().catch(nothing))
+    await this.atMost(last.disk.close().catch(nothing))
   }
 
   storage(): StorageStatus {
-    const { storage } = this.parts.options
+    const { storage } = this.host.options
     if (storage === undefined) return { kind: 'memory' }
     const { label } = storage
     if (this.waiting !== undefined) return { kind: 'waiting', label }
-    const reason = this.refused ?? this.instance?.disk.problem()
+    const reason = this.refused ?? this.instance?.disk.failure
     return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
   }
 
   /** A write failed. The instance goes on in memory until the storage takes writes again. */
   failed(): void {
-    this.parts.settled()
-    if (this.isEnding || this.page.isAway()) return
+    this.host.settled()
+    if (this.isResting()) return
     this.cancelRetry()
-    this.cancelRetry = this.parts.clock.after(this.retryMs, () => this.enqueue(() => this.regain()), false)
+    this.cancelRetry = this.host.clock.after(this.retryMs, () => this.enqueue(() => this.regain()), false)
     this.retryMs = Math.min(this.retryMs * 2, retryMsMax)
   }
 
   /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
   adopt(room: string, isFromClient: boolean): void {
-    if (isFromClient && !this.parts.options.peers?.some(({ role }) => role === 'client')) return
+    if (isFromClient && !this.host.options.peers?.some(({ role }) => role === 'client')) return
     this.room = room
-    this.current().disk.keep(roomRecord(room))
+    this.instance.disk.keep(roomRecord(room))
   }
 
-  private enqueue(run: () => Promise<void>): void {
-    this.changing = this.changing.then(run).catch(this.parts.onError)
+  enqueue(run: () => Promise<void>): void {
+    this.changing = this.changing.then(run).catch(this.host.onError)
   }
 
-  private async goOn(): Promise<void> {
-    const before = this.current()
+  async goOn(): Promise<void> {
+    const before = this.instance
     this.stopWaiting()
-    if (this.parts.options.storage !== undefined) await this.regain(true)
+    if (this.host.options.storage !== undefined) await this.regain(true)
     // Without a storage, or while it cannot be had, the same instance goes on.
     if (before === this.instance) await this.connect(before, retryMsMin)
   }
 
-  private stopWaiting(): void {
+  /** Returns true while nothing may be opened. */
+  private isResting(): boolean {
+    return this.isEnding || this.isAway
+  }
+
+  /** A disk that does not answer at all is given up. */
+  private atMost(work: Promise<void> | undefined): Promise<void> {
+    let cancel = nothing
+    const late = new Promise<void>(resolve => {
+      cancel = this.host.clock.after(diskMsMax, resolve, true)
+    })
+    return Promise.race([work, late]).finally(cancel)
+  }
+
+  stopWaiting(): void {
     this.waiting?.cancel()
     this.waiting = undefined
   }
 
   /** The name of the next instance: another one while somebody else holds the storage. */
   private nameOf(session: StorageSession | undefined): string {
-    const { plan, options, random } = this.parts
+    const { plan, options, random } = this.host
     const { replica, members = [] } = options
     if (this.waiting !== undefined) return this.own === undefined ? newName(random) : nameBeside(this.own, random)
     const stored = session && (storedName(session) ?? this.own ?? memberName(session, members))
@@ -199,10 +172,10 @@ class NodeSupervisor implements Supervisor, OwnRoom {
 
   /** An instance with a storage, or without one, in place of the instance before. */
   private start(session: StorageSession | undefined): void {
-    const { parts, instance } = this
-    const stored = session && storedRoom(session, this.room, parts.options)
+    const { host, instance } = this
+    const stored = session && storedRoom(session, this.room, host.options)
     const name = this.nameOf(session)
-    const next = startInstance(parts, name, session, this, instance?.shell.state())
+    const next = startInstance(host, name, session, this, instance?.shell.state)
     // Not before: of a storage that this schema does not fit nothing is changed.
     if (session !== undefined && this.own !== undefined) keepName(session, this.own)
     this.refused = undefined
@@ -212,19 +185,24 @@ class NodeSupervisor implements Supervisor, OwnRoom {
       if (instance === undefined) session?.write([roomRecord(this.room)]).catch(nothing)
       else next.disk.keep(roomRecord(this.room))
     }
-    const said = instance === undefined ? [] : resumeRequests(instance)
-    // Under another name it would seem to be there twice. The next instance tells others in one message that the one has gone and the other come.
-    if (instance !== undefined && instance.name !== name) {
-      instance.mute()
-      instance.shell.quit()
+    if (instance === undefined) this.instance = next
+    else this.handOver(instance, next)
+  }
+
+  /** Ends an instance, and passes on what only it knows. */
+  private handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
+    const withdrawn = shell.resumeRequests()
+    // Under another name it would seem to be there twice. The next instance tells its peers of both in one message.
+    if (name !== next.name) {
+      peers.mute()
+      shell.quit()
     }
-    const nowMs = parts.clock.monotonicMs()
-    const known = instance?.shell.parts().flatMap(part => part.handOver?.(instance.shell.state(), nowMs) ?? [])
-    instance?.shell.stop()
+    const nowMs = this.host.clock.monotonicMs()
+    const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
+    shell.stop()
     this.instance = next
-    if (known === undefined) return
-    for (const request of [...known, ...said]) next.shell.request(request)
-    parts.ended('The store restarted. Retry with the same operation id.')
+    for (const request of [...known, ...withdrawn]) next.shell.request(request)
+    this.host.questions?.ended('The store restarted. Retry with the same operation id.')
   }
 
   /** What does not start gives the storage back. */
@@ -239,64 +217,64 @@ class NodeSupervisor implements Supervisor, OwnRoom {
       await session?.close().catch(nothing)
       throw error
     }
-    const { shell, disk } = this.current()
-    if (shell.state().handover?.found === undefined) return
+    const { shell, disk } = this.instance
+    if (shell.state.handover?.found === undefined) return
     // Else what is changed first would need a new writer.
     await new Promise<void>(soon)
-    await atMost(this.parts.clock, disk.written())
+    await this.atMost(disk.writing)
   }
 
   private async replace(session: StorageSession | undefined): Promise<void> {
-    const before = this.current()
+    const before = this.instance
     await this.startOrClose(session)
-    await before.network.stop('restarting')
-    await this.connect(this.current(), retryMsMin)
+    await before.peers.stop('restarting')
+    await this.connect(this.instance, retryMsMin)
   }
 
   /** Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone. */
   private async connect(next: NodeInstance, againMs: number): Promise<void> {
-    if (this.isEnding || this.page.isAway() || next !== this.instance) return
+    if (this.isResting() || next !== this.instance) return
     try {
-      await next.network.start()
+      await next.peers.start()
     } catch (error) {
       // Once is enough.
-      if (againMs === retryMsMin) this.parts.onError(error)
+      if (againMs === retryMsMin) this.host.onError(error)
       const again = () => this.enqueue(() => this.connect(next, Math.min(againMs * 2, retryMsMax)))
-      this.cancelConnect = this.parts.clock.after(againMs, again, false)
+      this.cancelConnect = this.host.clock.after(againMs, again, false)
     }
   }
 
   /** Takes the storage, or a place in the queue for it. */
   private async take(): Promise<StorageSession | undefined> {
-    const opened = await this.parts.options.storage?.open(session => this.enqueue(() => this.freed(session)))
+    const opened = await this.host.options.storage?.open(session => this.enqueue(() => this.freed(session)))
     if (opened === undefined || 'records' in opened) return opened
     this.waiting = opened
     return undefined
   }
 
   private async freed(session: StorageSession): Promise<void> {
-    if (this.isEnding || this.page.isAway()) return session.close()
+    if (this.isResting()) return session.close()
     this.waiting = undefined
     try {
       await this.replace(session)
     } catch (error) {
       this.refuse(error)
-      this.parts.settled()
+      this.host.settled()
     }
   }
 
   /** Reports why the storage cannot be used. `onError` is called once, until the storage has worked again. */
   private refuse(error: unknown): void {
     const isNew = this.refused === undefined
-    this.refused = error instanceof Error ? error.message : String(error)
-    if (isNew) this.parts.onError(error)
+    this.refused = messageOf(error)
+    if (isNew) this.host.onError(error)
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
   private async regain(isRestored = false): Promise<void> {
-    if (this.isEnding || this.page.isAway()) return
+    if (this.isResting()) return
     this.cancelRetry()
-    await this.current().disk.close().catch(nothing)
+    await this.instance.disk.close().catch(nothing)
     try {
       const session = await this.take()
       if (session !== undefined) await tryOut(session)
@@ -311,8 +289,8 @@ class NodeSupervisor implements Supervisor, OwnRoom {
 
   /** What could not be saved may be by now. Nobody waits any more for a storage that another holds, or that answers too late. */
   private async lastTry(): Promise<void> {
-    await this.current().disk.close()
-    const session = await this.parts.options.storage?.open()
+    await this.instance.disk.close()
+    const session = await this.host.options.storage?.open()
     if (session === undefined || !('records' in session)) return
     if (this.isOver) {
       await session.close()
@@ -332,70 +310,7 @@ async function tryOut(session: StorageSession): Promise<void> {
     await session.write([{ key: 'trial', value: new Uint8Array(1) }])
     await session.write([{ key: 'trial', value: undefined }])
   } catch (error) {
-    await session.close().catch(() => {})
+    await session.close().catch(nothing)
     throw error
   }
-}
-
-/** A disk that does not answer at all is given up. */
-async function atMost(clock: Clock, work: Promise<void>): Promise<void> {
-  let cancel = () => {}
-  const late = new Promise<void>(resolve => {
-    cancel = clock.after(diskMsMax, resolve, true)
-  })
-  await Promise.race([work, late])
-  cancel()
-}
-
-/** The error for changes that are not on disk; undefined if all are. */
-function unsavedError(
-  plan: Plan,
-  state: NodeState,
-  name: string,
-  storage: StorageStatus,
-  elsewhere: Readonly<Record<DataClass, CausalContext | undefined>>,
-  isInMemory: boolean,
-): Error | undefined {
-  if (storage.kind === 'memory' && !awaitsServer(state)) return undefined
-  let writes = 0
-  const names: string[] = []
-  let isElsewhere = true
-  for (const of of ['eventual', 'causal'] as const) {
-    const replica = shownOf(state, of)
-    const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[of] ?? emptyContext())
-    // What is in memory counts as saved for the node, so without a storage only what other stores have is safe.
-    const missing = subtractContexts(
-      replica.seen,
-      isInMemory || storage.kind === 'waiting' ? known : savedOf(state, of),
-    )
-    const count = countDots(missing)
-    if (count === 0) continue
-    writes += count
-    isElsewhere &&= countDots(subtractContexts(missing, known)) === 0
-    const { delta } = loggedChanges(plan[of], replica, subtractContexts(replica.seen, missing))
-    names.push(...namesHeld(plan[of], delta.state).map(field => show(labelOf(plan, field))))
-  }
-  if (writes === 0) return undefined
-  return new StorageError(
-    'failed',
-    `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
-      isElsewhere
-        ? 'Other stores have them, so the next sync restores them.'
-        : 'Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
-    }`,
-  )
-}
-
-function reasonOf(storage: StorageStatus): string {
-  if (storage.kind === 'memory') return 'it has no storage, and the server has not received them'
-  if (storage.kind === 'failing') {
-    const { label, reason } = storage
-    // Most storages name themselves in their errors.
-    return reason.startsWith(`The storage ${label} `)
-      ? reason.replace(/^The/, 'the').replace(/\.$/, '')
-      : `the storage ${label} failed with "${reason}"`
-  }
-  return storage.kind === 'waiting'
-    ? `another tab or process holds the storage ${storage.label}`
-    : `the storage ${storage.label} did not answer in time`
 }

@@ -4,14 +4,6 @@
 import { FewMap } from './few'
 import type { Clock } from './platform'
 
-/** Timers that fire with their names. */
-export interface Timers {
-  /** Sets a timer, in place of one of the same name. */
-  readonly set: (timer: string, afterMs: number, detail?: unknown) => void
-  readonly cancel: (timer: string) => void
-  readonly stop: () => void
-}
-
 interface Running {
   /** When it is to fire, by the monotonic clock. */
   dueMs: number
@@ -27,11 +19,7 @@ interface Running {
  * A timer that is only put off keeps the platform's timer, which asks again when it fires: a timer that every change puts off
  * costs a comparison.
  */
-export function namedTimers(clock: Clock, fire: (timer: string, detail: unknown) => void): Timers {
-  return new NamedTimers(clock, fire)
-}
-
-class NamedTimers implements Timers {
+export class Timers {
   private readonly running = new FewMap<string, Running>()
 
   constructor(
@@ -39,6 +27,7 @@ class NamedTimers implements Timers {
     private readonly fire: (timer: string, detail: unknown) => void,
   ) {}
 
+  /** Sets a timer, in place of one of the same name. */
   set(timer: string, afterMs: number, detail?: unknown): void {
     const dueMs = this.clock.monotonicMs() + afterMs
     const at = this.running.get(timer)

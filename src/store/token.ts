@@ -7,7 +7,7 @@ import { type Duration, duration } from '../core/base/duration'
 import { invariant } from '../core/base/error'
 import { fromBase64Url, toBase64Url } from '../core/codec/base64url'
 import type { Hello } from './connections/hello'
-import type { Admission } from './connections/links'
+import type { Admission } from './connections/link-events'
 import { checkNames } from './options'
 import { isNameOf } from './own-name'
 

@@ -12,8 +12,7 @@ import type { StoreMembers, StoreMembersValue } from '../guarantees/membership/h
 import type { RecoveryRequest } from '../guarantees/recovery/part'
 import { runtimes, strongCode } from '../guarantees/runtimes'
 import type { Schema } from '../guarantees/schema'
-import type { DataClass } from '../node/node-message'
-import type { StoreLimits } from '../node/node-state'
+import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { awaitsServer, countPending, knownBy, unsentDots } from '../node/outbox/queries'
 import { fieldView } from '../types/contract'
@@ -22,10 +21,10 @@ import { sentence } from './connections/refusals'
 import type { StoreContext } from './context'
 import { exported, imported } from './exported'
 import { features } from './features'
-import type { FirstSync } from './first-sync'
-import type { Lazy, Suspended } from './lazy'
+import type { Lazy } from './lazy'
 import { NotLoadedError, suspended, withCode } from './lazy'
 import { type Makers, madeWhenRead } from './made-when-read'
+import type { OpenStore } from './open-store'
 import type { Plan } from './plan'
 import { shownFields } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
@@ -34,120 +33,94 @@ import type { StoreStatus } from './status'
 import type { ExportOptions, StoreVerbs } from './store'
 import { checkDeadline } from './waiters'
 
-/** What verbs need besides the context. */
-export interface VerbParts {
-  readonly context: StoreContext
-  readonly status: () => StoreStatus
-  readonly firstSync: () => FirstSync
-  /** Why this store reaches nobody, if all its connections are refused. */
-  readonly refused: () => string | undefined
-  readonly permit: StoreVerbs<Schema>['permit']
-  readonly close: () => Promise<void>
-  readonly limits: StoreLimits
-  readonly onError: (error: unknown) => void
-  /** Reads the value of the store, once somebody has asked for it. */
-  read: (() => { readonly [name: string]: never }) | undefined
-  /** The imports that wait for code, once there was one. */
-  imports: Suspended | undefined
-}
-
 /** The context behind each store, by its `status`, which copies and proxies of the store share. */
 export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
 
 /** What makes the stores of a plan. */
-const makers = /* @__PURE__ */ new WeakMap<Plan, (parts: VerbParts) => StoreVerbs<Schema>>()
+const makers = /* @__PURE__ */ new WeakMap<Plan, (context: OpenStore) => StoreVerbs<Schema>>()
 
 /** The store that an application holds, whose schema is not known here: verbs, and handles by name. */
-export function storeOf(parts: VerbParts): StoreVerbs<Schema> {
-  const { plan } = parts.context
+export function storeOf(context: OpenStore): StoreVerbs<Schema> {
+  const { plan } = context
   const make =
-    makers.get(plan) ?? madeWhenRead<VerbParts, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) })
+    makers.get(plan) ?? madeWhenRead<OpenStore, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) })
   makers.set(plan, make)
-  return make(parts)
+  return make(context)
 }
 
 /** What makes the handles of all data, by name. */
-function handlesOf({ fields }: Plan): { readonly [name: string]: (parts: VerbParts) => object } {
+function handlesOf({ fields }: Plan): { readonly [name: string]: (context: OpenStore) => object } {
   return Object.fromEntries(
     shownFields(fields).map(field => {
       const { runtime } = runtimes[field.datum.guarantee].code.get()
-      return [field.label, ({ context }) => Object.freeze(runtime.handle(context, field))]
+      return [field.label, context => Object.freeze(runtime.handle(context, field))]
     }),
   )
 }
 
-const readerOf = (parts: VerbParts): (() => { readonly [name: string]: never }) => {
-  parts.read ??= storeValue(parts.context)
-  return parts.read
+const readerOf = (context: OpenStore): (() => { readonly [name: string]: never }) => {
+  context.read ??= storeValue(context)
+  return context.read
 }
 
-function shownBy(parts: VerbParts): StoreVerbs<Schema>['value'] {
-  const value = readerOf(parts)()
-  return weakerReads.read === undefined ? value : reportedValue(parts.context.plan, value)
+function shownBy(context: OpenStore): StoreVerbs<Schema>['value'] {
+  const value = readerOf(context)()
+  return weakerReads.read === undefined ? value : reportedValue(context.plan, value)
 }
 
 /** What makes the verbs of a store. */
-const verbs: Makers<VerbParts, StoreVerbs<Schema>> = {
-  subscribe: parts => parts.context.watchers.watch(readerOf(parts)).subscribe,
-  transaction:
-    ({ context }) =>
-    (of, recipe) => {
-      invariant(of === 'eventual' || of === 'causal', 'argument', () => {
-        return `Transaction: expected "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
-      })
-      return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
-    },
-  update:
-    ({ context }) =>
-    (names, f, options) =>
-      withCode(() => strongCode.get().updateGroup(context, names as readonly string[], f as never, options)) as Promise<
-        Outcome<never>
-      >,
-  receipt:
-    ({ context }) =>
-    operation =>
-      receiptOfOperation(context, operation),
-  status(parts) {
-    const status = (): StoreStatus => parts.status()
-    storeContexts.set(status, parts.context)
+const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
+  subscribe: context => context.watchers.watch(readerOf(context)).subscribe,
+  transaction: context => (of, recipe) => {
+    invariant(of === 'eventual' || of === 'causal', 'argument', () => {
+      return `Transaction: expected "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
+    })
+    return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
+  },
+  update: context => (names, f, options) =>
+    withCode(() => strongCode.get().updateGroup(context, names as readonly string[], f as never, options)) as Promise<
+      Outcome<never>
+    >,
+  receipt: context => operation => receiptOfOperation(context, operation),
+  status(context) {
+    const status = (): StoreStatus => context.status()
+    storeContexts.set(status, context)
     return status
   },
-  subscribeStatus: parts => parts.context.watchers.watch(() => parts.status()).subscribe,
-  synced: parts => options => synced(parts, options),
-  members: ({ context }) => membersOf(context),
-  export:
-    ({ context }) =>
-    (options?: ExportOptions) =>
-      exported(context, options),
-  import: parts => bytes => importWithCode(parts, bytes, 'join'),
-  offer: parts => bytes => importWithCode(parts, bytes, 'offer'),
-  backup:
-    ({ context }) =>
-    async into => {
-      context.assertOpen()
-      // The store may be changed or closed while the code loads.
-      const [state, parts] = [context.state(), context.currentNode().shell.parts()]
-      return withCode(() => features.backup.get().backup(context.plan, state, parts, into))
-    },
-  permit: parts => (peer, permissions) => {
-    parts.context.assertOpen()
-    parts.permit(peer, permissions)
+  subscribeStatus: context => context.watchers.watch(() => context.status()).subscribe,
+  synced: context => options => synced(context, options),
+  members: context => membersOf(context),
+  export: context => (options?: ExportOptions) => exported(context, options),
+  import: context => bytes => importWithCode(context, bytes, 'join'),
+  offer: context => bytes => importWithCode(context, bytes, 'offer'),
+  backup: context => async into => {
+    context.assertOpen()
+    // The store may be changed or closed while the code loads.
+    const [state, parts] = [context.state(), context.currentNode().shell.parts()]
+    return withCode(() => features.backup.get().backup(context.plan, state, parts, into))
   },
-  close: parts => () => parts.close(),
+  permit: context => (peer, permissions) => {
+    context.assertOpen()
+    const { access, links } = context.currentNode().peers
+    invariant(access?.gate !== undefined, 'argument', () => {
+      return 'permit: this store has no authorize, so a peer would regain full access by reconnecting. Open the store with authorize.'
+    })
+    access.permit(links, peer, permissions)
+  },
+  close: context => () => context.close(),
 }
 
 /** A page may have to download the code for unknown fields first. Then the import follows, and its errors go to `onError`. */
-function importWithCode(parts: VerbParts, bytes: Uint8Array, how: 'join' | 'offer'): void {
-  const { context, limits, onError } = parts
+function importWithCode(context: OpenStore, bytes: Uint8Array, how: 'join' | 'offer'): void {
   try {
-    imported(context, bytes, limits, how)
+    imported(context, bytes, how)
   } catch (error) {
     if (!(error instanceof NotLoadedError)) throw error
     const copy = new Uint8Array(bytes)
-    parts.imports ??= suspended(context.clock, onError)
-    parts.imports.add(error, () => {
+    context.imports ??= suspended(context.clock, context.onError)
+    context.imports.add(error, () => {
       try {
-        importWithCode(parts, copy, how)
+        importWithCode(context, copy, how)
       } finally {
         context.waiters.settle()
       }
@@ -201,8 +174,7 @@ function reportedValue<V extends object>({ local }: Plan, value: V): V {
   return proxy as V
 }
 
-async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
-  const { context } = parts
+async function synced(context: OpenStore, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
   context.assertOpen()
   checkDeadline(deadline)
   // It is tried again, so with a deadline it may still be let in.
@@ -210,23 +182,23 @@ async function synced(parts: VerbParts, { deadline, signal }: ReachedOptions = {
   let isAnswered: (() => boolean) | undefined
   return context.waiters.wait<StoreStatus>({
     check() {
-      if (parts.imports?.isWaiting()) return undefined
-      isAnswered ??= ownChanges(parts)
-      const problem = parts.refused()
+      if (context.imports?.isWaiting()) return undefined
+      isAnswered ??= ownChanges(context)
+      const problem = context.refusals.problem()
       if (problem !== undefined)
         return isPatient ? undefined : failed(`The connection is refused: ${sentence(problem)}`)
-      if (parts.firstSync().isDone && isAnswered()) return ok(parts.status())
+      if (context.firstSync().isDone && isAnswered()) return ok(context.status())
       const isStranded = !context.isWaitedFor && awaitsServer(context.state())
       return isStranded ? failed('Changes have not reached the server, and this store has no peers.') : undefined
     },
     over(reason) {
-      const { from, missing } = parts.firstSync()
+      const { from, missing } = context.firstSync()
       if (from === undefined) return failed(`No peer has responded.${context.refusal()} ${reason}`)
-      const problem = parts.refused()
+      const problem = context.refusals.problem()
       if (problem !== undefined) return failed(`The connection is refused: ${sentence(problem)} ${reason}`)
-      if (parts.firstSync().isDone)
+      if (context.firstSync().isDone)
         return failed(`${countPending(context.state(), context.plan)} changes have not reached the server. ${reason}`)
-      const isNewer = parts.status().peers[from]?.needsUpgrade === true
+      const isNewer = context.status().peers[from]?.needsUpgrade === true
       const why = isNewer ? ' They use a newer schema. Update this application.' : ''
       return failed(`${missing} writes of ${from} have not arrived.${why} ${reason}`)
     },
@@ -243,9 +215,7 @@ const answerMs = 2000
  *
  * A store without an outbox waits for the peer of its first sync instead, but only briefly and while that is connected.
  */
-function ownChanges(parts: VerbParts): () => boolean {
-  const { context } = parts
-  const classes = ['eventual', 'causal'] as const
+function ownChanges(context: OpenStore): () => boolean {
   const before = classes.map(of => shownOf(context.state(), of).seen)
   let isLate = false
   let isWaiting = false
@@ -253,12 +223,12 @@ function ownChanges(parts: VerbParts): () => boolean {
     const state = context.state()
     if (awaitsServer(state))
       return classes.every((of, i) => contextsDisjoint(before[i] as CausalContext, unsentDots(state, context.plan, of)))
-    const { from = '' } = parts.firstSync()
+    const { from = '' } = context.firstSync()
     const isAcknowledged = classes.every((of, i) => {
       const peer = context.state()[of].sync.peers.get(from)
       return peer === undefined || contextLeq(before[i] as CausalContext, knownBy(state, of, from, peer.seen))
     })
-    if (isAcknowledged || isLate || parts.status().peers[from]?.isConnected !== true) return true
+    if (isAcknowledged || isLate || !context.currentNode().peers.names.has(from)) return true
     if (!isWaiting)
       context.clock.after(
         answerMs,

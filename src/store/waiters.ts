@@ -31,18 +31,8 @@ export interface Bound {
 
 const usualBound: Bound = { what: 'calls', most: 100_000 }
 
-/** All that is awaited in a store. */
-export interface Waiters {
-  readonly wait: <T>(wait: Wait<T>) => Promise<Outcome<T>>
-  /** Asks all questions again. */
-  readonly settle: () => void
-  /** Ends all waits. */
-  readonly end: (reason: string) => void
-}
-
 interface Waiting {
-  /** Whether that was the end of it. */
-  readonly settle: () => boolean
+  readonly settle: () => void
   readonly end: (reason: string) => void
 }
 
@@ -56,80 +46,61 @@ const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, tell) =
 const holdMs = 0x3fffffff
 
 /** Keeps the promises of a store. While one is open, the process is held. */
-export function waiters(clock: Clock): Waiters {
-  return new OpenWaits(clock)
-}
-
-class OpenWaits implements Waiters {
-  private all: FewSet<Waiting> | undefined = undefined
-  private byBound: FewMap<Bound, FewSet<Waiting>> | undefined = undefined
-  private release: (() => void) | undefined = undefined
+export class Waiters {
+  private readonly all = new FewSet<Waiting>()
+  private byBound: FewMap<Bound, FewSet<Waiting>> | undefined
+  private release: (() => void) | undefined
 
   constructor(private readonly clock: Clock) {}
 
-  wait<T>(wait: Wait<T>): Promise<Outcome<T>> {
-    return new Promise(resolve => this.begin(wait, resolve))
+  wait<T>({ check, over, deadline, signal, bound = usualBound }: Wait<T>): Promise<Outcome<T>> {
+    return new Promise(resolve => {
+      const { all } = this
+      this.byBound ??= new FewMap()
+      const alike = this.byBound.get(bound) ?? new FewSet()
+      this.byBound.set(bound, alike)
+      const done = (outcome: Outcome<T> | undefined): void => {
+        if (outcome === undefined) return
+        cancel?.()
+        unsubscribe?.()
+        all.delete(waiting)
+        alike.delete(waiting)
+        if (all.size === 0) this.hold()
+        resolve(outcome)
+      }
+      const waiting: Waiting = { settle: () => done(check()), end: reason => done(over(reason)) }
+      const aborted = () => waiting.end('The signal was aborted.')
+      const ms = deadline === undefined ? undefined : duration(deadline)
+      const late = () => done(check() ?? over(`Timed out after ${ms} ms.`))
+      const cancel = ms === undefined ? undefined : this.clock.after(ms, late, true)
+      let unsubscribe: (() => void) | undefined
+      all.add(waiting)
+      alike.add(waiting)
+      if (all.size === 1) this.hold()
+      waiting.settle()
+      if (!all.has(waiting)) return
+      const [oldest] = alike
+      if (alike.size > bound.most)
+        oldest?.end(`More than ${bound.most} ${bound.what} wait, and this was the oldest. Give each a deadline.`)
+      if (signal?.aborted === true) aborted()
+      else if (signal !== undefined) unsubscribe = onAbort(signal, aborted)
+    })
   }
 
+  /** Checks all waits again. */
   settle(): void {
-    if (this.all !== undefined && this.all.size > 0) for (const waiting of [...this.all]) waiting.settle()
+    if (this.all.size > 0) for (const waiting of [...this.all]) waiting.settle()
   }
 
+  /** Ends all waits. */
   end(reason: string): void {
-    for (const waiting of [...(this.all ?? [])]) waiting.end(reason)
+    for (const waiting of [...this.all]) waiting.end(reason)
   }
 
-  private hold(all: FewSet<Waiting>): void {
+  private hold(): void {
     this.release?.()
-    this.release = all.size === 0 ? undefined : this.clock.after(holdMs, () => this.hold(all), true)
+    this.release = this.all.size === 0 ? undefined : this.clock.after(holdMs, () => this.hold(), true)
   }
-
-  private begin<T>(
-    { check, over, deadline, signal, bound = usualBound }: Wait<T>,
-    resolve: (outcome: Outcome<T>) => void,
-  ): void {
-    this.all ??= new FewSet()
-    this.byBound ??= new FewMap()
-    const { all, byBound } = this
-    const alike = byBound.get(bound) ?? new FewSet()
-    byBound.set(bound, alike)
-    const done = (outcome: Outcome<T>): void => {
-      cancel?.()
-      unsubscribe?.()
-      all.delete(waiting)
-      alike.delete(waiting)
-      if (all.size === 0) this.hold(all)
-      resolve(outcome)
-    }
-    const waiting: Waiting = {
-      settle() {
-        const outcome = check()
-        if (outcome !== undefined) done(outcome)
-        return outcome !== undefined
-      },
-      end: reason => done(over(reason)),
-    }
-    const aborted = () => waiting.end('The signal was aborted.')
-    const late = (ms: number) => {
-      if (!waiting.settle()) waiting.end(`Timed out after ${ms} ms.`)
-    }
-    let unsubscribe: (() => void) | undefined
-    const ms = deadline === undefined ? undefined : duration(deadline)
-    const cancel = ms === undefined ? undefined : this.clock.after(ms, () => late(ms), true)
-    all.add(waiting)
-    alike.add(waiting)
-    if (all.size === 1) this.hold(all)
-    if (waiting.settle()) return
-    trim(bound, alike)
-    if (signal?.aborted === true) aborted()
-    else if (signal !== undefined) unsubscribe = onAbort(signal, aborted)
-  }
-}
-
-/** Ends the oldest of too many. */
-function trim({ what, most }: Bound, waiting: FewSet<Waiting>): void {
-  const [oldest] = waiting
-  if (waiting.size > most) oldest?.end(`More than ${most} ${what} wait, and this was the oldest. Give each a deadline.`)
 }
 
 /** A deadline that makes no sense is refused before anything is asked for. */

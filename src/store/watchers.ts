@@ -24,17 +24,6 @@ export interface Watched<T> {
   readonly subscribe: Subscribe<T>
 }
 
-/** Everything that is listened to in one store. */
-export interface Watchers {
-  readonly watch: <T>(read: () => T) => Watched<T>
-  /** Tells everybody whose value is another than they were told last. */
-  readonly tell: () => void
-  /** Within a batch: tells those who subscribed with `flush: 'sync'`, once until `tell`. */
-  readonly tellSync: () => void
-  /** How many listeners there are. */
-  readonly count: () => number
-}
-
 interface Listening {
   readonly listener: (value: unknown) => void
   /** The value of which the listener knows. */
@@ -51,92 +40,66 @@ interface Group {
   isToldSync: boolean
 }
 
-/**
- * Keeps the listeners of a store.
- *
- * @param onError is called with what a listener throws; the others are told all the same.
- */
-export function watchers(onError: (error: unknown) => void): Watchers {
-  return new StoreWatchers(onError)
-}
-
-class StoreWatchers implements Watchers {
-  private groups: FewSet<Group> | undefined = undefined
+/** The listeners of a store. */
+export class Watchers {
+  private readonly groups = new FewSet<Group>()
   private hasHadSync = false
 
+  /** @param onError receives what a listener throws. The other listeners are still called. */
   constructor(private readonly onError: (error: unknown) => void) {}
 
   watch<T>(read: () => T): Watched<T> {
     // Most of what can be watched never is.
-    let group: Group | undefined
+    let made: Group | undefined
     return {
       subscribe: (listener, options) => {
-        this.groups ??= new FewSet()
-        this.hasHadSync ||= options?.flush === 'sync'
-        group ??= { read, listening: [], isToldSync: false }
-        return listen(this.groups, group, listener as Listening['listener'], options)
+        made ??= { read, listening: [], isToldSync: false }
+        const group = made
+        const isSync = options?.flush === 'sync'
+        const listening = { listener, last: read(), isOn: true, isSync } as Listening
+        this.hasHadSync ||= isSync
+        group.listening = [...group.listening, listening]
+        this.groups.add(group)
+        return () => {
+          listening.isOn = false
+          group.listening = group.listening.filter(other => other !== listening)
+          if (group.listening.length === 0) this.groups.delete(group)
+        }
       },
     }
   }
 
+  /** Calls each listener whose value has changed since its last call. */
   tell(): void {
-    if (this.groups === undefined) return
-    if (this.hasHadSync) for (const group of this.groups) group.isToldSync = false
-    tell(this.groups, this.onError)
+    if (this.groups.size > 0) this.call(false)
   }
 
+  /** Within a batch: calls those that subscribed with `flush: 'sync'`, once until `tell`. */
   tellSync(): void {
-    if (this.hasHadSync && this.groups !== undefined) tellSync(this.groups, this.onError)
+    if (this.hasHadSync) this.call(true)
   }
 
-  count(): number {
-    return [...(this.groups ?? [])].reduce((sum, { listening }) => sum + listening.length, 0)
-  }
-}
-
-function listen(
-  groups: FewSet<Group>,
-  group: Group,
-  listener: Listening['listener'],
-  options: SubscribeOptions | undefined,
-): () => void {
-  const listening: Listening = { listener, last: group.read(), isOn: true, isSync: options?.flush === 'sync' }
-  group.listening = [...group.listening, listening]
-  groups.add(group)
-  return () => {
-    listening.isOn = false
-    group.listening = group.listening.filter(other => other !== listening)
-    if (group.listening.length === 0) groups.delete(group)
-  }
-}
-
-function tellSync(groups: FewSet<Group>, onError: (error: unknown) => void): void {
-  const changed: Pick<Group, 'read' | 'listening'>[] = []
-  for (const group of groups) {
-    const listening = group.isToldSync ? [] : group.listening.filter(({ isSync }) => isSync)
-    if (listening.length === 0) continue
-    const value = group.read()
-    group.isToldSync = listening.some(({ last }) => !Object.is(last, value))
-    if (group.isToldSync) changed.push({ read: group.read, listening })
-  }
-  tell(changed, onError)
-}
-
-function tell(groups: Iterable<Pick<Group, 'read' | 'listening'>>, onError: (error: unknown) => void): void {
-  // All values are those of one moment: what a listener changes is told after this batch.
-  const told: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
-  for (const { read, listening } of groups) {
-    const value = read()
-    if (listening.some(({ last }) => !Object.is(last, value))) told.push({ value, listening })
-  }
-  for (const { value, listening } of told)
-    for (const each of listening) {
-      if (!each.isOn || Object.is(each.last, value)) continue
-      each.last = value
-      try {
-        each.listener(value)
-      } catch (error) {
-        onError(error)
-      }
+  private call(isSync: boolean): void {
+    // All values are those of one moment: what a listener changes is told after this batch.
+    const due: (readonly [value: unknown, listening: readonly Listening[]])[] = []
+    for (const group of this.groups) {
+      if (isSync && group.isToldSync) continue
+      const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
+      if (listening.length === 0) continue
+      const value = group.read()
+      const isNew = listening.some(({ last }) => !Object.is(last, value))
+      group.isToldSync = isSync && isNew
+      if (isNew) due.push([value, listening])
     }
+    for (const [value, listening] of due)
+      for (const each of listening) {
+        if (!each.isOn || Object.is(each.last, value)) continue
+        each.last = value
+        try {
+          each.listener(value)
+        } catch (error) {
+          this.onError(error)
+        }
+      }
+  }
 }

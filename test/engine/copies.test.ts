@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { copyReader } from '../../src/guarantees/strong/engine-copies'
 import type { EngineCopies } from '../../src/store/engine-adapter'
 import { systemClock } from '../../src/store/platform'
-import { waiters } from '../../src/store/waiters'
+import { Waiters } from '../../src/store/waiters'
 
 test('reads at once all wait for what this store has written', async () => {
   const asked: (readonly string[])[] = []
@@ -21,7 +21,7 @@ test('reads at once all wait for what this store has written', async () => {
       }
     },
   }
-  const { read, moved } = copyReader({ copies, waiters: waiters(systemClock), nameOf: key => key })
+  const { read, moved } = copyReader({ copies, waiters: new Waiters(systemClock), nameOf: key => key })
   moved()
   await Promise.all([read('stock', {}), read('price', {})])
   expect(asked).toHaveLength(2)

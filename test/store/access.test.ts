@@ -2,14 +2,15 @@
 
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import type { IncomingChange, StoreOptions } from 'meldkit/store'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { isHidden, parseList } from '../../src/node/field-set'
 import { deniedBy, hiddenOf } from '../../src/store/access'
 import { decodeGrant, encodeGrant, everything, type Grant } from '../../src/store/connections/grant'
-import type { LinkedPeer } from '../../src/store/connections/links'
-import { rejections } from '../../src/store/connections/refusals'
+import type { LinkedPeer } from '../../src/store/connections/link-events'
+import { Refusals } from '../../src/store/connections/refusals'
 import { planOf } from '../../src/store/make-plan'
-import { accessOf } from '../../src/store/rules'
+import { systemClock } from '../../src/store/platform'
+import { RuledAccess } from '../../src/store/rules'
 import { hello, testEnd, testNode } from './wires'
 
 const plan = planOf({
@@ -28,14 +29,8 @@ const access = (
   isUnmet = () => false,
   onError = (_: unknown) => {},
 ) => {
-  const rules = accessOf({
-    plan,
-    options,
-    onError,
-    members: () => ['server', 'second'],
-    isConnected: name => name === 'bob',
-    isUnmet,
-  })
+  const peers = { members: () => ['server', 'second'], names: new Set(['bob']), isUnmet }
+  const rules = new RuledAccess({ plan, options, onError }, peers)
   return { changeFilter: rules.changeFilter, follow: rules.follow.bind(rules) }
 }
 const change = (of: IncomingChange['of'], ...data: string[]): IncomingChange => {
@@ -204,23 +199,32 @@ test('of two connections of one name with other permissions the newest stays', a
 
 describe('a rejected change', () => {
   const rejection = { by: 'server', data: ['cart'], reason: 'no\nway' } as const
+  const refusals = (options: StoreOptions, onError = (_: unknown) => {}) =>
+    new Refusals({ clock: systemClock, options, onError, changed() {} })
+  const warnings = () => {
+    const log = vi
+      .spyOn(console, 'warn')
+      .mockReset()
+      .mockImplementation(() => {})
+    onTestFinished(() => log.mockRestore())
+    return log
+  }
 
   test('is told to onRejected', () => {
-    const [onRejected, onError, log] = [vi.fn(), vi.fn(), vi.fn()]
-    rejections({ onRejected }, onError, log)(rejection)
+    const [onRejected, onError, log] = [vi.fn(), vi.fn(), warnings()]
+    refusals({ onRejected }, onError).rejected(rejection)
     expect(onRejected).toHaveBeenCalledWith({ by: 'server', data: ['cart'], reason: 'no\\nway' })
     onRejected.mockImplementation(() => {
       throw new Error('a bug')
     })
-    rejections({ onRejected }, onError, log)(rejection)
+    refusals({ onRejected }, onError).rejected(rejection)
     expect(onError).toHaveBeenCalledWith(new Error('a bug'))
     expect(log).not.toHaveBeenCalled()
   })
 
   test('is logged without it, once for each reason', () => {
-    const log = vi.fn()
-    const tell = rejections({}, () => {}, log)
-    for (const reason of ['no', 'no', 'never']) tell({ ...rejection, reason })
+    const [log, all] = [warnings(), refusals({})]
+    for (const reason of ['no', 'no', 'never']) all.rejected({ ...rejection, reason })
     expect(log.mock.calls.map(([text]) => text)).toEqual([
       expect.stringMatching(/"server" rejected a change of cart.*: no\. /),
       expect.stringContaining('never'),

@@ -1,20 +1,21 @@
 // When a connection counts as slow, and when it has caught up.
 
 import { expect, test } from 'vitest'
-import { backPressure, slowBytes } from '../../src/store/connections/outbound-queue'
+import { OutboundQueue, slowBytes } from '../../src/store/connections/outbound-queue'
 import { testTimers } from './wires'
 
 test('what a port has not told of yet keeps no connection slow', () => {
   const timers = testTimers()
   const told: boolean[] = []
   let waiting = slowBytes + 1
-  const pressure = backPressure({ waitingBytes: () => waiting }, timers, isSlow => told.push(isSlow))
-  pressure.isFull()
+  const connection = { label: 'port', info: {}, send() {}, close() {}, bufferedBytes: () => waiting }
+  const pressure = new OutboundQueue(connection, timers, isSlow => told.push(isSlow))
+  pressure.setSlow(true)
   timers.pass(1000)
-  expect([told, pressure.isSlow()]).toEqual([[true], true])
+  expect([told, pressure.isSlow]).toEqual([[true], true])
   // Ports tell every 64 KiB what was taken, and a byte less may be left.
   waiting = 64 * 1024 - 1
   timers.pass(1000)
-  expect([told, pressure.isSlow()]).toEqual([[true, false], false])
+  expect([told, pressure.isSlow]).toEqual([[true, false], false])
   expect(timers.count()).toBe(0)
 })

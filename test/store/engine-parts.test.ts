@@ -10,7 +10,7 @@ import { ok, unknown } from '../../src/index'
 import { withBlobs } from '../../src/node/wire/blobs'
 import type { EngineCopies } from '../../src/store/engine-adapter'
 import { systemClock } from '../../src/store/platform'
-import { waiters } from '../../src/store/waiters'
+import { Waiters } from '../../src/store/waiters'
 
 type Change = Parameters<typeof runUpdate>[1]
 type Register = ReturnType<typeof registerOf>
@@ -63,7 +63,7 @@ test('a copy that is read with a token also has what this store has seen', async
       return ok({ entries: [{ key: 'k', value: undefined, revision: '0' }], position: 'next' })
     },
   }
-  const reader = copyReader({ copies, waiters: waiters(systemClock), nameOf: key => key })
+  const reader = copyReader({ copies, waiters: new Waiters(systemClock), nameOf: key => key })
   reader.moved()
   await reader.read('k', { token: 'theirs' })
   expect(reads).toEqual([['ours', 'theirs']])

@@ -3,16 +3,16 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type FrameLimits, frameHeaderBytes, frameReader, frameWriter } from '../../src/store/connections/frame'
+import { type FrameLimits, FrameReader, FrameWriter, frameHeaderBytes } from '../../src/store/connections/frame'
 
 const limits: FrameLimits = { frameBytesMax: frameHeaderBytes + 16, messageBytesMax: 100 }
 const bodies = fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 6 })
 const framesOf = (messages: readonly Uint8Array[]): Uint8Array[] => {
-  const writer = frameWriter(limits.frameBytesMax)
+  const writer = new FrameWriter(limits.frameBytesMax)
   return messages.flatMap(body => writer.frames('message', body))
 }
 const read = (frames: readonly Uint8Array[]): Uint8Array[] => {
-  const reader = frameReader(limits)
+  const reader = new FrameReader(limits)
   return frames.flatMap(frame => reader.take(frame)?.body.slice() ?? [])
 }
 const codeOf = (run: () => unknown): string => {
@@ -79,15 +79,15 @@ describe('frames', () => {
   })
 
   test('a frame and a message that are too long are refused', () => {
-    const long = frameWriter(1000).frames('message', new Uint8Array(50))
+    const long = new FrameWriter(1000).frames('message', new Uint8Array(50))
     expect(codeOf(() => read(long))).toBe('limit')
     expect(codeOf(() => read(framesOf([new Uint8Array(101)])))).toBe('limit')
-    expect(codeOf(() => frameReader({ frameBytesMax: 1000, messageBytesMax: 10 }).take(long[0]!))).toBe('limit')
+    expect(codeOf(() => new FrameReader({ frameBytesMax: 1000, messageBytesMax: 10 }).take(long[0]!))).toBe('limit')
   })
 
   test('a flood of parts takes no more memory than a message', () => {
-    const reader = frameReader({ frameBytesMax: 2000, messageBytesMax: 1 << 20 })
-    const writer = frameWriter(2000)
+    const reader = new FrameReader({ frameBytesMax: 2000, messageBytesMax: 1 << 20 })
+    const writer = new FrameWriter(2000)
     const before = process.memoryUsage().arrayBuffers
     let parts = 0
     const flood = () => {
@@ -102,10 +102,10 @@ describe('frames', () => {
   })
 
   test('a message is not interrupted by another kind', () => {
-    const writer = frameWriter(limits.frameBytesMax)
+    const writer = new FrameWriter(limits.frameBytesMax)
     const [first] = writer.frames('part', new Uint8Array(5))
     const [ping] = writer.frames('ping')
     expect(codeOf(() => read([first!, ping!]))).toBe('malformed')
-    expect(codeOf(() => read(frameWriter(100).frames('part', new Uint8Array(0))))).toBe('malformed')
+    expect(codeOf(() => read(new FrameWriter(100).frames('part', new Uint8Array(0))))).toBe('malformed')
   })
 })

@@ -1,22 +1,24 @@
 // What connections exchange about rooms, frame by frame.
 
 import { expect, test } from 'vitest'
-import { type FrameKind, frameWriter } from '../../src/store/connections/frame'
+import { type FrameKind, FrameWriter } from '../../src/store/connections/frame'
 import { encodeGrant, encodeWelcome } from '../../src/store/connections/grant'
 import { encodeHello } from '../../src/store/connections/hello'
-import { nodeLinks } from '../../src/store/connections/links'
+import type { NodeLinks } from '../../src/store/connections/links'
+import { nodeLinks, publicLinks } from '../../src/store/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testTimers } from './wires'
 
-function node(name: string, room?: string): TestNode {
+function node(name: string, room?: string): TestNode & { readonly inside: NodeLinks } {
   const [told, timers] = [[] as string[], testTimers()]
   const own = { room, adopt: (adopted: string) => Object.assign(own, { room: adopted }) }
   const events = { connected() {}, disconnected() {}, message: (peer: string) => told.push(peer) }
-  return { links: nodeLinks({ self: hello(name), events, timers }, own), told, failures: [], timers }
+  const inside = nodeLinks({ self: hello(name), events, timers }, own)
+  return { links: publicLinks(inside), inside, told, failures: [], timers }
 }
 
 /** Connects a peer whose frames the test writes. */
 function greet(to: TestNode, welcome: Uint8Array) {
-  const [end, writer] = [testEnd(to), frameWriter(65_536)]
+  const [end, writer] = [testEnd(to), new FrameWriter(65_536)]
   const send = (kind: FrameKind, body: Uint8Array) => writer.frames(kind, body).forEach(end.handlers.frame)
   send('hello', encodeHello(hello('peer')))
   send('welcome', welcome)
@@ -44,7 +46,7 @@ test('a mutant that does not announce its room later is found', () => {
     const made = node(name)
     const connected: TestNode['links']['connected'] = connection => {
       const handlers = made.links.connected(connection)
-      for (const { name } of made.links.peers()) Object.assign(made.links.to(name) ?? {}, { compareRooms: () => true })
+      for (const { name } of made.links.peers()) Object.assign(made.inside.to(name) ?? {}, { compareRooms: () => true })
       return handlers
     }
     return { ...made, links: Object.assign(Object.create(made.links), { connected }) }

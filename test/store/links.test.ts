@@ -3,14 +3,14 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/connections/frame'
+import { FrameWriter } from '../../src/store/connections/frame'
 import { decodeHello, encodeHello, type Hello } from '../../src/store/connections/hello'
-import { links } from '../../src/store/connections/links'
+import { links } from '../../src/store/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testNode, testTimers } from './wires'
 
 const bytes = (...numbers: number[]) => new Uint8Array(numbers)
 const frames = (from: Hello) => {
-  const writer = frameWriter(64_000)
+  const writer = new FrameWriter(64_000)
   return { writer, hello: () => writer.frames('hello', encodeHello(from))[0]!, of: writer.frames.bind(writer) }
 }
 /** A stranger who has said hello and welcome. */
@@ -29,8 +29,8 @@ describe('the handshake', () => {
     const a = testNode(hello('a'))
     const b = testNode(hello('b'))
     const ends = connect(a, b)
-    expect(a.links.to('b')?.send(bytes(1))).toBe(true)
-    expect(b.links.to('a')?.send(bytes(2))).toBe(true)
+    expect(a.links.send('b', bytes(1))).toBe(true)
+    expect(b.links.send('a', bytes(2))).toBe(true)
     pump(...ends)
     expect([a.told, b.told]).toEqual([
       ['+b 1', 'b: 2'],
@@ -145,7 +145,7 @@ describe('which connection is spoken over', () => {
     const second = guest(node, hello('b'))
     expect(node.told).toEqual(['+b 1', '-b: a newer connection', '+b 1'])
     second.end.sent.length = 0
-    node.links.to('b')?.send(bytes(1))
+    node.links.send('b', bytes(1))
     expect(second.end.sent.length).toBe(1)
     first.send(...first.of('message', bytes(9)))
     expect(node.told.at(-1)).toBe('b: 9')
@@ -159,7 +159,7 @@ describe('which connection is spoken over', () => {
     guest(node, hello('b')).end.handlers.closed('gone')
     expect(node.told.slice(-2)).toEqual(['-b: gone', '+b 1'])
     first.end.sent.length = 0
-    node.links.to('b')?.send(bytes(1))
+    node.links.send('b', bytes(1))
     expect(first.end.sent.length).toBe(1)
   })
 
@@ -229,10 +229,10 @@ describe('a peer that does wrong loses its connection, and no other does', () =>
   test('strangers are read no further than a hello', () => {
     const node = testNode(hello('a'))
     const part = testEnd(node)
-    part.handlers.frame(frameWriter(64_000).frames('part', new Uint8Array(10_000))[0]!)
+    part.handlers.frame(new FrameWriter(64_000).frames('part', new Uint8Array(10_000))[0]!)
     expect(part.closed).toContain('hello as the first frame')
     const message = testEnd(node)
-    message.handlers.frame(frameWriter(64_000).frames('message', bytes(1))[0]!)
+    message.handlers.frame(new FrameWriter(64_000).frames('message', bytes(1))[0]!)
     expect(message.closed).toContain('hello as the first frame')
   })
 
@@ -294,7 +294,7 @@ describe('floods', () => {
     const node = testNode(hello('a'), { limits: { outboundBytesMax: 5000 } })
     const { end } = guest(node, hello('b'))
     end.bufferedBytes = 5001
-    node.links.to('b')?.send(bytes(1))
+    node.links.send('b', bytes(1))
     expect(end.closed).toContain('more than 5000 bytes wait')
   })
 })
@@ -386,5 +386,5 @@ test('closing closes everything, and lets nobody in', () => {
   node.links.close('bye')
   expect(end.closed).toBe('bye')
   expect(testEnd(node).closed).toBe('the node is closed')
-  expect(node.links.to('b')).toBe(undefined)
+  expect(node.links.peers()).toEqual([])
 })

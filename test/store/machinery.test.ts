@@ -5,12 +5,12 @@ import { memoryStorage } from '../../src/adapters/storage/memory'
 import { contextOf } from '../../src/core/clock/causal-context'
 import { failed, type Outcome, ok, versionVector } from '../../src/index'
 import type { StorageSession } from '../../src/store/adapter'
-import { openDisk } from '../../src/store/disk'
-import { firstSync } from '../../src/store/first-sync'
-import { inboundQueue } from '../../src/store/inbound-queue'
+import { Disk } from '../../src/store/disk'
+import { FirstSyncWatch } from '../../src/store/first-sync'
+import { InboundQueue } from '../../src/store/inbound-queue'
 import type { Clock } from '../../src/store/platform'
-import { namedTimers } from '../../src/store/timers'
-import { waiters } from '../../src/store/waiters'
+import { Timers } from '../../src/store/timers'
+import { Waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
 import { pause } from './support'
 
@@ -54,7 +54,7 @@ describe('named timers', () => {
   test('fire once, in place of one of the same name, and not when cancelled', () => {
     const clock = fakeClock()
     const fired: string[] = []
-    const timers = namedTimers(clock, timer => fired.push(`${timer} ${clock.monotonicMs()}`))
+    const timers = new Timers(clock, timer => fired.push(`${timer} ${clock.monotonicMs()}`))
     timers.set('a', 10)
     timers.set('b', 20)
     timers.set('b', 5)
@@ -67,7 +67,7 @@ describe('named timers', () => {
   test('one that is put off again and again costs no timer of the platform', () => {
     const clock = fakeClock()
     const fired: number[] = []
-    const timers = namedTimers(clock, () => fired.push(clock.monotonicMs()))
+    const timers = new Timers(clock, () => fired.push(clock.monotonicMs()))
     for (let i = 0; i < 100; i++) {
       timers.set('a', 10)
       clock.forward(1)
@@ -88,7 +88,7 @@ describe('turns', () => {
     const clock = fakeClock()
     const taken: number[] = []
     let slices = 0
-    const events = inboundQueue<number>(
+    const events = new InboundQueue<number>(
       clock,
       event => {
         taken.push(event)
@@ -116,7 +116,7 @@ describe('turns', () => {
 describe('waits', () => {
   test('end by their answer, by their deadline, or with the store; the process is held meanwhile', async () => {
     const clock = fakeClock()
-    const all = waiters(clock)
+    const all = new Waiters(clock)
     let answer: number | undefined
     const check = () => (answer === undefined ? undefined : ok(answer))
     const early = all.wait({ check, over: failed, deadline: '1s' })
@@ -135,7 +135,7 @@ describe('waits', () => {
   })
 
   test('are bounded: of too many of a kind the oldest ends, others stay, and what is answered at once ends none', async () => {
-    const all = waiters(fakeClock())
+    const all = new Waiters(fakeClock())
     const bound = { what: 'questions', most: 3 }
     const ended: string[] = []
     const ask = (name: string, of = bound, check = () => undefined as Outcome<string> | undefined) =>
@@ -160,7 +160,7 @@ describe('waits', () => {
     let listeners = 0
     signal.addEventListener = () => void listeners++
     signal.removeEventListener = () => void listeners--
-    const all = waiters(fakeClock())
+    const all = new Waiters(fakeClock())
     let answer: number | undefined
     const wait = all.wait({ check: () => (answer === undefined ? undefined : ok(answer)), over: failed, signal })
     expect(listeners).toBe(1)
@@ -177,7 +177,7 @@ test('a first sync is done when the changes that the first peer had then are her
     const sync = { peers: new Map([['a', { heardMs: 1, seen: seen(theirs) }]]), replica: { seen: seen(ours) } }
     return { eventual: { sync }, outbox: { role: 'equal' } } as unknown as NodeState
   }
-  const watch = firstSync(false, () => undefined, false)
+  const watch = new FirstSyncWatch(false, false)
   expect(watch.look(state(5, 0))).toMatchObject({ missing: 5, isDone: false })
   expect(watch.look(state(10, 5))).toMatchObject({ missing: 0, isDone: true })
 })
@@ -189,7 +189,7 @@ describe('a disk', () => {
     const storage = memoryStorage()
     const saved: number[] = []
     const session = (await storage.open()) as StorageSession
-    const disk = openDisk(session, { saved: token => saved.push(token), failed: () => undefined })
+    const disk: Disk = new Disk(session, { saved: token => saved.push(token) }, { failed: () => undefined })
     storage.hold()
     disk.put('a', bytes(1), 1)
     disk.flush()
@@ -199,7 +199,7 @@ describe('a disk', () => {
     disk.flush()
     expect([saved, disk.isIdle()]).toEqual([[], false])
     storage.release()
-    while (!disk.isIdle()) await disk.written()
+    while (!disk.isIdle()) await disk.writing
     await disk.close()
     expect(saved).toEqual([1, 4])
     expect([...storage.records()]).toEqual([['a', bytes(2)]])
@@ -209,19 +209,22 @@ describe('a disk', () => {
     const storage = memoryStorage()
     const [saved, failures]: [number[], string[]] = [[], []]
     const session = (await storage.open()) as StorageSession
-    const disk = openDisk(session, {
-      saved: token => saved.push(token),
-      failed: () => failures.push(disk.problem() as string),
-    })
+    const disk: Disk = new Disk(
+      session,
+      { saved: token => saved.push(token) },
+      {
+        failed: () => failures.push(disk.failure as string),
+      },
+    )
     storage.failWith(new Error('full'))
     disk.put('a', bytes(1), 1)
     disk.flush()
     disk.put('a', bytes(2), 2)
-    await disk.written()
+    await disk.writing
     storage.failWith(undefined)
     disk.put('a', bytes(3), 3)
     disk.flush()
-    await disk.written()
+    await disk.writing
     expect([saved, failures, disk.isIdle(), storage.records().size]).toEqual([[], ['full'], true, 0])
   })
 })

@@ -1,10 +1,12 @@
 // Stores that are wrong in one way each, and what an application would see of it: the tests of a store can fail.
 
 import { describe, expect, test } from 'vitest'
-import { type Watched, type Watchers, watchers } from '../../src/store/watchers'
+import { type Watched, Watchers } from '../../src/store/watchers'
+
+type Listeners = Pick<Watchers, 'watch' | 'tell'>
 
 /** What listeners must hold to, told of any implementation; the complaint, if there is one. */
-function complaintAbout(make: (onError: (error: unknown) => void) => Watchers): string | undefined {
+function complaintAbout(make: (onError: (error: unknown) => void) => Listeners): string | undefined {
   const errors: unknown[] = []
   const all = make(error => errors.push(error))
   let value = 0
@@ -35,7 +37,7 @@ function naive({
   tellsAlways = false,
   tellsEnded = false,
   stopsAtErrors = false,
-}): (onError: (error: unknown) => void) => Watchers {
+}): (onError: (error: unknown) => void) => Listeners {
   return onError => {
     const reads: { read: () => unknown; listeners: ((value: never) => void)[]; last: unknown[] }[] = []
     return {
@@ -73,15 +75,13 @@ function naive({
           }
         }
       },
-      tellSync: () => undefined,
-      count: () => 0,
     }
   }
 }
 
 describe('listeners', () => {
   test('keep the rules, also written naively', () => {
-    expect(complaintAbout(watchers)).toBe(undefined)
+    expect(complaintAbout(onError => new Watchers(onError))).toBe(undefined)
     expect(complaintAbout(naive({}))).toBe(undefined)
   })
 

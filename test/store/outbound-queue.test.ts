@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/store/adapter'
-import { outboundQueue, repeats } from '../../src/store/connections/outbound-queue'
+import { OutboundQueue } from '../../src/store/connections/outbound-queue'
 import { testTimers } from './wires'
 
 const mebi = 1024 * 1024
@@ -24,7 +24,7 @@ function slow() {
       timers.pass(10)
     }
   }
-  return { queue: outboundQueue(connection, timers), sent, pass }
+  return { queue: new OutboundQueue(connection, timers, () => {}), sent, pass }
 }
 
 test('a connection never buffers more than 2 MiB, and gets everything in order', () => {
@@ -49,24 +49,28 @@ test('a connection never buffers more than 2 MiB, and gets everything in order',
 test('what waits is handed over before a connection is closed, and dropped when it is lost', () => {
   const [closed, lost] = [slow(), slow()]
   for (const { queue } of [closed, lost]) queue.push(Array.from({ length: 9 }, frame))
-  closed.queue.flush()
+  closed.queue.hand(true)
   lost.queue.clear()
   lost.pass(1000)
   expect([closed.sent.length, lost.sent.length]).toEqual([9, 2])
 })
 
 test('a long message is not repeated while most of it still waits', () => {
-  const messages = repeats()
   const changes = (to: 'eventual' | 'causal') =>
     ({ to, sync: { kind: 'changes', session: 1, to: 2, from: 0, upTo: 1, bytes: new Uint8Array() } }) as const
   const long = 10 * mebi
-  const waits = (bytes: number) => ({ waitingBytes: () => bytes })
-  expect(messages.isDue('b', changes('eventual'), long, waits(0))).toBe(true)
-  expect(messages.isDue('b', changes('eventual'), long, waits(9 * mebi))).toBe(false)
-  expect(messages.isDue('b', changes('eventual'), 100, waits(9 * mebi))).toBe(true)
-  expect(messages.isDue('b', changes('causal'), long, waits(9 * mebi))).toBe(true)
-  expect(messages.isDue('c', changes('eventual'), long, waits(9 * mebi))).toBe(true)
-  expect(messages.isDue('b', changes('eventual'), long, waits(mebi))).toBe(true)
-  messages.forget('b')
-  expect(messages.isDue('b', changes('eventual'), long, waits(9 * mebi))).toBe(true)
+  let waiting = 0
+  const connection = { label: 'slow', info: {}, send() {}, close() {}, bufferedBytes: () => waiting }
+  const [queue, other] = [0, 1].map(() => new OutboundQueue(connection, testTimers(), () => {})) as [
+    OutboundQueue,
+    OutboundQueue,
+  ]
+  expect(queue.isDue(changes('eventual'), long)).toBe(true)
+  waiting = 9 * mebi
+  expect(queue.isDue(changes('eventual'), long)).toBe(false)
+  expect(queue.isDue(changes('eventual'), 100)).toBe(true)
+  expect(queue.isDue(changes('causal'), long)).toBe(true)
+  expect(other.isDue(changes('eventual'), long)).toBe(true)
+  waiting = mebi
+  expect(queue.isDue(changes('eventual'), long)).toBe(true)
 })

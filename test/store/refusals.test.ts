@@ -4,7 +4,7 @@ import { addWinsSet, eventual, lwwMap, pnCounter } from 'meldkit'
 import { open, type Rejection, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { refusals } from '../../src/store/connections/refusals'
+import { Refusals } from '../../src/store/connections/refusals'
 import { ownTime, quick, until } from './support'
 
 const schema = { likes: eventual(pnCounter()) }
@@ -139,7 +139,8 @@ describe('what counts as refused', () => {
   const follow = () => {
     const { clock, pass } = ownTime()
     const log: string[] = []
-    const it = refusals({ clock, onRefused: undefined, onError() {}, log: text => log.push(text), changed() {} })
+    warnings.mockImplementation(text => void log.push(text))
+    const it = new Refusals({ clock, options: {}, onError() {}, changed() {} })
     return { it, log, pass }
   }
 
@@ -157,7 +158,7 @@ describe('what counts as refused', () => {
     const { it, log } = follow()
     it.ended(connection, { ...theirs, reason })
     it.ended(connection, { ...theirs, reason, wasOpen: true })
-    expect([it.problem(), it.now(), log]).toEqual([undefined, {}, []])
+    expect([it.problem(), it.reasons, log]).toEqual([undefined, {}, []])
   })
 
   test('another protocol, as each side tells it', () => {

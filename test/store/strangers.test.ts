@@ -3,9 +3,9 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/connections/frame'
+import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeHello, type Hello } from '../../src/store/connections/hello'
-import { strangers } from '../../src/store/connections/pending-peers'
+import { Strangers } from '../../src/store/connections/pending-peers'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 
 const server = (options: Parameters<typeof testNode>[1] = {}) =>
@@ -14,7 +14,7 @@ const server = (options: Parameters<typeof testNode>[1] = {}) =>
 /** A client that connects, and what it can send. */
 function client(node: TestNode, self: Partial<Hello> = {}) {
   const end = testEnd(node, 'client', true)
-  const writer = frameWriter(64_000)
+  const writer = new FrameWriter(64_000)
   const send = (...frames: Uint8Array[]) => {
     for (const frame of frames) if (end.closed === undefined) end.handlers.frame(frame)
   }
@@ -125,7 +125,7 @@ describe('who is not let in yet', () => {
 })
 
 test('what was borrowed for long hellos is given back', () => {
-  const all = strangers(1000)
+  const all = new Strangers(1000)
   const enter = () => {
     const it = all.enter(() => {}, true)!
     return [it, it.sent(16_000)] as const
@@ -138,7 +138,7 @@ test('what was borrowed for long hellos is given back', () => {
     it.gone()
     it.gone()
   }
-  expect(all.count()).toBe(0)
+  expect(all.count).toBe(0)
   expect(Array.from({ length: 200 }, enter).filter(([, problem]) => problem === undefined)).toHaveLength(let1.length)
 })
 

@@ -4,7 +4,7 @@ import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test } from 'vitest'
-import { frameWriter } from '../../src/store/connections/frame'
+import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeWelcome } from '../../src/store/connections/grant'
 import { localFields, pause, quick, until } from './support'
 
@@ -25,7 +25,7 @@ const unaware = ({ label, start }: Transport): Transport => ({
     start({
       ...host,
       connected(connection) {
-        const writer = frameWriter(host.frameBytesMax)
+        const writer = new FrameWriter(host.frameBytesMax)
         writer.frames('hello')
         const welcome = writer.frames('welcome', encodeWelcome(undefined))[0]!
         let [sent, received] = [0, 0]

@@ -2,8 +2,9 @@
 
 import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
 import type { Hello } from '../../src/store/connections/hello'
+import type { LinkEvents } from '../../src/store/connections/link-events'
 import type { LinksLimits } from '../../src/store/connections/link-limits'
-import { type LinkEvents, type Links, type LinksOptions, links } from '../../src/store/connections/links'
+import { type Links, type LinksOptions, links } from '../../src/store/connections/standalone-links'
 import { repeating } from '../../src/store/timers'
 
 export const hello = (name: string, more: Partial<Hello> = {}): Hello => ({

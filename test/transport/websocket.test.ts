@@ -10,7 +10,7 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { type WebSocketServerOptions, webSocketServer } from 'meldkit/transport/websocket-server'
 import { afterEach, describe, expect, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
-import { frameWriter } from '../../src/store/connections/frame'
+import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeHello } from '../../src/store/connections/hello'
 import { systemClock } from '../../src/store/platform'
 import { repeating } from '../../src/store/timers'
@@ -355,24 +355,24 @@ describe('nodes over WebSockets', () => {
   test('messages of many frames pass; a replayed, a cut and a garbled frame close the connection that they came by alone', async () => {
     const server = await serverNode()
     const client = await clientNode(server.url)
-    client.links.to('server')?.send(new Uint8Array(3_000_000).fill(5))
+    client.links.send('server', new Uint8Array(3_000_000).fill(5))
     await until('it has come', () => server.got.includes(3_000_000))
 
     const wrongs: Record<string, (frame: Uint8Array) => readonly Uint8Array[]> = {
       replayed: frame => [frame, frame],
       cut: frame => [frame.subarray(0, frame.length - 1)],
       garbled: frame => [frame.map((byte, i) => (i === 20 ? byte ^ 1 : byte))],
-      reordered: frame => [frameWriter(1000).frames('ping')[0]!, frame],
+      reordered: frame => [new FrameWriter(1000).frames('ping')[0]!, frame],
     }
     for (const [name, wrong] of Object.entries(wrongs)) {
       const bad = await raw(server.url)
-      const writer = frameWriter(10_000)
+      const writer = new FrameWriter(10_000)
       bad.send(writer.frames('hello', encodeHello(hello(`bad ${name}`)))[0]!)
       for (const frame of writer.frames('welcome')) bad.send(frame)
       for (const frame of wrong(writer.frames('message', new Uint8Array(100))[0]!)) bad.send(frame)
       expect(await bad.ended, name).toMatch(/^4001 input was refused/)
     }
-    client.links.to('server')?.send(new Uint8Array(7))
+    client.links.send('server', new Uint8Array(7))
     await until('the good one is heard', () => server.got.includes(7))
     expect(client.told).toEqual(['+server 1'])
   })
@@ -381,7 +381,7 @@ describe('nodes over WebSockets', () => {
     const server = await serverNode({ turnBytesMax: 100_000, inboundBytesMax: 1_000_000 })
     const quiet = await clientNode(server.url, 'quiet')
     const flood = await raw(server.url)
-    const writer = frameWriter(100_000)
+    const writer = new FrameWriter(100_000)
     flood.send(writer.frames('hello', encodeHello(hello('flood')))[0]!)
     await new Promise(resolve => flood.once('message', resolve))
     for (const frame of writer.frames('welcome')) flood.send(frame)
@@ -391,7 +391,7 @@ describe('nodes over WebSockets', () => {
     for (let sent = 0; sent < total; sent += 50_000) {
       for (const frame of writer.frames('message', new Uint8Array(50_000))) flood.send(frame)
       while (flood.bufferedAmount > 1_000_000) await new Promise(resolve => setTimeout(resolve, 1))
-      if (sent === 10_000_000) quiet.links.to('server')?.send(new Uint8Array(3))
+      if (sent === 10_000_000) quiet.links.send('server', new Uint8Array(3))
       if (sent % 1_000_000 > 0) continue
       // What is garbage by now is not kept.
       collect()
@@ -408,7 +408,7 @@ describe('nodes over WebSockets', () => {
   test('a client whose network died without a word is given up, and comes back', async () => {
     const server = await serverNode({ keepAliveMs: 20 })
     const dead = await raw(server.url)
-    const writer = frameWriter(10_000)
+    const writer = new FrameWriter(10_000)
     dead.send(writer.frames('hello', encodeHello(hello('dead')))[0]!)
     for (const frame of writer.frames('welcome')) dead.send(frame)
     // It takes what it is sent, and answers nothing.

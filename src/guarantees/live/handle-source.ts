@@ -35,11 +35,11 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
   let silent: readonly string[] = []
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
-    const node = context.currentNode()
+    const { links } = context.currentNode().peers
     const nowMs = context.clock.monotonicMs()
     const quietFor = (ms: number): readonly string[] =>
-      votersOf(context.state().members).filter(name => nowMs - (node.heardMs(name) ?? nowMs) >= ms)
-    for (const name of quietFor(answerMs)) node.ping(name)
+      votersOf(context.state().members).filter(name => nowMs - (links.to(name)?.heardMs ?? nowMs) >= ms)
+    for (const name of quietFor(answerMs)) links.to(name)?.write('ping')
     const before = silent
     silent = quietFor(2 * answerMs)
     if (silent.join() !== before.join()) context.watchers.tell()

@@ -34,9 +34,9 @@ export async function changeMembers(
 
 /** Strong data would wait for a new member that is not connected, perhaps for ever if its name is misspelt. */
 function whoIsAway(context: StoreContext, added: readonly string[]): string | undefined {
-  const { name: self, connected } = context.currentNode()
+  const { name: self, peers } = context.currentNode()
   const { members, removed } = context.state().members
-  const away = added.find(name => ![self, ...members, ...removed, ...connected].includes(name))
+  const away = added.find(name => ![self, ...members, ...removed, ...peers.names].includes(name))
   return away && `The store ${away} is not connected to this one. Check its name, and open it before you add it.`
 }
 

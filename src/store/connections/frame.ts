@@ -26,20 +26,13 @@ export interface FrameLimits {
   readonly messageBytesMax: number
 }
 
-/** Makes the frames of one direction of one connection. */
-export interface FrameWriter {
-  /** The frames for one message, none longer than allowed, to be sent in this order. */
-  readonly frames: (kind: FrameKind, body?: Uint8Array) => Uint8Array[]
-}
-
-/** Makes a writer of frames; they are numbered from 0. O(bytes): each byte is copied once. */
-export const frameWriter = (frameBytesMax: number): FrameWriter => new NumberingWriter(frameBytesMax)
-
-class NumberingWriter implements FrameWriter {
+/** Makes the frames of one direction of one connection. O(bytes): each byte is copied once. */
+export class FrameWriter {
   private number = 0
 
   constructor(private readonly frameBytesMax: number) {}
 
+  /** Returns the frames for one message, none longer than allowed, to be sent in this order. */
   frames(kind: FrameKind, body: Uint8Array = nothing): Uint8Array[] {
     const bodyMax = this.frameBytesMax - frameHeaderBytes
     const frames: Uint8Array[] = []
@@ -72,63 +65,41 @@ export interface Received {
   readonly body: Uint8Array
 }
 
-/** Reads the frames of one direction of one connection. */
-export interface FrameReader {
-  /**
-   * Takes the next frame; undefined after a part of a message that is not whole yet.
-   *
-   * @throws DecodeError on anything but the next frame as it was sent. The connection cannot go on after that.
-   */
-  readonly take: (frame: Uint8Array) => Received | undefined
-}
-
-/** Makes a reader of frames. Memory: twice the bytes of the parts that came, so at most twice `messageBytesMax`. */
-export const frameReader = (limits: FrameLimits): FrameReader => new JoiningReader(limits)
-
-class JoiningReader implements FrameReader {
+/** Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice `messageBytesMax`. */
+export class FrameReader {
   private next = 0
   private parts: Uint8Array = nothing
   private partsLength = 0
 
   constructor(private readonly limits: FrameLimits) {}
 
+  /**
+   * Takes the next frame. Returns undefined after a part of a message.
+   *
+   * @throws DecodeError on anything but the next frame as it was sent. The connection cannot continue after that.
+   */
   take(frame: Uint8Array): Received | undefined {
     const kind = checkFrame(frame, this.next, this.limits.frameBytesMax)
     this.next = (this.next + 1) >>> 0
     const body = frame.subarray(frameHeaderBytes)
-    if (kind === 'part') {
-      if (body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
-      this.append(body)
-      return undefined
-    }
-    if (this.partsLength === 0) {
-      this.checkLength(body.length)
-      return { kind, body }
-    }
-    if (kind !== 'message') throw new DecodeError('malformed', 0, 'the rest of a message', kind)
-    this.append(body)
-    const whole = this.parts.subarray(0, this.partsLength)
-    this.parts = nothing
-    this.partsLength = 0
-    return { kind, body: whole }
-  }
-
-  private append(body: Uint8Array): void {
-    const length = this.partsLength + body.length
-    this.checkLength(length)
-    if (length > this.parts.length) {
-      const larger = new Uint8Array(Math.min(Math.max(length, 2 * this.parts.length), this.limits.messageBytesMax))
-      larger.set(this.parts.subarray(0, this.partsLength))
-      this.parts = larger
-    }
-    this.parts.set(body, this.partsLength)
-    this.partsLength = length
-  }
-
-  private checkLength(length: number): void {
     const { messageBytesMax } = this.limits
+    const length = this.partsLength + body.length
+    const isPart = kind === 'part'
+    if (isPart && body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
+    if (this.partsLength > 0 && !isPart && kind !== 'message')
+      throw new DecodeError('malformed', 0, 'the rest of a message', kind)
     if (length > messageBytesMax)
       throw new DecodeError('limit', frameHeaderBytes, `a message of at most ${messageBytesMax} bytes`, length)
+    if (this.partsLength === 0 && !isPart) return { kind, body }
+    let { parts } = this
+    if (length > parts.length) {
+      parts = new Uint8Array(Math.min(Math.max(length, 2 * parts.length), messageBytesMax))
+      parts.set(this.parts)
+    }
+    parts.set(body, this.partsLength)
+    this.parts = isPart ? parts : nothing
+    this.partsLength = isPart ? length : 0
+    return isPart ? undefined : { kind, body: parts.subarray(0, length) }
   }
 }
 

@@ -3,7 +3,7 @@
  *
  * Each has a small allowance of its own. What goes beyond it, such as long credentials, comes out of a budget that all share.
  */
-import { FewMap, FewSet } from '../few'
+import { FewMap } from '../few'
 
 /** Counts what one peer sends before it is let in. */
 export interface Stranger {
@@ -11,17 +11,6 @@ export interface Stranger {
   readonly sent: (bytes: number) => string | undefined
   /** The peer was let in, or its connection has closed. */
   readonly gone: () => void
-}
-
-/** All peers that wait to be let in. */
-export interface Strangers {
-  /**
-   * Takes one more. Where too many wait, the oldest that has sent nothing is closed; undefined if all have sent something.
-   *
-   * @param isClient whether the peer connected to this side. It has nothing to send but its hello, since it is told nothing yet.
-   */
-  readonly enter: (close: (reason: string) => void, isClient: boolean) => Stranger | undefined
-  readonly count: () => number
 }
 
 /** What one stranger makes this side hold at most, but for the shared budget. */
@@ -33,62 +22,55 @@ const laterBytesMax = 1024
 /** What a waiting frame takes beside its bytes, as measured. */
 const frameOverheadBytes = 200
 
-/** Begins without any. O(1) for each connection and frame. */
-export const strangers = (countMax: number): Strangers => new Waiting(countMax)
-
-class Waiting implements Strangers {
-  readonly all = new FewSet<Stranger>()
+/** All peers that wait for authorization. O(1) for each connection and frame. */
+export class Strangers {
+  count = 0
   /** Those that have sent nothing, the oldest first. */
-  readonly silent = new FewMap<Stranger, (reason: string) => void>()
-  sharedBytes = 0
+  private readonly silent = new FewMap<Stranger, (reason: string) => void>()
+  private sharedBytes = 0
 
   constructor(private readonly countMax: number) {}
 
-  count(): number {
-    return this.all.size
-  }
-
+  /**
+   * Adds a peer. If too many wait, the oldest silent one is closed. Returns undefined if all have sent something.
+   *
+   * @param isClient true if the peer connected to this node. It has nothing to send but its hello, since it has received nothing yet.
+   */
   enter(close: (reason: string) => void, isClient: boolean): Stranger | undefined {
-    if (this.all.size >= this.countMax) {
-      const [oldest] = this.silent.values()
-      if (oldest === undefined) return undefined
-      oldest('nothing was sent while other clients wait to connect')
+    const { silent } = this
+    if (this.count >= this.countMax) {
+      const [closeOldest] = silent.values()
+      if (closeOldest === undefined) return undefined
+      closeOldest('nothing was sent while other clients wait to connect')
     }
-    const it = new Counted(this, isClient)
-    this.all.add(it)
-    this.silent.set(it, close)
-    return it
-  }
-}
-
-class Counted implements Stranger {
-  private ownBytes = 0
-  private borrowedBytes = 0
-  private laterBytes = 0
-
-  constructor(
-    private readonly others: Waiting,
-    private readonly isClient: boolean,
-  ) {}
-
-  sent(bytes: number): string | undefined {
-    // Text takes up to twice its bytes in memory.
-    const cost = frameOverheadBytes + (this.others.silent.delete(this) ? 2 * bytes : bytes)
-    if (this.ownBytes > 0) this.laterBytes += cost
-    if (this.isClient && this.laterBytes > laterBytesMax) return 'data was sent before the handshake finished'
-    const borrowed = Math.max(0, this.ownBytes + cost - ownBytesMax) - this.borrowedBytes
-    this.ownBytes += cost
-    if (borrowed <= 0) return undefined
-    if (this.others.sharedBytes + borrowed > sharedBytesMax)
-      return 'too many large handshakes are waiting for authorization'
-    this.borrowedBytes += borrowed
-    this.others.sharedBytes += borrowed
-    return undefined
-  }
-
-  gone(): void {
-    if (!this.others.all.delete(this)) return
-    this.others.silent.delete(this)
-    this.others.sharedBytes -= this.borrowedBytes
+    let isGone = false
+    let heldBytes = 0
+    let laterBytes = 0
+    let borrowedBytes = 0
+    const stranger: Stranger = {
+      sent: bytes => {
+        const isFirst = silent.delete(stranger)
+        // Text takes up to twice its bytes in memory.
+        const cost = frameOverheadBytes + (isFirst ? 2 * bytes : bytes)
+        if (!isFirst) laterBytes += cost
+        if (isClient && laterBytes > laterBytesMax) return 'data was sent before the handshake finished'
+        heldBytes += cost
+        const more = Math.max(0, heldBytes - ownBytesMax) - borrowedBytes
+        if (this.sharedBytes + more > sharedBytesMax) return 'too many large handshakes are waiting for authorization'
+        borrowedBytes += more
+        this.sharedBytes += more
+        return undefined
+      },
+      gone: () => {
+        if (isGone) return
+        isGone = true
+        this.count--
+        this.sharedBytes -= borrowedBytes
+        silent.delete(stranger)
+      },
+    }
+    this.count++
+    silent.set(stranger, close)
+    return stranger
   }
 }

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
-import { frameReader, frameWriter } from '../../../src/store/connections/frame'
+import { FrameReader, FrameWriter } from '../../../src/store/connections/frame'
 import { encodeHello, type Hello } from '../../../src/store/connections/hello'
 import type { NodeMessage } from '../../node/support/full-node'
 import { decodeMessage, encodeMessage } from '../../node/support/full-node'
@@ -17,7 +17,7 @@ export interface Attacker {
   /** Sends bytes as they are. */
   readonly raw: (bytes: Uint8Array) => void
   /** The frames of the next message of this direction, not sent. */
-  readonly frames: ReturnType<typeof frameWriter>['frames']
+  readonly frames: FrameWriter['frames']
   /** Sends a message in frames that are right. */
   readonly say: (message: NodeMessage | Uint8Array) => void
   /** Says hello and welcome, and waits until it is let in. */
@@ -38,8 +38,8 @@ export const hello = (changes: Partial<Hello> = {}): Hello => ({
 /** Connects; what comes is heard until `socket.pause()`. */
 export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<Attacker> {
   const socket = new WebSocket(`ws://127.0.0.1:${port}`, [subprotocol])
-  const writer = frameWriter(limits.frameBytesMax)
-  const reader = frameReader(limits)
+  const writer = new FrameWriter(limits.frameBytesMax)
+  const reader = new FrameReader(limits)
   const heard: NodeMessage[] = []
   let isClosed = false
   let isWelcome = false

@@ -1,0 +1,83 @@
+/**
+ * What `authorize` adds to connections: it admits peers, and tells them when their permissions change.
+ *
+ * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
+ */
+import type { Connection } from '../adapter'
+import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './grant'
+import type { Hello } from './hello'
+import type { Gate, Link } from './link'
+import type { Admission } from './link-events'
+import type { NodeLinks } from './links'
+
+/** Without `authorize`, every peer is accepted, and only `permit` restricts it. */
+export function gateOf(authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>): Gate {
+  return {
+    tell,
+    // No closure here may use `hello`: its credentials must not stay in memory until there is an answer.
+    admit(link, hello) {
+      if (authorize === undefined) {
+        link.accept()
+        return
+      }
+      const failed = (error: unknown): void => {
+        link.stop('not authorized', 'refused')
+        link.setup.events.failed?.(error)
+      }
+      let answer: Admission | Promise<Admission>
+      try {
+        answer = authorize(link.connection, hello)
+      } catch (error) {
+        failed(error)
+        return
+      }
+      if (isPromise(answer))
+        Promise.resolve(answer)
+          .then(answer => decide(link, answer))
+          .catch(failed)
+      else decide(link, answer)
+    },
+  }
+}
+
+const isPromise = (answer: Admission | Promise<Admission>): answer is Promise<Admission> =>
+  typeof (answer as { readonly then?: unknown } | undefined)?.then === 'function'
+
+function decide(link: Link, answer: Admission): void {
+  if (answer === true) link.accept(everything)
+  else if (typeof answer !== 'object' || answer === null)
+    link.stop((typeof answer === 'string' && answer) || 'not authorized', 'refused')
+  else if (isRefusal(answer)) link.stop(answer.refuse, answer.retry === false ? 'final' : 'refused')
+  else link.accept(grantOf(answer))
+}
+
+function tell(link: Link): void {
+  const { given, knowsPermissions } = link
+  // An earlier release would take hidden fields for missing ones.
+  if (!knowsPermissions && Array.isArray(given?.read))
+    link.stop(
+      'this client can read only some fields, which its release of Meldkit does not support: update it',
+      'refused',
+    )
+  else if (knowsPermissions && link.told !== given) {
+    link.told = given
+    link.write('permissions', encodeGrant(given))
+  }
+}
+
+/** Changes a peer's permissions; undefined disconnects it. Returns false if the peer is not connected. */
+export function permit(links: NodeLinks, peer: string, given: Grant | undefined): boolean {
+  // Also those that are still in their handshake, which would otherwise open with the old permissions.
+  const found = [...links.all].filter(link => link.name === peer)
+  for (const link of found) {
+    if (given === undefined) link.close('no longer authorized', 'refused')
+    // What `authorize` answers now may be older than this.
+    else if (!link.isAccepted()) link.close('permissions have changed')
+    else {
+      link.given = given
+      if (link.stage === 'open') tell(link)
+    }
+  }
+  if (given !== undefined && links.open.has(peer)) links.setup.events.permitted?.(links.peerOf(peer))
+  return found.length > 0
+}

@@ -1,0 +1,45 @@
+/** What all node instances of a store share. `open-store.ts` implements it. */
+
+import type { OperationId } from '../core/base/operation-id'
+import type { Outcome } from '../core/base/outcome'
+import type { NodeEffect, NodeReply } from '../node/node-event'
+import type { NodeMessage } from '../node/node-message'
+import type { Refusals } from './connections/refusals'
+import type { StoreObserver } from './observer'
+import type { StoreOptions } from './options'
+import type { PageEvents } from './page-events'
+import type { Plan } from './plan'
+import type { Clock } from './platform'
+import type { Rights } from './rights'
+
+export interface StoreHost {
+  readonly plan: Plan
+  readonly options: StoreOptions
+  readonly clock: Clock
+  readonly random: () => number
+  readonly page: PageEvents
+  readonly observer: OwnObserver | undefined
+  readonly refusals: Refusals
+  /** The permissions of this store at its servers. */
+  readonly rights: Rights
+  readonly onError: (error: unknown) => void
+  /** Set by the first request that is answered later (`ask-members.ts`). */
+  questions: ReplyListener | undefined
+  /** Called after a batch of events, when all their effects are under way. */
+  readonly settled: () => void
+  /** Called when a peer has rejected a change that was made here. */
+  readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
+}
+
+/** The application's observer, as `observed.ts` wraps it. */
+export interface OwnObserver extends StoreObserver {
+  /** Called with each message to a single peer. */
+  readonly sending?: ((message: NodeMessage) => void) | undefined
+}
+
+/** Receives the answers of the node. */
+export interface ReplyListener {
+  readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
+  /** The node was replaced: it answers nothing more. */
+  readonly ended: (reason: string) => void
+}

@@ -1,0 +1,35 @@
+/** A queue whose operations all take O(1), however long it is. An empty one holds no array. */
+
+interface Cell<Item> {
+  readonly item: Item
+  next: Cell<Item> | undefined
+}
+
+export class Queue<Item> {
+  private head: Cell<Item> | undefined
+  private tail: Cell<Item> | undefined
+
+  /** Returns the oldest item, or undefined if the queue is empty. */
+  first(): Item | undefined {
+    return this.head?.item
+  }
+
+  push(item: Item): void {
+    const cell = { item, next: undefined }
+    if (this.tail === undefined) this.head = cell
+    else this.tail.next = cell
+    this.tail = cell
+  }
+
+  /** Removes and returns the oldest item. */
+  shift(): Item | undefined {
+    const { head } = this
+    if (head === this.tail) this.clear()
+    else this.head = head?.next
+    return head?.item
+  }
+
+  clear(): void {
+    this.head = this.tail = undefined
+  }
+}
