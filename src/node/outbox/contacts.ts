@@ -2,14 +2,13 @@
  * Records the peers that connect and disconnect.
  */
 
-import { show } from '../../core/base/error'
 import { votersOf } from '../members'
 import type { StepContext } from '../part'
 import { tellMachines } from '../replicated/part'
 import { partialWith } from '../replicated/partial-state'
 import { post, setOutbox } from './context'
 import { cancelResets, endLink, endLinks } from './follow'
-import { arrange, assumedHello, greet } from './roles'
+import { arrange, assumedHello } from './roles'
 import type { OutboxSettings } from './settings'
 import { type Contact, newContact } from './state'
 
@@ -32,20 +31,8 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
   if (hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { denied })
-  // The role comes first on a connection, unless this peer changes it.
-  if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
-  arrange(context, settings, peer)
-  if (hasOutbox || context.outbox.role !== 'follower') return
-  if (role === 'client')
-    context.effects.push({
-      kind: 'disconnect',
-      peer,
-      reason: 'Update Meldkit: this client connects to an edge server.',
-    })
-  else if (decides) {
-    const text = `Store: the server ${show(peer)} runs an earlier release. Changes wait here until you update Meldkit there.`
-    context.effects.push({ kind: 'warning', text })
-  }
+  if (hello?.role === 'authority') arrange(context, settings, peer)
+  else settings.serving().meet(context, settings, peer, isAsking)
 }
 
 export function forget(context: StepContext, settings: OutboxSettings, peer: string): void {

@@ -7,7 +7,6 @@ import { getOf } from '../../core/clock/replica-map'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
-import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { Mutable, StepContext } from '../part'
@@ -49,7 +48,8 @@ export function savedOf(node: OfNode, of: DataClass): CausalContext {
     : joinContexts(node[of].disk.saved, disk.saved ?? follower.shown.seen)
 }
 
-export const followerOf = (node: OfNode, of: DataClass): Follower => node.outbox[of].follower as Follower
+export const followerOf = (node: Pick<OfNode, 'outbox'>, of: DataClass): Follower =>
+  node.outbox[of].follower as Follower
 export const contactOf = (node: OfNode, name: string): Contact => node.outbox.contacts.get(name) as Contact
 
 /** Returns true if a peer is an authority, or an edge of which this store is a client. */
@@ -83,6 +83,7 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
     hasMetServer,
     contacts,
     hidesFields,
+    isServing,
     upstream,
     round,
     hello,
@@ -103,6 +104,7 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
       hasMetServer,
       contacts,
       hidesFields,
+      isServing,
       upstream,
       round,
       hello,
@@ -237,11 +239,4 @@ export function addChange(
   if (of === 'causal') context.past = shown.seen
   setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })
   markDirty(context, settings)
-}
-
-/** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
-export function isSecondServer({ outbox, members }: StepContext, name: string): boolean {
-  const { upstream = name, contacts } = outbox
-  const areMembers = [name, upstream].every(each => votersOf(members).includes(each))
-  return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
 }

@@ -26,7 +26,6 @@ import { lacksOf } from '../replicated/partial-state'
 import {
   contactOf,
   followerOf,
-  isSecondServer,
   isServer,
   keepReasons,
   markDirty,
@@ -107,20 +106,10 @@ export function claimOf(context: StepContext, settings: ClassSettings): Claim {
   }
 }
 
-/** Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab. */
-export function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boolean {
-  return outbox.contacted === 'directly' && (options.dials > 0 || outbox.hasMetServer)
-}
-
 /** Asks a peer for confirmed state. For the upstream, all links must be ended. */
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
-  const { upstream } = context.outbox
+  const { upstream, isServing } = context.outbox
   const contact = contactOf(context, name)
-  // A client of unrelated servers has the changes of each. Only an import makes it ask for a repair.
-  const isMutual =
-    name !== upstream ||
-    ([...context.outbox.contacts.keys()].some(other => isSecondServer(context, other)) &&
-      classes.every(of => !hasDots(followerOf(context, of).unverified)))
   // A new session has nothing queued that the upstream could take for a submit.
   if (name === upstream)
     for (const of of classes) {
@@ -142,9 +131,7 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
       causal: isGreeted ? greeting(context, settings.causal, name) : 0,
     },
     claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
-    isMutual,
-    // A store with a server of its own keeps its data until that server has seen it.
-    canReset: name === upstream && (isServer(context.outbox, contact) || !hasOwnServer(context, settings)),
+    ...(isServing ? settings.serving().termsOf(context, settings, name) : { isMutual: false, canReset: true }),
     hasRepaired,
   })
 }

@@ -47,17 +47,21 @@ export interface Claim {
   readonly lacks: FieldSet
 }
 
+/** What a follower does if its confirmed state differs from that of the peer that it follows. */
+export interface Terms {
+  /** True if it may have more than that peer: it is a neighbor without a server, or a client of several. */
+  readonly isMutual: boolean
+  /** True if it gives up its confirmed state when the two disagree. */
+  readonly canReset: boolean
+}
+
 /** Asks for confirmed state. */
-export interface Follow {
+export interface Follow extends Terms {
   readonly kind: 'follow'
   readonly round: number
   readonly claims: ByClass<Claim>
   /** The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the dots. */
   readonly sessions: ByClass<number>
-  /** True if the sender may have more than the receiver: it is a neighbor without a server, or a client of several. */
-  readonly isMutual: boolean
-  /** True if the sender gives up its confirmed state when the two disagree. */
-  readonly canReset: boolean
   /** True if the sender has just sent a repair. */
   readonly hasRepaired: boolean
 }

@@ -20,6 +20,7 @@ import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { agree, joinLedgers, withoutHidden } from './agreement'
+import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
   confirmedOf,
@@ -27,11 +28,13 @@ import {
   followerOf,
   isServer,
   markDirty,
+  type OfNode,
   ownerOf,
   post,
   savedOf,
   setFollower,
   setLink,
+  startTimer,
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
@@ -182,8 +185,17 @@ function withChange(
   return after
 }
 
+/** Looks after the neighbors of a follower at the end of a step. */
+export function tendNeighbors(context: StepContext, settings: OutboxSettings, before: OfNode): void {
+  const { expectsServer, contacts } = context.outbox
+  const hasSinks = !expectsServer && [...contacts.values()].some(({ isSink }) => isSink)
+  if (hasSinks && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
+  for (const [name, { asked, eventual, causal }] of contacts)
+    if (asked || eventual.needs || causal.needs) resumeNeighbor(context, settings, name)
+}
+
 /** Answers a neighbor's `follow` once this store can, and asks for its entries again once their confirmed state has arrived. */
-export function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
+function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
   const { asked, eventual, causal } = contactOf(context, name)
   // A timer looks after a repair that waits.
   if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))

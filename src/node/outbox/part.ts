@@ -7,7 +7,6 @@ import { subtractContexts } from '../../core/clock/causal-context'
 import { reply } from '../effects'
 import { votersOf } from '../members'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
-import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
 import { editionOf } from '../old-storage/edition'
@@ -26,7 +25,6 @@ import {
 } from '../replicated/part'
 import { refuseMovedFields } from '../schema/moved-fields'
 import { connected, forget } from './contacts'
-import type { OfNode } from './context'
 import {
   contactOf,
   followerOf,
@@ -45,7 +43,7 @@ import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
 import { checkpoint, guarded, type Message, receive, showJoined } from './receive'
 import { loadOutbox } from './records'
-import { announce, arrange, firstRole } from './roles'
+import { arrange, firstRole } from './roles'
 import type { OutboxSettings } from './settings'
 import { startFollower, trimOutbox } from './shown'
 import { checkStall, watchStall } from './stall'
@@ -82,7 +80,8 @@ export function replicatedPart(settings: OutboxSettings): Part {
       arrange(context, settings)
       tellMembers(context, settings)
     },
-    followUp: context => showJoined(context, settings) || followUp(context, settings),
+    followUp: context =>
+      showJoined(context, settings) || (context.outbox.isServing && settings.serving().followUp(context, settings)),
     afterEvent(context, before) {
       if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
       afterEvent(context, settings, before)
@@ -185,48 +184,25 @@ function timerOut(context: StepContext, settings: OutboxSettings, timer: Timer):
   const name = timer[1] as TimerName
   const { timers, role } = context.outbox
   setOutbox(context, { timers: { ...timers, [name]: false } })
-  if (name === 'saved') settings.serving().reportSaved(context, settings)
-  else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
-  else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
-  else if (name === 'submit') submitAll(context, settings)
-  else if (role !== 'follower') return
-  else if (name === 'role') arrange(context, settings)
-  else checkStall(context, settings)
-}
-
-function followUp(context: StepContext, settings: OutboxSettings): boolean {
-  const gained = context.gained.shift()
-  if (gained?.delta) settings.peers().growCopies(context, settings[gained.of], gained.delta)
-  else if (gained) settings.serving().hideUnknown(context, settings, gained.of)
-  return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
-}
-
-function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
-  const { waiting, asked } = context.outbox[of].servers
-  return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
+  if (name === 'submit') submitAll(context, settings)
+  else if (name !== 'stall') settings.serving().timerOut(context, settings, name)
+  else if (role === 'follower') checkStall(context, settings)
 }
 
 const fewContacts = 16
 
 function afterEvent(context: StepContext, settings: OutboxSettings, before: NodeState): void {
-  const { role, awaiting, contacts } = context.outbox
-  if (awaiting.length > 0 && classes.some(of => hasSavedMore(context, before, of)))
-    startTimer(context, 'saved', settings.batchMs)
+  const { role, isServing, contacts } = context.outbox
+  if (isServing) settings.serving().watchSaved(context, settings, before)
   if (role !== 'follower' || contacts.size === 0 || isIdle(context.outbox, before.outbox)) return
-  // A neighbor that follows this store proves that the code is loaded.
-  const hasSinks = !context.outbox.expectsServer && [...contacts.values()].some(({ isSink }) => isSink)
-  if (hasSinks && settings.serving().hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
   const { upstream } = context.outbox
   const isOpen = upstream !== undefined && contactOf(context, upstream).source?.isOpen
   for (const of of classes)
     if (isOpen && followerOf(context, of).reset !== undefined) {
       settings.settling().finishReset(context, settings, of, upstream)
-      announce(context, settings)
+      if (isServing) settings.serving().announce(context, settings)
     }
-  // A neighbor can only wait after a message, which has loaded this code.
-  if (contacts.size > (upstream !== undefined && contactOf(context, upstream).hello?.role === 'authority' ? 1 : 0))
-    for (const [name, { asked, eventual, causal }] of context.outbox.contacts)
-      if (asked || eventual.needs || causal.needs) settings.serving().resumeNeighbor(context, settings, name)
+  if (isServing) settings.serving().tendNeighbors(context, settings, before)
   // Half the time, because the authority gathers again before it broadcasts.
   const gatherMs = settings.batchMs / 2
   // A single change leaves at once. Those that follow it closely gather.
@@ -253,17 +229,6 @@ function isIdle(now: OutboxState, before: OutboxState): boolean {
     eventual.follower?.outbox === before.eventual.follower?.outbox &&
     causal.follower?.outbox === before.causal.follower?.outbox &&
     eventual.follower?.reset === causal.follower?.reset &&
-    now.hello?.path.length === 1
-  )
-}
-
-function hasSavedMore(now: OfNode, before: OfNode, of: DataClass): boolean {
-  const [next, last] = [now.outbox[of], before.outbox[of]]
-  if (next.follower !== undefined)
-    return next.follower.durable !== last.follower?.durable || next.follower.savedBy !== last.follower.savedBy
-  return (
-    now[of].disk.saved !== before[of].disk.saved ||
-    now[of].sync.matrix !== before[of].sync.matrix ||
-    next.servers !== last.servers
+    (!now.isServing || now.hello?.path.length === 1)
   )
 }

@@ -1,15 +1,20 @@
 /**
- * The messages of the stores that follow this one: the clients of an authority, and the neighbors of a follower.
+ * The messages that a plain client never gets: those of an authority's clients, of equals, and of a follower's neighbors.
  */
 
 import { once } from '../../core/base/memo'
 import { contextLeq, joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
+import { hearMessage } from '../replicated/part'
+import { arrangeAll, greet } from './arrange'
 import { forget } from './contacts'
 import { contactOf, followerOf, post, setContact, setLink, setOutbox } from './context'
+import { refusesEarlier } from './direct-peers'
+import { endLink, endLinks } from './follow'
+import { receiveChunk } from './incoming'
 import type { Body } from './messages'
 import { addProvisional, passRepair, receiveEntries } from './neighbors'
-import { showJoined } from './receive'
+import { type Message, receiveAsFollower, receiveSync, showJoined } from './receive'
 import { assumedHello } from './roles'
 import { addAwaited } from './saved-reports'
 import type { OutboxSettings } from './settings'
@@ -24,7 +29,48 @@ function isFollower(context: StepContext, name: string): boolean {
   return contactOf(context, name).hello?.role === 'follower'
 }
 
-export function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+/** Routes a message by this store's role, and by what its sender is to it. */
+export function route(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
+  const { event, isDirect, isSink, source } = contactOf(context, from)
+  if (message.to === 'outbox') {
+    if (event.hasOutbox) receiveBody(context, settings, from, message.body)
+    return
+  }
+  const { kind } = message.sync
+  const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
+  if (isDirect) {
+    if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
+  } else if (context.outbox.role === 'follower') {
+    if (source?.isOpen || isAcknowledging) receiveSync(context, settings, from, message)
+  } else if (isSink && message.sync.kind === 'changes')
+    settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
+  else if (isAcknowledging) hearMessage(context, settings, from, message)
+}
+
+function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  const { role } = context.outbox
+  const contact = contactOf(context, from)
+  if (body.kind === 'hello') {
+    // The peer has seen a new connection where this store has not.
+    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
+    if (isRenewed) connectAgain(context, settings, contact)
+    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
+    // What was sent to it under its previous role means nothing now.
+    if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
+      // If it seemed to be a second server, the upstream has not compared all data.
+      if (from === context.outbox.upstream || contact.hello.role === 'authority') endLinks(context, settings)
+      else endLink(context, settings, from)
+    }
+    arrangeAll(context, settings, from)
+  } else if (body.kind === 'chunk') {
+    const whole = role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
+    if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
+  } else if (role === 'authority') receiveAsAuthority(context, settings, from, body)
+  else if (role === 'follower') receiveAsFollower(context, settings, from, body)
+}
+
+function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   if (contactOf(context, from).hello?.role === 'authority')
     settings.deciding().receiveFromEqual(context, settings, from, body)
   if (!isFollower(context, from)) return
@@ -57,7 +103,7 @@ export function receiveAsNeighbor(context: StepContext, settings: OutboxSettings
 }
 
 /** Starts over with a peer that has seen a new connection. */
-export function connectAgain(context: StepContext, settings: OutboxSettings, { event }: Contact): void {
+function connectAgain(context: StepContext, settings: OutboxSettings, { event }: Contact): void {
   const { peer } = event
   const before = contactOf(context, peer)
   forget(context, settings, peer)

@@ -1,5 +1,5 @@
 /**
- * Routes a peer's message by this store's role, and by what that peer is to it.
+ * Handles the messages that a follower gets from its sources. `receive-served.ts` routes all others.
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
@@ -12,12 +12,11 @@ import { hearMessage } from '../replicated/part'
 import { markNeedsUpgrade } from '../sync/receive-changes'
 import type { SyncState } from '../sync/sync-state'
 import { confirmedOf, contactOf, followerOf, post, setContact, setFollower, setLink } from './context'
-import { endLink, endLinks, receiveAnswer, restartMachine } from './follow'
+import { endLinks, receiveAnswer, restartMachine } from './follow'
 import type { Body, OutboxMessage } from './messages'
-import { arrange, greet } from './roles'
+import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
 import { dropSaved, showConfirmed } from './shown'
-import type { Contact } from './state'
 
 export type Message = ClassMessage | OutboxMessage
 
@@ -54,33 +53,19 @@ export function guarded(context: StepContext, from: string, message: Message, ru
 }
 
 export function receive(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
-  const { role, contacts } = context.outbox
+  const { role, contacts, isServing } = context.outbox
   const contact = contacts.get(from)
-  if (message.to === 'outbox') {
-    if (contact?.event.hasOutbox) receiveBody(context, settings, from, message.body)
-  } else if (contact === undefined) {
+  if (contact === undefined) {
     // A network that may lose messages has no connections, and only equals can use it.
-    if (!settings.isReliable && role !== 'follower') hearMessage(context, settings, from, message)
-  } else if (contact.isDirect) {
-    if (contact.event.hasOutbox || !settings.serving().refusesEarlier(context, from, message))
+    if (message.to !== 'outbox' && !settings.isReliable && role !== 'follower')
       hearMessage(context, settings, from, message)
-  } else if (role === 'follower') receiveSync(context, settings, from, contact, message)
-  else if (contact.isSink && message.sync.kind === 'changes')
-    settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
-  else if (contact.isSink && !hasData(message)) hearMessage(context, settings, from, message)
+  } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
+    settings.serving().route(context, settings, from, message)
+  else if (message.to === 'outbox') receiveAsFollower(context, settings, from, message.body)
+  else if (contact.source?.isOpen) receiveSync(context, settings, from, message)
 }
 
-const hasData = ({ sync: { kind } }: ClassMessage): boolean =>
-  kind === 'changes' || kind === 'fragment' || kind === 'part'
-
-function receiveSync(
-  context: StepContext,
-  settings: OutboxSettings,
-  from: string,
-  contact: Contact,
-  message: ClassMessage,
-): void {
-  if (!contact.source?.isOpen && (!contact.isSink || hasData(message))) return
+export function receiveSync(context: StepContext, settings: OutboxSettings, from: string, message: ClassMessage): void {
   hearMessage(context, settings, from, message)
   showJoined(context, settings)
 }
@@ -106,39 +91,8 @@ export function showJoined(context: StepContext, settings: OutboxSettings): bool
   return true
 }
 
-function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  const { role } = context.outbox
+export function receiveAsFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   const contact = contactOf(context, from)
-  if (body.kind === 'hello') {
-    // The peer has seen a new connection where this store has not.
-    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
-    if (isRenewed) settings.serving().connectAgain(context, settings, contact)
-    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
-    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
-    // What was sent to it under its previous role means nothing now.
-    if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
-      // If it seemed to be a second server, the upstream has not compared all data.
-      if (from === context.outbox.upstream || contact.hello.role === 'authority') endLinks(context, settings)
-      else endLink(context, settings, from)
-    }
-    arrange(context, settings, from)
-  } else if (body.kind === 'chunk') {
-    const whole =
-      role === 'authority' || role === 'follower'
-        ? settings.serving().receiveChunk(context, settings, from, body)
-        : undefined
-    if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
-  } else if (role === 'authority') settings.serving().receiveAsAuthority(context, settings, from, body)
-  else if (role === 'follower') receiveAsFollower(context, settings, from, contact, body)
-}
-
-function receiveAsFollower(
-  context: StepContext,
-  settings: OutboxSettings,
-  from: string,
-  contact: Contact,
-  body: Body,
-): void {
   const { upstream } = context.outbox
   const isOpen = contact.source?.isOpen === true
   const isUpstream = isOpen && from === upstream

@@ -1,18 +1,16 @@
 /**
- * Chooses a store's role and its upstream, and announces both to its peers.
+ * A store's first role, and the upstream of a plain client. `arrange.ts` handles all other stores.
  */
 
-import { covers, noFields, sameFields } from '../field-set'
+import { noFields } from '../field-set'
 import { votersOf } from '../members'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { lacksOf } from '../replicated/partial-state'
-import { contactOf, followerOf, isSecondServer, isServer, markDirty, post, setOutbox } from './context'
-import { cancelResets, endLink, endLinks, follow, hasOwnServer } from './follow'
+import { followerOf, setOutbox } from './context'
+import { follow } from './follow'
 import { hasDots } from './ledger'
 import type { Hello, Role } from './messages'
 import type { OutboxSettings } from './settings'
-import type { Contact } from './state'
 
 /** Stands for a `hello` that a peer does not need to send, or cannot. */
 export function assumedHello(role: Hello['role'], decides: boolean): Hello {
@@ -28,105 +26,27 @@ export function firstRole({ self, members, outbox }: StepContext, { options, eve
   return eventual.isVolatile && !options.hasPeers ? 'equal' : 'follower'
 }
 
-/** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
-function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
-  const { role, decides, isEdge, expectsServer, contacts } = context.outbox
-  if (settings.options.isRelayed || votersOf(context.members).includes(context.self)) return 'authority'
-  if (role === 'authority') return changed && !context.isRemoved && isAbove(context, changed) ? 'follower' : role
-  if (decides) return isEdge && !settings.serving().endsCycle(context, settings) ? 'follower' : 'authority'
-  const hellos = Array.from(contacts.values(), ({ hello }) => hello)
-  if (context.partial.lacks.length > 0 || hellos.some(hello => hello?.decides || hello?.path.length)) return 'follower'
-  if (!expectsServer && hellos.some(hello => hello?.role === 'earlier')) return 'equal'
-  if (hellos.length === 0 || hellos.includes(undefined)) return role
-  if (expectsServer) return 'follower'
-  return role === 'equal' ||
-    hellos.some(hello => hello?.role === 'equal') ||
-    settings.serving().hasOutgrown(context, settings)
-    ? 'equal'
-    : role
-}
-
-/** Returns true if a store has dialed a peer that does not follow it, or may read only some of its fields. */
-function isAbove({ self }: StepContext, { hello, event }: Contact): boolean {
-  return hello !== undefined && !hello.path.includes(self) && Boolean(event.isDialed || event.denied?.length)
+/** Returns true for the client of at most one authority, and for a store without peers that keeps its role. */
+function isPlain({ self, members, partial, outbox }: StepContext): boolean {
+  const { role, decides, isServing, contacts } = outbox
+  if (isServing || contacts.size > Number(role === 'follower')) return false
+  if (role === 'authority') return true
+  if (decides || votersOf(members).includes(self)) return false
+  if (role === 'equal') return partial.lacks.length === 0
+  // An edge may still have the provisional entries, and then submits them first.
+  const hasLeftEdge = classes.some(of => hasDots(followerOf({ outbox }, of).provisional))
+  return [...contacts.values()].every(({ hello }) => hello?.role === 'authority' && !hasLeftEdge)
 }
 
 /** Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced something. */
 export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
-  const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
-  const { role: before, decides, expectsServer } = context.outbox
-  if (!decides && (changed?.event.role === 'client' || votersOf(context.members).includes(context.self)))
-    setOutbox(context, { decides: true })
-  if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
-  const { outbox } = context
-  if (
-    outbox.decides &&
-    !outbox.isEdge &&
-    (before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings))
-  ) {
-    setOutbox(context, { isEdge: true, expectsServer: true })
-    if (before === 'follower') for (const of of classes) markDirty(context, settings[of], true)
-  }
-  const role = nextRole(context, settings, changed)
-  if (role !== before) settings.serving().setRole(context, settings, role)
-  // A peer must know the role before it gets `follow`, and the choice of sources changes the path.
-  announce(context, settings, role !== before)
-  if (role === 'follower') {
-    chooseSources(context, settings)
-    announce(context, settings)
-    return
-  }
-  for (const each of role !== before ? context.outbox.contacts.keys() : changed ? [name as string] : [])
-    settings.serving().updateDirect(context, settings, each)
-}
-
-const expectsOwn = (context: StepContext, { options }: OutboxSettings): boolean =>
-  options.dials > 0 ||
-  context.outbox.hasMetServer ||
-  [...context.outbox.contacts.values()].some(({ event }) => event.isDialed)
-
-/** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
-function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
-  if (hello?.role !== 'follower' || hello.path.length === 0 || hello.path.includes(context.self)) return false
-  if (!hasOwnServer(context, settings)) return true
-  return classes.every(of => {
-    const lacks = lacksOf(context, settings[of])
-    return (hasDots(context[of].sync.replica.seen) ? sameFields : covers)(hello.lacks[of], lacks)
-  })
-}
-
-function chooseSources(context: StepContext, settings: OutboxSettings): void {
-  const { contacts, upstream: before } = context.outbox
-  const all = [...contacts]
-  // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer to an authority.
-  const rankOf = (contact: Contact): number => {
-    const { hello, event } = contact
-    if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
-    const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
-    return 2 + 3 * (event.writable ?? 0) + (hello?.role === 'authority' ? 2 : Number(reaches))
-  }
-  let [upstream, best]: [string | undefined, number] = [undefined, 0]
-  for (const [name, contact] of all) {
-    const rank = rankOf(contact)
-    if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
-  }
-  if (upstream !== before) {
-    endLinks(context, settings)
-    cancelResets(context, settings)
-    setOutbox(context, { upstream })
-  }
-  for (const [name, { hello, event }] of all) {
-    const isWanted =
-      upstream === undefined
-        ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
-        : name === upstream || (isFollowing(context) && isSecondServer(context, name))
-    const { source, isSink } = contactOf(context, name)
-    if (isWanted && source === undefined) {
-      if (name === upstream) endLinks(context, settings)
-      follow(context, settings, name)
-    } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
-      endLink(context, settings, name)
-  }
+  if (!isPlain(context)) settings.serving().arrangeAll(context, settings, name)
+  else
+    for (const [upstream, { source }] of context.outbox.contacts) {
+      if (source !== undefined) continue
+      setOutbox(context, { upstream })
+      follow(context, settings, upstream)
+    }
 }
 
 /** Returns true if a follower's confirmed state is that of its upstream, as far as it has arrived. */
@@ -134,44 +54,4 @@ export function isFollowing(context: StepContext): boolean {
   const { upstream, contacts } = context.outbox
   const isOpen = upstream !== undefined && contacts.get(upstream)?.source?.isOpen === true
   return isOpen && classes.every(of => followerOf(context, of).reset === undefined)
-}
-
-function ownHello(context: StepContext, settings: OutboxSettings): Hello {
-  const { role, decides, expectsServer, upstream } = context.outbox
-  // An edge names its upstream before that has answered, so that a cycle of edges shows.
-  const path =
-    upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
-  const above = path?.slice(path.indexOf(context.self) + 1)
-  const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
-  return { kind: 'hello', role, decides, expectsServer, path: above ? [...above, upstream as string] : [], lacks, isAsking: false } // biome-ignore format: one line
-}
-
-/** Sends `hello` to a peer, unless that would assume this role anyway. */
-export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
-  const { event, hasAsked } = contactOf(context, name)
-  const { hasOutbox, role } = event
-  const assumed = hasAsked
-    ? undefined
-    : role === 'client'
-      ? 'authority'
-      : role === 'server' && !context.outbox.decides
-        ? 'follower'
-        : undefined
-  if (hasOutbox && context.outbox.role !== assumed) post(context, name, { ...ownHello(context, settings), isAsking })
-}
-
-/** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
-export function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
-  const { role, hello: last, contacts } = context.outbox
-  if (!isNewRole && role !== 'follower') return
-  const hello = ownHello(context, settings)
-  const isSame =
-    !isNewRole &&
-    last?.expectsServer === hello.expectsServer &&
-    last.decides === hello.decides &&
-    last.path.join('\n') === hello.path.join('\n') &&
-    classes.every(of => sameFields(last.lacks[of], hello.lacks[of]))
-  if (isSame) return
-  setOutbox(context, { hello })
-  for (const name of contacts.keys()) greet(context, settings, name)
 }

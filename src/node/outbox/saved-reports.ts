@@ -16,7 +16,7 @@ import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { contactOf, post, setLink, setOutbox, shownOf, startTimer } from './context'
+import { contactOf, type OfNode, post, setLink, setOutbox, shownOf, startTimer } from './context'
 import { limitError } from './incoming'
 import { commonDots, hasDots } from './ledger'
 import type { BodyOf } from './messages'
@@ -100,4 +100,21 @@ export function reportSaved(context: StepContext, settings: OutboxSettings): voi
     context.outbox.contacts.has(name) && classes.map(of => report(name, of)).includes(true)
   const awaiting = context.outbox.awaiting.filter(isWaiting)
   setOutbox(context, { awaiting })
+}
+
+/** Schedules the reports if a step has saved more, and a follower waits. */
+export function watchSaved(context: StepContext, settings: OutboxSettings, before: OfNode): void {
+  if (context.outbox.awaiting.length > 0 && classes.some(of => hasSavedMore(context, before, of)))
+    startTimer(context, 'saved', settings.batchMs)
+}
+
+function hasSavedMore(now: OfNode, before: OfNode, of: DataClass): boolean {
+  const [next, last] = [now.outbox[of], before.outbox[of]]
+  if (next.follower !== undefined)
+    return next.follower.durable !== last.follower?.durable || next.follower.savedBy !== last.follower.savedBy
+  return (
+    now[of].disk.saved !== before[of].disk.saved ||
+    now[of].sync.matrix !== before[of].sync.matrix ||
+    next.servers !== last.servers
+  )
 }

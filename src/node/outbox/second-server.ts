@@ -12,17 +12,25 @@ import {
 import { loggedChanges } from '../../replica/diff'
 import { encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
+import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import type { SyncState } from '../sync/sync-state'
 import { unknownPeer } from '../sync/sync-state'
-import { contactOf, followerOf, isSecondServer, markDirty, setFollower, setLink } from './context'
+import { contactOf, followerOf, markDirty, setFollower, setLink } from './context'
 import { claimOf, endLinks } from './follow'
 import { hasDots } from './ledger'
 import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import { postInOrder } from './submit'
+
+/** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
+export function isSecondServer({ outbox, members }: StepContext, name: string): boolean {
+  const { upstream = name, contacts } = outbox
+  const areMembers = [name, upstream].every(each => votersOf(members).includes(each))
+  return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
+}
 
 /** Sends a server the confirmed changes that came from elsewhere. They precede the entries that may depend on them. */
 export function passOn(context: StepContext, settings: OutboxSettings, name: string): void {

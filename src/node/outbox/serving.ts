@@ -1,33 +1,53 @@
 /**
- * The code of a store that others follow: an authority, or a follower with neighbors. A store loads it on first use.
+ * The code of every store but a plain client: an authority, an equal, or a follower with neighbors. A store loads it on first use.
  */
 
-import { endFollower, endsCycle, hasOutgrown, setRole } from './change-role'
-import { hideUnknown, refusesEarlier, updateDirect } from './direct-peers'
-import { receiveChunk } from './incoming'
-import { resumeNeighbor, sendAccepted } from './neighbors'
-import { connectAgain, receiveAsAuthority, receiveAsNeighbor } from './receive-served'
-import { reportSaved } from './saved-reports'
-import { passOn } from './second-server'
-import type { Serving } from './settings'
+import type { DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { announce, arrangeAll, meet, termsOf } from './arrange'
+import { endFollower } from './change-role'
+import { hideUnknown } from './direct-peers'
+import { tendNeighbors } from './neighbors'
+import { receiveAsNeighbor, route } from './receive-served'
+import { reportSaved, watchSaved } from './saved-reports'
+import type { OutboxSettings, Serving } from './settings'
 import { openMutual, publishVoids } from './source'
+import type { TimerName } from './state'
+import { mustWait, submitToAll } from './submit-to-all'
+
+function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {
+  if (name === 'saved') reportSaved(context, settings)
+  else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
+  else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
+  else if (context.outbox.role === 'follower') arrangeAll(context, settings)
+}
+
+function followUp(context: StepContext, settings: OutboxSettings): boolean {
+  const gained = context.gained.shift()
+  if (gained?.delta) settings.peers().growCopies(context, settings[gained.of], gained.delta)
+  else if (gained) hideUnknown(context, settings, gained.of)
+  return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
+}
+
+function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
+  const { waiting, asked } = context.outbox[of].servers
+  return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
+}
 
 export const serving: Serving = {
-  receiveAsAuthority,
+  meet,
+  arrangeAll,
+  announce,
+  termsOf,
+  route,
   receiveAsNeighbor,
   openMutual,
   publishVoids,
-  reportSaved,
-  receiveChunk,
-  connectAgain,
-  setRole,
   endFollower,
-  hasOutgrown,
-  updateDirect,
-  refusesEarlier,
-  resumeNeighbor,
-  sendAccepted,
-  passOn,
-  hideUnknown,
-  endsCycle,
+  submitToAll,
+  mustWait,
+  timerOut,
+  followUp,
+  watchSaved,
+  tendNeighbors,
 }

@@ -14,14 +14,14 @@ import type { MessageOf } from '../sync/sync-message'
 import type { OfNode } from './context'
 import type { Entry } from './entry'
 import type { Ledger } from './ledger'
-import type { Body, BodyOf, Notice, Repair, Role, Submit } from './messages'
+import type { Body, BodyOf, Notice, OutboxMessage, Repair, Submit, Terms } from './messages'
 import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
-import type { Contact, Topology } from './state'
+import type { TimerName, Topology } from './state'
 
 /** The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats the step. */
 export interface OutboxCode {
-  /** For a store that others follow: an authority, or a follower with neighbors. */
+  /** For every store but a plain client, whose only peer is its authority. */
   readonly serving: () => Serving
   /** For an authority or an edge. */
   readonly deciding: () => Deciding
@@ -57,23 +57,21 @@ type Step<More extends unknown[], Result = void> = (
 type Verdicts = BodyOf<'answer'>['verdicts']
 
 export interface Serving {
-  readonly receiveAsAuthority: Step<[from: string, body: Body]>
+  readonly meet: Step<[peer: string, isAsking: boolean]>
+  readonly arrangeAll: Step<[name?: string]>
+  readonly announce: Step<[]>
+  readonly termsOf: Step<[name: string], Terms>
+  readonly route: Step<[from: string, message: ClassMessage | OutboxMessage]>
   readonly receiveAsNeighbor: Step<[from: string, body: Body]>
-  readonly receiveChunk: Step<[from: string, chunk: BodyOf<'chunk'>], Body | undefined>
   readonly openMutual: Step<[from: string, verdicts: Verdicts]>
-  readonly connectAgain: Step<[contact: Contact]>
-  readonly setRole: Step<[role: Role]>
-  readonly hasOutgrown: Step<[from?: OfNode], boolean>
-  readonly updateDirect: Step<[name: string]>
   publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void
   endFollower(context: StepContext, settings: ClassSettings): void
-  readonly reportSaved: Step<[]>
-  readonly sendAccepted: Step<[name: string, of: DataClass]>
-  readonly passOn: Step<[name: string]>
-  readonly hideUnknown: Step<[of: DataClass]>
-  readonly endsCycle: Step<[], boolean>
-  refusesEarlier(context: StepContext, from: string, message: ClassMessage): boolean
-  readonly resumeNeighbor: Step<[name: string]>
+  readonly submitToAll: Step<[]>
+  mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean
+  readonly timerOut: Step<[name: TimerName]>
+  readonly followUp: Step<[], boolean>
+  readonly watchSaved: Step<[before: OfNode]>
+  readonly tendNeighbors: Step<[before: OfNode]>
 }
 
 export interface Deciding {

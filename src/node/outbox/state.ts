@@ -51,6 +51,8 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly contacts: OrderedMap<Contact>
   /** True once a peer has connected with which some fields are not shared. */
   readonly hidesFields: boolean
+  /** True once it has been more than a plain client. It has then loaded `serving.ts`, so no step waits for that code. */
+  readonly isServing: boolean
   /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
   readonly upstream: string | undefined
   /** Counts the `follow` and `hold` messages of this node. */
@@ -304,6 +306,7 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
     hasMetServer: false,
     contacts: orderedMap(),
     hidesFields: false,
+    isServing: false,
     upstream: undefined,
     round: 0,
     hello: undefined,

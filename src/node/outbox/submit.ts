@@ -10,36 +10,21 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
 import { logItems } from '../../core/collections/log'
 import { encode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
-import { covers, hasField } from '../field-set'
+import { hasField } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { briefOf } from '../sync/brief'
 import { bytesOf } from '../sync/item-size'
 import { namesHeld } from '../sync/leaf-fields'
 import { withBlobs } from '../wire/blobs'
-import {
-  confirmedOf,
-  contactOf,
-  followerOf,
-  isSecondServer,
-  isServer,
-  ownerOf,
-  post,
-  savedOf,
-  setContact,
-  setLink,
-  startTimer,
-} from './context'
+import { confirmedOf, contactOf, followerOf, post, setContact, setLink, startTimer } from './context'
 import { dotsOf, type Entry, encodeEntries } from './entry'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import { writeBody } from './message-codec'
@@ -47,7 +32,6 @@ import type { Body } from './messages'
 import { endOf, entriesOf, joinOf, type Page } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
-import type { Contact, Follower } from './state'
 
 /** Longer messages travel in chunks of this size, so that other messages can pass. */
 const chunkBytesMax = 64 * 1024
@@ -76,47 +60,35 @@ export function postInOrder(context: StepContext, settings: OutboxSettings, name
   else post(context, name, body)
 }
 
-/**
- * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read all that this store
- * may. An edge sends them only to clients that follow it.
- */
-function getsEntries(context: StepContext, settings: ClassSettings, contact: Contact): boolean {
-  const { of } = settings
-  const { hello, source, event, isSink } = contact
-  if (isServer(context.outbox, contact))
-    return (
-      event.peer === context.outbox.upstream && source?.isOpen === true && followerOf(context, of).reset === undefined
-    )
-  if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
-  return covers(lacksOf(context, settings), hello.lacks[of])
-}
-
-function hasUnsent(context: StepContext, settings: ClassSettings, contact: Contact): boolean {
-  const { outbox } = followerOf(context, settings.of)
-  const next = Math.max(contact[settings.of].next ?? 0, outbox.first)
-  return next < endOf(outbox) && getsEntries(context, settings, contact)
-}
-
 /** Sends what is due. What exceeds the bytes of one step waits for the timer. */
 export function submitAll(context: StepContext, settings: OutboxSettings): void {
-  const { role, contacts, upstream } = context.outbox
-  for (const [name, { isSlow, isSink, source, queue }] of contacts) {
-    // Nothing else wakes an authority that sends its state to an equal.
-    if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
-    if (isSlow) continue
-    if (source?.isOpen && upstream !== undefined && [...contacts.keys()].some(other => isSecondServer(context, other)))
-      settings.serving().passOn(context, settings, name)
-    let sent = sendQueue(context, name, 0)
-    for (const of of role === 'follower' ? classes : []) {
-      if (isSink) settings.serving().sendAccepted(context, settings, name, of)
-      while (sent < stepBytes && hasUnsent(context, settings[of], contactOf(context, name))) {
-        const bytes = submitNext(context, settings, name, of)
-        if (bytes === undefined) break
-        sent = sendQueue(context, name, sent + bytes)
-      }
+  const { isServing, upstream } = context.outbox
+  if (isServing) settings.serving().submitToAll(context, settings)
+  else if (upstream !== undefined) submitTo(context, settings, upstream, of => isOpenTo(context, upstream, of))
+}
+
+/** Returns true if a server is the upstream, and takes the entries of a class. */
+export function isOpenTo(context: StepContext, name: string, of: DataClass): boolean {
+  const isOpen = name === context.outbox.upstream && contactOf(context, name).source?.isOpen === true
+  return isOpen && followerOf(context, of).reset === undefined
+}
+
+/** Sends a peer its waiting chunks, and the entries of the classes that it gets. */
+export function submitTo(
+  context: StepContext,
+  settings: OutboxSettings,
+  name: string,
+  getsEntries: (of: DataClass) => boolean,
+): void {
+  if (contactOf(context, name).isSlow) return
+  let sent = sendQueue(context, name, 0)
+  for (const of of classes.filter(getsEntries))
+    while (sent < stepBytes) {
+      const bytes = submitNext(context, settings, name, of)
+      if (bytes === undefined) break
+      sent = sendQueue(context, name, sent + bytes)
     }
-    if (sent >= stepBytes) startTimer(context, 'submit', settings.batchMs)
-  }
+  if (sent >= stepBytes) startTimer(context, 'submit', settings.batchMs)
 }
 
 function sendQueue(context: StepContext, name: string, sentBefore: number): number {
@@ -139,16 +111,18 @@ interface Batch {
   readonly skipped: CausalContext
 }
 
-/** Sends one batch, and returns its size. Returns undefined if the next entry must wait. */
+/** Sends one batch, and returns its size. Returns undefined if there is no next entry, or it must wait. */
 function submitNext(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): number | undefined {
   const { type } = settings[of]
-  const { dots, voids, first } = followerOf(context, of).outbox
+  const { outbox } = followerOf(context, of)
+  const { dots, voids } = outbox
+  const from = Math.max(contactOf(context, name)[of].next ?? 0, outbox.first)
+  if (from >= endOf(outbox)) return undefined
   // A join would hide a veto.
   if (!contextsDisjoint(context.outbox[of].irreversible, dots)) setLink(context, name, of, { isSplit: true })
   const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
-  const from = Math.max(link.next ?? 0, first)
-  const { upTo, pages, entries, skipped } = batchFrom(context, settings[of], name, from)
+  const { upTo, pages, entries, skipped } = batchFrom(context, settings, name, of, from)
   if (upTo === from) return undefined
   const awaited = isAuthority ? skipped : entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), skipped)
   if (name === context.outbox.upstream && hasDots(awaited)) post(context, name, { kind: 'await', of, dots: awaited })
@@ -203,19 +177,14 @@ function sendChanges(
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
-function batchFrom(context: StepContext, settings: ClassSettings, name: string, from: number): Batch {
-  const { of, type } = settings
+function batchFrom(context: StepContext, settings: OutboxSettings, name: string, of: DataClass, from: number): Batch {
+  const { type } = settings[of]
   const { outbox } = followerOf(context, of)
   const { seen } = confirmedOf(context, of)
-  const contact = contactOf(context, name)
-  const { hello, [of]: link } = contact
+  const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
-  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own permissions.
-  const saved = context.outbox.decides && contact.isSink ? savedOf(context, of) : undefined
   const mustWait = ({ seen }: Delta<AnyCrdt>): boolean =>
-    saved
-      ? !contextLeq(seen, saved)
-      : isServer(context.outbox, contact) && isLeftToAuthor(context, of, seen, isAuthority)
+    context.outbox.isServing && settings.serving().mustWait(context, name, of, seen)
   // The bytes of a page may be of an earlier schema version, which the authority would not know.
   const takesPages =
     isAuthority && !(link.isSplit && context.schema?.stored.some(text => text !== context.schema?.own.text))
@@ -235,7 +204,7 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
   if (start === outbox.recentFirst && (link.isSplit || pages.length === 0 || !hasDots(outbox.voids)))
     source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
   const { ledger } = context.outbox[of]
-  const isHidden = (field: string): boolean => hasField(lacksOf(context, settings), field)
+  const isHidden = (field: string): boolean => hasField(lacksOf(context, settings[of]), field)
   const hasVoids = hasDots(ledger.voids) || hasDots(outbox.voids)
   const entries: Entry[] = []
   let [upTo, skipped] = [pages.length > 0 ? start : from, emptyContext()]
@@ -252,23 +221,4 @@ function batchFrom(context: StepContext, settings: ClassSettings, name: string, 
     upTo++
   }
   return { upTo, pages, entries, skipped }
-}
-
-/**
- * Returns true if some changes of another user will probably reach the server without this store: their author is online, or an edge has
- * them. The server judges by the sender's permissions, so it should get them from there. A stall ends the wait.
- */
-function isLeftToAuthor(
-  { self, outbox }: StepContext,
-  of: DataClass,
-  dots: CausalContext,
-  isAuthority: boolean,
-): boolean {
-  const { provisional } = outbox[of].follower as Follower
-  if ((outbox.contacts.size === 1 && !hasDots(provisional)) || outbox.stall.count > 0) return false
-  return dots.ids.some(id => {
-    const path = outbox.contacts.get(replicaIdParts(id).name)?.hello?.path ?? []
-    const isAtEdge = isAuthority && getOf(provisional, id) !== undefined
-    return ownerOf(id) !== ownerOf(self) && (isAtEdge || path.length === 1 || path.at(-1) === outbox.upstream)
-  })
 }

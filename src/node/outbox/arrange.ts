@@ -1,0 +1,200 @@
+/**
+ * Chooses the role and the upstream of a store that is no plain client, and announces both to its peers.
+ */
+
+import { show } from '../../core/base/error'
+import { covers, sameFields } from '../field-set'
+import { votersOf } from '../members'
+import { classes } from '../node-message'
+import type { StepContext } from '../part'
+import { lacksOf } from '../replicated/partial-state'
+import { endsCycle, hasOutgrown, setRole } from './change-role'
+import { contactOf, followerOf, isServer, markDirty, post, setOutbox } from './context'
+import { updateDirect } from './direct-peers'
+import { cancelResets, endLink, endLinks, follow } from './follow'
+import { hasDots } from './ledger'
+import type { Hello, Role, Terms } from './messages'
+import { isFollowing } from './roles'
+import { isSecondServer } from './second-server'
+import type { OutboxSettings } from './settings'
+import type { Contact } from './state'
+
+/** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
+function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
+  const { role, decides, isEdge, expectsServer, contacts } = context.outbox
+  if (settings.options.isRelayed || votersOf(context.members).includes(context.self)) return 'authority'
+  if (role === 'authority') return changed && !context.isRemoved && isAbove(context, changed) ? 'follower' : role
+  if (decides) return isEdge && !endsCycle(context, settings) ? 'follower' : 'authority'
+  const hellos = Array.from(contacts.values(), ({ hello }) => hello)
+  if (context.partial.lacks.length > 0 || hellos.some(hello => hello?.decides || hello?.path.length)) return 'follower'
+  if (!expectsServer && hellos.some(hello => hello?.role === 'earlier')) return 'equal'
+  if (hellos.length === 0 || hellos.includes(undefined)) return role
+  if (expectsServer) return 'follower'
+  return role === 'equal' || hellos.some(hello => hello?.role === 'equal') || hasOutgrown(context, settings)
+    ? 'equal'
+    : role
+}
+
+/** Returns true if a store has dialed a peer that does not follow it, or may read only some of its fields. */
+function isAbove({ self }: StepContext, { hello, event }: Contact): boolean {
+  return hello !== undefined && !hello.path.includes(self) && Boolean(event.isDialed || event.denied?.length)
+}
+
+/** Brings the role and all links up to date. `name` is the peer that has come or announced something. */
+export function arrangeAll(context: StepContext, settings: OutboxSettings, name?: string): void {
+  if (!context.outbox.isServing) setOutbox(context, { isServing: true })
+  const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
+  const { role: before, decides, expectsServer } = context.outbox
+  if (!decides && (changed?.event.role === 'client' || votersOf(context.members).includes(context.self)))
+    setOutbox(context, { decides: true })
+  if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
+  const { outbox } = context
+  if (
+    outbox.decides &&
+    !outbox.isEdge &&
+    (before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings))
+  ) {
+    setOutbox(context, { isEdge: true, expectsServer: true })
+    if (before === 'follower') for (const of of classes) markDirty(context, settings[of], true)
+  }
+  const role = nextRole(context, settings, changed)
+  if (role !== before) setRole(context, settings, role)
+  // A peer must know the role before it gets `follow`, and the choice of sources changes the path.
+  announce(context, settings, role !== before)
+  if (role === 'follower') {
+    chooseSources(context, settings)
+    announce(context, settings)
+    return
+  }
+  for (const each of role !== before ? context.outbox.contacts.keys() : changed ? [name as string] : [])
+    updateDirect(context, settings, each)
+}
+
+const expectsOwn = (context: StepContext, { options }: OutboxSettings): boolean =>
+  options.dials > 0 ||
+  context.outbox.hasMetServer ||
+  [...context.outbox.contacts.values()].some(({ event }) => event.isDialed)
+
+/** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
+function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
+  if (hello?.role !== 'follower' || hello.path.length === 0 || hello.path.includes(context.self)) return false
+  if (!hasOwnServer(context, settings)) return true
+  return classes.every(of => {
+    const lacks = lacksOf(context, settings[of])
+    return (hasDots(context[of].sync.replica.seen) ? sameFields : covers)(hello.lacks[of], lacks)
+  })
+}
+
+function chooseSources(context: StepContext, settings: OutboxSettings): void {
+  const { contacts, upstream: before } = context.outbox
+  const all = [...contacts]
+  // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer to an authority.
+  const rankOf = (contact: Contact): number => {
+    const { hello, event } = contact
+    if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
+    const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
+    return 2 + 3 * (event.writable ?? 0) + (hello?.role === 'authority' ? 2 : Number(reaches))
+  }
+  let [upstream, best]: [string | undefined, number] = [undefined, 0]
+  for (const [name, contact] of all) {
+    const rank = rankOf(contact)
+    if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
+  }
+  if (upstream !== before) {
+    endLinks(context, settings)
+    cancelResets(context, settings)
+    setOutbox(context, { upstream })
+  }
+  for (const [name, { hello, event }] of all) {
+    const isWanted =
+      upstream === undefined
+        ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
+        : name === upstream || (isFollowing(context) && isSecondServer(context, name))
+    const { source, isSink } = contactOf(context, name)
+    if (isWanted && source === undefined) {
+      if (name === upstream) endLinks(context, settings)
+      follow(context, settings, name)
+    } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
+      endLink(context, settings, name)
+  }
+}
+
+/** Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab. */
+function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boolean {
+  return outbox.contacted === 'directly' && (options.dials > 0 || outbox.hasMetServer)
+}
+
+/** Returns how a follower treats the differences between its confirmed state and that of a peer. */
+export function termsOf(context: StepContext, settings: OutboxSettings, name: string): Terms {
+  const { upstream, contacts } = context.outbox
+  return {
+    // A client of unrelated servers has the changes of each. Only an import makes it ask for a repair.
+    isMutual:
+      name !== upstream ||
+      ([...contacts.keys()].some(other => isSecondServer(context, other)) &&
+        classes.every(of => !hasDots(followerOf(context, of).unverified))),
+    // A store with a server of its own keeps its data until that server has seen it.
+    canReset:
+      name === upstream && (isServer(context.outbox, contactOf(context, name)) || !hasOwnServer(context, settings)),
+  }
+}
+
+function ownHello(context: StepContext, settings: OutboxSettings): Hello {
+  const { role, decides, expectsServer, upstream } = context.outbox
+  // An edge names its upstream before that has answered, so that a cycle of edges shows.
+  const path =
+    upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
+  const above = path?.slice(path.indexOf(context.self) + 1)
+  const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
+  return { kind: 'hello', role, decides, expectsServer, path: above ? [...above, upstream as string] : [], lacks, isAsking: false } // biome-ignore format: one line
+}
+
+/** Sends `hello` to a peer, unless that would assume this role anyway. */
+export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
+  const { event, hasAsked } = contactOf(context, name)
+  const { hasOutbox, role } = event
+  const assumed = hasAsked
+    ? undefined
+    : role === 'client'
+      ? 'authority'
+      : role === 'server' && !context.outbox.decides
+        ? 'follower'
+        : undefined
+  if (hasOutbox && context.outbox.role !== assumed) post(context, name, { ...ownHello(context, settings), isAsking })
+}
+
+/** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
+export function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
+  const { role, hello: last, contacts } = context.outbox
+  if (!isNewRole && role !== 'follower') return
+  const hello = ownHello(context, settings)
+  const isSame =
+    !isNewRole &&
+    last?.expectsServer === hello.expectsServer &&
+    last.decides === hello.decides &&
+    last.path.join('\n') === hello.path.join('\n') &&
+    classes.every(of => sameFields(last.lacks[of], hello.lacks[of]))
+  if (isSame) return
+  setOutbox(context, { hello })
+  for (const name of contacts.keys()) greet(context, settings, name)
+}
+
+/** Greets a peer that has just connected, unless it is known to be this store's authority. */
+export function meet(context: StepContext, settings: OutboxSettings, peer: string, isAsking: boolean): void {
+  const { hello, event } = contactOf(context, peer)
+  const { role, hasOutbox } = event
+  // The role comes first on a connection, unless this peer changes it.
+  if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
+  arrangeAll(context, settings, peer)
+  if (hasOutbox || context.outbox.role !== 'follower') return
+  if (role === 'client')
+    context.effects.push({
+      kind: 'disconnect',
+      peer,
+      reason: 'Update Meldkit: this client connects to an edge server.',
+    })
+  else if (hello?.decides) {
+    const text = `Store: the server ${show(peer)} runs an earlier release. Changes wait here until you update Meldkit there.`
+    context.effects.push({ kind: 'warning', text })
+  }
+}

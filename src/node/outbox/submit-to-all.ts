@@ -1,0 +1,71 @@
+/**
+ * Chooses the peers to which a store with neighbors, clients or several servers sends its entries.
+ */
+
+import { type CausalContext, contextLeq } from '../../core/clock/causal-context'
+import { replicaIdParts } from '../../core/clock/replica-id'
+import { getOf } from '../../core/clock/replica-map'
+import { covers } from '../field-set'
+import { classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import type { ClassSettings } from '../replicated/class-settings'
+import { lacksOf } from '../replicated/partial-state'
+import { contactOf, isServer, ownerOf, savedOf, startTimer } from './context'
+import { hasDots } from './ledger'
+import { sendAccepted } from './neighbors'
+import { isSecondServer, passOn } from './second-server'
+import type { OutboxSettings } from './settings'
+import type { Follower } from './state'
+import { isOpenTo, submitTo } from './submit'
+
+export function submitToAll(context: StepContext, settings: OutboxSettings): void {
+  const { role, contacts, upstream } = context.outbox
+  for (const [name, { isSlow, isSink, source, queue }] of contacts) {
+    // Nothing else wakes an authority that sends its state to an equal.
+    if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
+    if (isSlow) continue
+    if (source?.isOpen && upstream !== undefined && [...contacts.keys()].some(other => isSecondServer(context, other)))
+      passOn(context, settings, name)
+    if (isSink && role === 'follower') for (const of of classes) sendAccepted(context, settings, name, of)
+    submitTo(context, settings, name, of => role === 'follower' && getsEntries(context, settings[of], name))
+  }
+}
+
+/**
+ * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read all that this store
+ * may. An edge sends them only to clients that follow it.
+ */
+function getsEntries(context: StepContext, settings: ClassSettings, name: string): boolean {
+  const contact = contactOf(context, name)
+  const { hello, event, isSink } = contact
+  if (isServer(context.outbox, contact)) return isOpenTo(context, name, settings.of)
+  if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
+  return covers(lacksOf(context, settings), hello.lacks[settings.of])
+}
+
+/** Returns true if some entries may not go to a peer yet. */
+export function mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
+  const contact = contactOf(context, name)
+  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own permissions.
+  if (context.outbox.decides && contact.isSink) return !contextLeq(dots, savedOf(context, of))
+  return isServer(context.outbox, contact) && isLeftToAuthor(context, of, dots, contact.hello?.role === 'authority')
+}
+
+/**
+ * Returns true if some changes of another user will probably reach the server without this store: their author is online, or an edge has
+ * them. The server judges by the sender's permissions, so it should get them from there. A stall ends the wait.
+ */
+function isLeftToAuthor(
+  { self, outbox }: StepContext,
+  of: DataClass,
+  dots: CausalContext,
+  isAuthority: boolean,
+): boolean {
+  const { provisional } = outbox[of].follower as Follower
+  if ((outbox.contacts.size === 1 && !hasDots(provisional)) || outbox.stall.count > 0) return false
+  return dots.ids.some(id => {
+    const path = outbox.contacts.get(replicaIdParts(id).name)?.hello?.path ?? []
+    const isAtEdge = isAuthority && getOf(provisional, id) !== undefined
+    return ownerOf(id) !== ownerOf(self) && (isAtEdge || path.length === 1 || path.at(-1) === outbox.upstream)
+  })
+}
