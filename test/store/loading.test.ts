@@ -214,7 +214,7 @@ test('a malformed message of a part that must be loaded first ends its connectio
   })
   onTestFinished(await on.transport('bob').start({ ...bob, random: () => 0 }))
   await until(() => refused.length > 0)
-  expect([loads, refused[0]]).toEqual([['weak'], expect.stringContaining('input was refused')])
+  expect([loads, refused[0]]).toEqual([['serving', 'weak'], expect.stringContaining('input was refused')])
 })
 
 test.each(['peer', 'storage', 'import'])(
@@ -297,6 +297,8 @@ test.each(['import', 'offer'] as const)('close and synced wait for an %s that wa
   const [server, client] = [await opened(schema, on('ann')), await opened(schema, on('bob'))]
   await client.synced()
   unloaded(pause)
+  // Both stores have loaded this when they met, and rely on it in every step.
+  await features.serving.load()
   client[how](now.export())
   expect((await client.synced()).kind).toBe('ok')
   expect([...server.cart.value]).toEqual(['tea'])

@@ -87,7 +87,7 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   // Only the entry of a change shows whether it wrote to a field that lacks its dots.
   const isMissing = has(missingAnywhere(ledger))
   if (follower ? has(follower.doubtful) || (isMissing && !has(follower.outbox.dots)) : isMissing)
-    return { kind: 'doubtful', reason: 'The server has lost the change, and did not take all of it back.' }
+    return { kind: 'doubtful', reason: 'The server has lost the change, and may not have all of it back.' }
   if (follower === undefined) return undefined
   if (has(follower.outbox.voids)) return { kind: 'pending' }
   const isPending =

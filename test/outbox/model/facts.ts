@@ -127,6 +127,11 @@ export class Facts {
     return this.schedule.users.some(({ name }) => !this.isAlwaysPermitted(change, name))
   }
 
+  /** A client with a `read` list restores dots without knowing which hidden fields they wrote, so their receipts may be `unknown`. */
+  hasReadLists(): boolean {
+    return this.history.grants.some(({ role }) => role.read !== undefined)
+  }
+
   /** Returns true if the author's ledger may say nothing about a field of the change, because it could not read it. */
   mayBeHidden(change: Change): boolean {
     return rolesOf(this.history, change.life.user, change.atMs).some(role =>
@@ -163,10 +168,11 @@ export class Facts {
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */
-  mayBeDropped({ life, atMs }: Change): boolean {
+  mayBeDropped({ life, atMs, operation }: Change): boolean {
     const isReader = ({ write }: Role): boolean => write?.every(field => field === 'later') === true
     const { isNamed } = this.schedule.users.find(({ name }) => name === life.user)!
-    return !isNamed && rolesOf(this.history, life.user, atMs).some(isReader)
+    // A tab that waits for the storage adds a suffix to the name.
+    return (!isNamed || operation.includes('~')) && rolesOf(this.history, life.user, atMs).some(isReader)
   }
 
   /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". */

@@ -102,9 +102,9 @@ class Oracle {
     }
     const isDurable = facts.isDurable(change)
     // Without an edge, the first answer would have been final.
-    const isAnswered = answers.some(
-      ({ isProvisional }) => !isProvisional || (change.isReportedLost && losses.length > 0),
-    )
+    const isAnswered =
+      answers.some(({ isProvisional }) => !isProvisional) ||
+      (change.isReportedLost && losses.length > 0 && (answers.length > 0 || facts.hasReadLists()))
     if (isDurable && !isAnswered && change.life.user !== 'server')
       history.find('stalled', `the receipt of ${text} never resolves`)
     if (isVisible || isConfirmed || (isDurable && (success || change.life.user === 'server'))) return 'yes'
