@@ -86,6 +86,5 @@ export function releaseAnswers(context: StepContext): void {
 }
 
 export function votingWith(voting: Voting, changes: Partial<Voting>): Voting {
-  const { token, held, runs, given, transferred, lost, renewed, deferred } = voting
-  return Object.assign({ token, held, runs, given, transferred, lost, renewed, deferred }, changes)
+  return { ...voting, ...changes }
 }

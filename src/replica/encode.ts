@@ -7,13 +7,12 @@
 
 import { InvariantError } from '../core/base/error'
 import { type CausalContext, subtractContexts } from '../core/clock/causal-context'
-import { counterMax } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { mapReplicas, type ReplicaMap } from '../core/clock/replica-map'
 import { type ByteWriter, byteWriter, quickWriter } from '../core/codec/byte-writer'
 import { seal, unseal } from '../core/codec/envelope'
 import type { Ahead, Limits, Reader, Writer } from '../core/codec/format'
-import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
+import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../core/codec/replica-map'
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, retain } from './chain'
@@ -126,8 +125,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
   }
   writer.uint(delta.names ? 1 : 0)
   writeReplicaMap(writer, past, ({ runs, marks }) => {
-    // Runs ascend and never touch, so gaps and lengths are enough, and small.
-    writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end))
+    writeRuns(writer, runs)
     let last: Mark = { counter: 0, hash: 0, stamp: 0 }
     writer.list(marks, mark =>
       writer.tuple(() => {
@@ -157,17 +155,7 @@ export function readDelta<T extends AnyCrdt>(
 }
 
 function readPast(reader: Reader, id: ReplicaId): Past {
-  let end = 0
-  const runs = reader.list(i => {
-    const next = reader.after(end)
-    // A run starts at 1 or leaves a gap, and holds at least one dot.
-    const least = end + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2)
-    if (next < least || next > counterMax)
-      reader.refuse('runs of dots that ascend, do not touch, and end by 2^50 - 1', next)
-    end = next
-    return next
-  })
-  if (runs.length === 0 || runs.length % 2 === 1) reader.refuse('at least one run, each with two ends', runs.length)
+  const runs = readRuns(reader)
   let last: Mark = { counter: 0, hash: 0, stamp: 0 }
   const marks = reader.list(() =>
     reader.tuple(() => {

@@ -20,6 +20,7 @@ export const features = {
   fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),
   sending: /* @__PURE__ */ lazy('sending to peers', () => import('../node/sync/sending')),
   peers: /* @__PURE__ */ lazy('syncing with peers', () => import('../node/replicated/peers')),
+  epochs: /* @__PURE__ */ lazy('changes of members', () => import('../guarantees/membership/epochs')),
   serving: /* @__PURE__ */ lazy('serving other stores', () => import('../node/outbox/serving')),
   deciding: /* @__PURE__ */ lazy('deciding about changes', () => import('../node/outbox/deciding')),
   settling: /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change')),

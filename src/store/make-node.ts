@@ -7,7 +7,6 @@ import type { Guarantee } from '../guarantees/catalog'
 import { membershipPart } from '../guarantees/membership/part'
 import { runtimes } from '../guarantees/runtimes'
 import type { ChangeFilter } from '../node/change-filter'
-import type { Members } from '../node/members'
 import type { NodeMachine } from '../node/node'
 import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
@@ -119,7 +118,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     return part
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
-  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter, areAble), ...own]
+  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter, epochs), ...own]
   const { datum } = plan.agreed[0] ?? {}
   const live =
     datum && runtimes[datum.guarantee].code.get().runtime.livePart?.(keysOf(plan.agreed), options.groups ?? {})
@@ -135,7 +134,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   }
 }
 
-const areAble = (members: Members): boolean => features.peers.get().peers.areAble(members)
+const epochs = () => features.epochs.get().epochs
 
 const outboxCode: OutboxCode = {
   serving: () => features.serving.get().serving,

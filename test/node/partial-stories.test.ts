@@ -103,9 +103,8 @@ describe('a server', () => {
     link('ann', ['plans'])
     add('hub', 'chat', 'hi')
     net.run(3000)
-    const { peers, eventual } = status(net.state('hub'))
+    const { peers } = status(net.state('hub'))
     expect(peers.get('ann')).toMatchObject({ behind: { eventual: 0, causal: 0 }, needsUpgrade: false })
-    expect(eventual.syncedWith).toEqual(['ann'])
   })
 
   test('refuses asks for registers with a hidden field, whoever asks, and answers others', () => {

@@ -1,6 +1,8 @@
 /**
- * Reads and writes maps by replica id: rows ascending strictly by id.
+ * Reads and writes maps by replica id, such as causal contexts: rows ascending strictly by id.
  */
+import type { CausalContext, Runs } from '../clock/causal-context'
+import { counterMax } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { type ReplicaMap, sortedReplicaMap } from '../clock/replica-map'
 import type { Reader, Writer } from './format'
@@ -32,4 +34,32 @@ export function readReplicaMap<Value>(reader: Reader, read: (id: ReplicaId) => V
     }),
   )
   return sortedReplicaMap(ids, values)
+}
+
+export function writeContext(writer: Writer, context: CausalContext): void {
+  writeReplicaMap(writer, context, runs => writeRuns(writer, runs))
+}
+
+export function readContext(reader: Reader): CausalContext {
+  return readReplicaMap(reader, () => readRuns(reader))
+}
+
+/** Runs ascend and never touch, so gaps and lengths are enough, and small. */
+export function writeRuns(writer: Writer, runs: Runs): void {
+  writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end))
+}
+
+export function readRuns(reader: Reader): Runs {
+  let end = 0
+  const runs = reader.list(i => {
+    const next = reader.after(end)
+    // A run starts at 1 or leaves a gap, and holds at least one dot.
+    const least = end + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2)
+    if (next < least || next > counterMax)
+      reader.refuse('runs of dots that ascend, do not touch, and end by 2^50 - 1', next)
+    end = next
+    return next
+  })
+  if (runs.length === 0 || runs.length % 2 === 1) reader.refuse('at least one run, each with two ends', runs.length)
+  return runs
 }

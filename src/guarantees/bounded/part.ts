@@ -6,6 +6,7 @@
  */
 
 import { subtractContexts } from '../../core/clock/causal-context'
+import { readContext, writeContext } from '../../core/codec/replica-map'
 import { note, send, setTimer } from '../../node/effects'
 import type { NodeRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
@@ -16,7 +17,6 @@ import { syncWith } from '../../node/replicated/partial-state'
 import { hasIn, sessionOf } from '../../node/sync/queries'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readFlag } from '../../node/wire/blobs'
-import { readContext, writeContext } from '../../node/wire/sync-codec'
 import { askFor } from '../membership/part'
 import { ageIn, isSetBack, othersIn } from './age'
 import type { AgeContext, AgeMessage, Bounds, WithAges } from './state'

@@ -12,6 +12,7 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import { readContext, writeContext } from '../../core/codec/replica-map'
 import type { DataClass } from '../../node/node-message'
 import { classes } from '../../node/node-message'
 import { haveSameDisputes } from '../../node/outbox/agreement'
@@ -21,7 +22,6 @@ import type { Notice } from '../../node/outbox/messages'
 import type { Waiting } from '../../node/outbox/state'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readBlobs, withBlobs } from '../../node/wire/blobs'
-import { readContext, writeContext } from '../../node/wire/sync-codec'
 import { deltaOf } from '../../replica/replica'
 import type { Clock } from '../../store/platform'
 import type { Assembly, Begun, Part } from './engine-chunks'

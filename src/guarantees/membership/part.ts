@@ -1,45 +1,53 @@
 /**
- * The part that knows the members: it learns later epochs from peers, passes them on, and refuses removed members.
+ * The part that knows the members: it compares epochs with its peers, and passes on later ones. `epochs.ts` has the rare steps.
  *
  * Left out: changing them, which is an operation on strong data (`guarantees/strong/reconfigure.ts`).
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
-import { note, partFor, persistVote, send, setTimer, votingWith } from '../../node/effects'
-import { type Members, membersRecord, votersOf } from '../../node/members'
+import { partFor, send, setTimer, votingWith } from '../../node/effects'
+import type { Members } from '../../node/members'
 import type { MembersRequest } from '../../node/node-event'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { Part, StepContext } from '../../node/part'
 import { hiddenFor, peersOf } from '../../node/replicated/partial-state'
-import { encodeMembers } from '../../node/wire/members-codec'
+
+/** The code of `epochs.ts`. */
+export interface Epochs {
+  receiveLater(context: StepContext, changeFilter: ChangeFilter | undefined, from: string, later: Members): void
+  look(context: StepContext): void
+  refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean
+}
 
 /** How often a node asks another whether it knows of a later epoch, and looks after a change that nobody has ended. */
 const lookMs = 2000
 
-/** Makes the part. `isReliable`: see `SyncOptions`. */
+/** Makes the part. `isReliable`: see `SyncOptions`. `epochs` throws while its code is not loaded. */
 export function membershipPart(
   isReliable: boolean,
   changeFilter: ChangeFilter | undefined,
-  areAble: (members: Members) => boolean,
+  epochs: () => Epochs,
 ): Part<unknown, MembersMessage, MembersRequest> {
+  // On reliable connections, peers report later epochs when they connect and when they learn of one. So only a joint epoch needs a timer.
   const keepLooking = (context: StepContext): void => {
-    if (!isReliable || context.members.next !== undefined) lookLater(context)
+    if (!isReliable || context.members.next !== undefined) setTimer(context, ['members'], lookMs)
   }
   return {
     name: 'members',
     requests: ['members'],
     start: keepLooking,
     request: (context, event) => partFor(context, 'strong')?.request?.(context, event),
-    refuses: isRefused,
-    message: (context, from, message) => receiveMembers(context, changeFilter, areAble, from, message),
+    refuses: (context, from, message) =>
+      context.members.removed.includes(from) && epochs().refusesRemoved(context, from, message),
+    message(context, from, message) {
+      const { members } = context
+      if ('members' in message) {
+        if (message.members.epoch > members.epoch) epochs().receiveLater(context, changeFilter, from, message.members)
+      } else if (message.epoch < members.epoch) send(context, from, { to: 'members', members })
+      else if (message.epoch > members.epoch) askFor(context, from)
+    },
     timer(context) {
-      const voters = votersOf(context.members)
-      const others = [...peersOf(context, 'eventual').keys(), ...voters].filter(name => name !== context.self)
-      const peer = others[context.moment.random % Math.max(1, others.length)]
-      if (peer !== undefined) askFor(context, peer)
-      // The member that began a joint epoch may be gone.
-      if (context.members.next !== undefined && voters.includes(context.self))
-        partFor(context, 'strong')?.timer?.(context, ['strong', 'move'])
+      epochs().look(context)
       keepLooking(context)
     },
     connected(context, { peer, role }) {
@@ -52,93 +60,18 @@ export function membershipPart(
     followUp(context) {
       if (!context.isMembersNew) return false
       context.isMembersNew = false
-      if (isReliable) tellPeers(context, peersOf(context, 'eventual').keys())
+      if (isReliable) {
+        for (const name of peersOf(context, 'eventual').keys())
+          send(context, name, { to: 'members', members: context.members })
+        keepLooking(context)
+      }
       for (const part of context.parts) part.membersChanged?.(context)
       return true
     },
   }
 }
 
-/** Takes over later members: persisted before anything is answered in their epoch. */
-export function adopt(context: StepContext, members: Members): boolean {
-  if (members.epoch <= context.members.epoch) return false
-  context.members = members
-  context.isRemoved = members.removed.includes(context.self)
-  persistVote(context, membersRecord, encodeMembers(members))
-  note(context, members.next === undefined ? 'settled epoch' : 'joint epoch')
-  if (context.isRemoved) note(context, 'removed')
-  for (const part of context.parts) part.epochChanged?.(context)
-  for (const part of context.parts) part.epochEntered?.(context)
-  context.isMembersNew = true
-  return true
-}
-
-/** What others say of members. */
-function receiveMembers(
-  context: StepContext,
-  changeFilter: ChangeFilter | undefined,
-  areAble: (members: Members) => boolean,
-  from: string,
-  message: MembersMessage,
-): void {
-  const { members } = context
-  if ('epoch' in message) {
-    if (message.epoch < members.epoch) send(context, from, { to: 'members', members })
-    else if (message.epoch > members.epoch) askFor(context, from)
-  } else if (message.members.epoch <= members.epoch || !areAble(message.members)) return
-  else if (isBelieved(context, changeFilter, from)) adopt(context, message.members)
-  else {
-    note(context, 'members not believed')
-    for (const name of votersOf(members)) if (name !== context.self) askFor(context, name)
-  }
-}
-
-/**
- * Whether a peer is believed who the later members are, where changes are filtered: a member, one that this store was opened with, and one
- * that may change them. The last two bring a member up to date that has missed so many changes that it knows nobody any more. Who has no
- * vote takes the word of anybody, unless it can ask a member.
- */
-function isBelieved(
-  { self, members, eventual, voting }: StepContext,
-  changeFilter: ChangeFilter | undefined,
-  from: string,
-): boolean {
-  const voters = votersOf(members)
-  const isGiven = voting.given.includes(from) && !members.removed.includes(from)
-  if (changeFilter === undefined || voters.includes(from) || isGiven) return true
-  if (changeFilter({ of: 'members', from, writers: [from], data: [], value: {} }) === undefined) return true
-  return !voters.includes(self) && !voters.some(name => eventual.sync.peers.has(name))
-}
-
 /** Asks a node for the members that it knows, if they are later ones. */
 export function askFor(context: StepContext, peer: string): void {
   send(context, peer, { to: 'members', epoch: context.members.epoch })
-}
-
-/**
- * Whether nothing is heard of what a removed one says. It is told so, but for what it tells of members: two that are removed would
- * tell each other without end.
- */
-function isRefused(context: StepContext, from: string, message: NodeMessage): boolean {
-  if (!context.members.removed.includes(from)) return false
-  const told = message as MembersMessage
-  if (told.to === 'members' && 'members' in told) return told.members.epoch <= context.members.epoch
-  note(context, 'removed member refused')
-  if (!context.isRemoved) send(context, from, { to: 'members', members: context.members })
-  return true
-}
-
-/**
- * Looks for later epochs after a while. Where connections are reliable, peers tell of them when they connect and when they hear of one, so
- * only a joint epoch is looked at.
- */
-function lookLater(context: StepContext): void {
-  setTimer(context, ['members'], lookMs)
-}
-
-/** Tells all peers of the members, after they have changed. */
-function tellPeers(context: StepContext, peers: Iterable<string>): void {
-  const { members } = context
-  for (const name of peers) send(context, name, { to: 'members', members })
-  if (members.next !== undefined) lookLater(context)
 }

@@ -54,8 +54,14 @@ export function decodeRecord(bytes: Uint8Array): { readonly copy: Uint8Array; re
   }
 }
 
-function writeQuorum(to: BlobWriter, message: Exclude<QuorumMessage, { kind: 'denied' }>): void {
+function writeQuorum(to: BlobWriter, message: QuorumMessage): void {
   const { kind, name } = message
+  // A denial has a protocol number of its own (`wire.ts`).
+  if (kind === 'denied') {
+    writeName(to, name)
+    writeText(to, message.reason)
+    return
+  }
   const terms = 'terms' in message ? message.terms : undefined
   // Asks with terms have the two numbers after all kinds.
   to.head.uint(kinds.indexOf(kind) + (terms ? kinds.length : 0))
@@ -68,7 +74,8 @@ function writeQuorum(to: BlobWriter, message: Exclude<QuorumMessage, { kind: 'de
   if (kind === 'write' || kind === 'found') to.blob(message.copy)
 }
 
-function readQuorum(from: BlobReader): QuorumMessage {
+function readQuorum(from: BlobReader, _: unknown, numbered: string | undefined): QuorumMessage {
+  if (numbered === 'denied') return { to: 'quorum', kind: numbered, name: readName(from), reason: readText(from) }
   const { head } = from
   const number = head.uint()
   const terms = number === kinds.length || number === kinds.length + 1 ? readTerms(from) : undefined

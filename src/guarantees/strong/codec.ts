@@ -122,7 +122,7 @@ export function decodeRegister(bytes: Uint8Array): CasState<RegisterValue> {
 /** The codec of the part. */
 export const strongCodec: MessageCodec<StrongMessage> = {
   write: writeStrong,
-  read: (from, _, kind) => readStrong(from, kind as Exclude<StrongMessage['kind'], 'denied'>),
+  read: (from, _, kind) => readStrong(from, kind as StrongMessage['kind']),
   forEarlier: message => (holdsBytes(stateIn(message)) ? undefined : message),
 }
 
@@ -140,11 +140,13 @@ function writeStrong(to: BlobWriter, message: StrongMessage): void {
     writeText(to, message.key)
     writeAsk(to, message.ask)
   } else if (message.kind === 'answer') writeAnswer(to, message.answer)
+  else if (message.kind === 'denied') writeText(to, message.reason)
 }
 
-function readStrong(from: BlobReader, kind: Exclude<StrongMessage['kind'], 'denied'>): StrongMessage {
+function readStrong(from: BlobReader, kind: StrongMessage['kind']): StrongMessage {
   const name = readName(from)
   if (kind === 'refusal' || kind === 'proxy offer' || kind === 'queued') return { to: 'strong', kind, name }
+  if (kind === 'denied') return { to: 'strong', kind, name, reason: readText(from) }
   if (kind === 'answer') return { to: 'strong', kind, name, answer: readAnswer(from) }
   return { to: 'strong', kind, epoch: from.head.uint(), key: readText(from), name, ask: readAsk(from) }
 }

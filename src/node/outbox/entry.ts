@@ -10,12 +10,12 @@ import { countReplicas } from '../../core/clock/replica-map'
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
 import type { Limits } from '../../core/codec/format'
+import { readContext, writeContext } from '../../core/codec/replica-map'
 import type { Mark } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { readBlobs, withBlobs } from '../wire/blobs'
-import { readContext, writeContext } from '../wire/sync-codec'
 
 /** One pending change or transaction. */
 export interface Entry {

@@ -15,8 +15,8 @@ import {
 import { countReplicas } from '../../core/clock/replica-map'
 import type { ByteReader } from '../../core/codec/byte-reader'
 import type { ByteWriter } from '../../core/codec/byte-writer'
+import { readContext, writeContext } from '../../core/codec/replica-map'
 import { readText } from '../wire/blobs'
-import { readContext, writeContext } from '../wire/sync-codec'
 
 export interface Ledger {
   /** The dots of rejected changes. A void dot that is not seen yet waits for its blank. */

@@ -8,6 +8,7 @@
 import { InvariantError } from '../../core/base/error'
 import { type CausalContext, emptyContext, subtractContexts } from '../../core/clock/causal-context'
 import { DecodeError } from '../../core/codec/decode-error'
+import { readContext, writeContext } from '../../core/codec/replica-map'
 import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
@@ -19,7 +20,6 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { noLimits, numbersOf } from '../replicated/load'
 import { schemasOf } from '../schema/state'
 import { type BlobReader, checked, opened } from '../wire/blobs'
-import { readContext, writeContext } from '../wire/sync-codec'
 import {
   followerOf,
   type OfNode,

@@ -1,22 +1,17 @@
 /**
- * One class of data in the steps of a node: local changes, what its sync machine asks for, and when what is new is written.
+ * One class of data in the steps of a node: what its sync machine asks for, and when what is new is written.
  */
 
-import { show } from '../../core/base/error'
-import type { OperationId } from '../../core/base/operation-id'
-import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { type CausalContext, highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { merge } from '../../replica/merge'
-import { type Delta, emptyDelta, type Replica, replica } from '../../replica/replica'
+import { type Delta, emptyDelta, replica } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
-import { cancelTimer, note, persist, send, setTimer } from '../effects'
+import { note, persist, send, setTimer } from '../effects'
 import { votersOf } from '../members'
-import type { NodeReply } from '../node-event'
 import type { DataClass } from '../node-message'
-import { addChange, confirmedOf, isServer, markDirty, setFollower, shownOf } from '../outbox/context'
+import { confirmedOf, isServer, markDirty, setFollower } from '../outbox/context'
 import { outboxSaved, writeOutbox } from '../outbox/records'
 import type { StepContext } from '../part'
 import { schemasOf } from '../schema/state'
@@ -89,9 +84,10 @@ export function hear(context: StepContext, settings: ClassSettings, event: SyncE
   const { sync, disk } = context[of]
   if (event.kind === 'start') noteCarried(context, settings, event.replica)
   const step = machine.step(sync, event)
-  context[of] = classWith(context[of], step.state as SyncView<AnyCrdt>, disk)
+  setDisk(context, of, disk, step.state)
   for (const effect of step.effects) {
     if (effect.kind === 'joined') keep(context, settings, effect.delta, effect.bytes)
+    else if (effect.kind === 'rejected') settings.peers().reportRejection(context, of, effect)
     else carryOut(context, of, 'sync', effect)
   }
 }
@@ -101,7 +97,7 @@ export function carryOut(
   context: StepContext,
   of: DataClass,
   machine: MachineName,
-  effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' }>,
+  effect: Exclude<SyncEffect<AnyCrdt>, { readonly kind: 'joined' | 'rejected' }>,
 ): void {
   switch (effect.kind) {
     case 'send':
@@ -112,16 +108,8 @@ export function carryOut(
     case 'broadcast':
       context.effects.push({ kind: 'broadcast', of, to: effect.to, lives: effect.lives, message: effect.message })
       break
-    case 'rejected': {
-      const text = `Store: ${show(effect.from)} has rejected a change that is final here, so it receives no more ${of} data until it reconnects. ${effect.reason} Give both stores the same rules, limits and time.`
-      context.effects.push({ kind: 'error', text })
-      break
-    }
     case 'timer':
       setTimer(context, [of, machine, effect.timer], effect.afterMs)
-      break
-    case 'cancel':
-      cancelTimer(context, [of, machine, effect.timer])
       break
     case 'refused':
       note(context, 'sync message refused')
@@ -132,13 +120,15 @@ export function carryOut(
   }
 }
 
-/** The same class with what changes most often. Written out, so that all share a hidden class. */
-function classWith(
-  { compactedDots, aside }: ClassState<AnyCrdt>,
-  sync: SyncView<AnyCrdt>,
+/** Replaces what changes most often. Written out, so that all classes share a hidden class. */
+function setDisk(
+  context: StepContext,
+  of: DataClass,
   disk: ClassState<AnyCrdt>['disk'],
-): ClassState<AnyCrdt> {
-  return { sync, disk, compactedDots, aside }
+  sync = context[of].sync,
+): void {
+  const { compactedDots, aside } = context[of]
+  context[of] = { sync, disk, compactedDots, aside }
 }
 
 /** What is new is written with what comes in the next moments, or behind the write that is under way. */
@@ -160,7 +150,7 @@ function keep(
   if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
     // Nothing is safer than it is now.
     const { seen } = sync.replica
-    context[of] = classWith(context[of], sync, savedAt(disk, seen))
+    setDisk(context, of, savedAt(disk, seen))
     const { wallMs, monotonicMs, random } = context.moment
     // A follower is no member, so nobody counts what it has saved.
     if (follower === undefined) hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
@@ -169,82 +159,15 @@ function keep(
   if (disk.gathered === undefined && disk.writing === undefined) {
     setTimer(context, [of, 'disk'], groupMs)
   }
-  context[of] = classWith(context[of], sync, gather(disk, delta, bytes, isVolatile))
-}
-
-function noteCarried(context: StepContext, { of, type }: ClassSettings, { state }: Delta<AnyCrdt>): void {
-  if (carriedIn(type, state as StructState).length > 0) noteUnknown(context, of)
+  setDisk(context, of, gather(disk, delta, bytes, isVolatile))
 }
 
 /** Records that a class has unknown top-level fields. Peers with a `read` list must then follow again. */
-function noteUnknown(context: StepContext, of: DataClass): void {
+function noteCarried(context: StepContext, { of, type }: ClassSettings, { state }: Delta<AnyCrdt>): void {
   const { withUnknown } = context.partial
-  if (withUnknown.includes(of)) return
+  if (carriedIn(type, state as StructState).length === 0 || withUnknown.includes(of)) return
   context.partial = partialWith(context.partial, { withUnknown: [...withUnknown, of] })
   if (context.outbox.hidesFields) context.gained.push({ of, delta: undefined })
-}
-
-/** Why a local change is refused; undefined if it is not. */
-export type ProblemOf = (delta: Delta<AnyCrdt>, before: Delta<AnyCrdt>, after: Delta<AnyCrdt>) => string | undefined
-
-/**
- * A local change: all of it, or nothing when it throws or does nothing.
- *
- * @param problemOf why other stores could not be sent it, or this one not hold it; undefined if they can.
- */
-export function changeClass(
-  context: StepContext,
-  settings: ClassSettings,
-  asked: OperationId,
-  make: (before: Replica<AnyCrdt>) => readonly [Replica<AnyCrdt>, Delta<AnyCrdt>],
-  problemOf: ProblemOf = () => undefined,
-  undoes?: CausalContext,
-): void {
-  const { follower } = context.outbox[settings.of]
-  const before = shownOf(context, settings.of)
-  let made: ReturnType<typeof make>
-  try {
-    made = make(before)
-  } catch (error) {
-    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(`The change threw: ${String(error)}`) })
-    return
-  }
-  const [next, delta] = made
-  const problem = next === before ? undefined : problemOf(delta, before, next)
-  if (problem !== undefined) {
-    context.effects.push({ kind: 'reply', operation: asked, outcome: failed(problem) })
-    return
-  }
-  if (next !== before && follower !== undefined) addChange(context, settings, next, delta, undoes)
-  else if (next !== before) keepOwn(context, settings, next, delta)
-  context.effects.push({ kind: 'reply', operation: asked, outcome: ok(changed(before.id, before.seen, next.seen)) })
-}
-
-/** What was exported elsewhere is new here and goes on to others, or is a fork and joined by nobody. */
-export function joinClass(
-  context: StepContext,
-  settings: ClassSettings,
-  asked: OperationId,
-  delta: Delta<AnyCrdt>,
-  problemOf: ProblemOf,
-  hasVerdicts = false,
-): void {
-  const { replica: before } = context[settings.of].sync
-  let outcome: Outcome<NodeReply> = ok({ kind: 'changed', operation: undefined })
-  try {
-    const shown = shownOf(context, settings.of)
-    // Pending changes must not become confirmed by an import that adds nothing, not even verdicts.
-    const next =
-      !hasVerdicts && shown !== before && merge(settings.type, shown, delta) === shown
-        ? before
-        : merge(settings.type, before, delta)
-    const problem = next === before ? undefined : problemOf(delta, before, next)
-    if (problem !== undefined) outcome = failed(problem)
-    else if (next !== before) keepOwn(context, settings, next, delta)
-  } catch (error) {
-    outcome = failed(String(error))
-  }
-  context.effects.push({ kind: 'reply', operation: asked, outcome })
 }
 
 /** A change that the node itself has made, or takes over as it was sent by `from`, is told and kept. */
@@ -274,18 +197,12 @@ export function keepOwn(
   keep(context, settings, delta, bytes)
 }
 
-function changed(id: ReplicaId, before: CausalContext, after: CausalContext): NodeReply {
-  const last = highestOf(after, id)
-  // The same text as `operationId`, whose checks a writer and its counter always pass.
-  return { kind: 'changed', operation: last === highestOf(before, id) ? undefined : (`${id}/${last}` as OperationId) }
-}
-
 /** Writes the whole state in place of all records, unless a write is under way. */
 export function rewrite(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
-  const { sync, disk } = context[of]
+  const { disk } = context[of]
   if (disk.writing !== undefined) return
-  context[of] = classWith(context[of], sync, rewritten(disk, confirmedOf(context, of)))
+  setDisk(context, of, rewritten(disk, confirmedOf(context, of)))
   write(context, settings)
 }
 
@@ -298,29 +215,25 @@ export function write(context: StepContext, settings: ClassSettings): void {
 }
 
 function writeGathered(context: StepContext, { of, type, isVolatile }: ClassSettings): void {
-  const { sync, disk } = context[of]
+  const { disk } = context[of]
   const next = nextRecord(type, disk, isVolatile)
   if (next === undefined) return
   const { record, bytes, replaced } = next
   const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
-  context[of] = classWith(
-    context[of],
-    sync,
-    writingOf(disk, { token, record, replaced, seen: confirmedOf(context, of).seen }),
-  )
+  setDisk(context, of, writingOf(disk, { token, record, replaced, seen: confirmedOf(context, of).seen }))
 }
 
 /** All writes up to a token are on disk. */
 export function saved(context: StepContext, settings: ClassSettings, token: number): void {
   const { of } = settings
-  const { sync, disk } = context[of]
+  const { disk } = context[of]
   const { writing } = disk
   const isOutboxSaved = outboxSaved(context, of, token)
   if (writing === undefined || writing.token > token) {
     if (isOutboxSaved) write(context, settings)
     return
   }
-  context[of] = classWith(context[of], sync, written(disk, writing))
+  setDisk(context, of, written(disk, writing))
   // Only now: a crash that takes the new record must leave the old ones.
   for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)
   tell(context, settings, { kind: 'saved', seen: writing.seen })

@@ -7,6 +7,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { Rejection } from '../sync/rejection'
 import type { SyncMachine, SyncOptions, Versions } from '../sync/sync'
+import type { judge, reportRejection } from './judge'
 
 /** What a class of data is made of. */
 export interface ClassSettings {
@@ -21,6 +22,8 @@ export interface ClassSettings {
   readonly judge:
     | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
+  /** Throws while that code is not loaded. */
+  readonly peers: () => { readonly judge: typeof judge; readonly reportRejection: typeof reportRejection }
   readonly groupMs: number
   /** Whether nothing is kept: there is no disk. */
   readonly isVolatile: boolean

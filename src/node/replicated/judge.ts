@@ -1,12 +1,14 @@
 /**
- * Applies a store's change filter to a peer's eventual or causal changes.
+ * Applies a store's change filter to a peer's eventual or causal changes, and reports a peer's rejection.
  */
+import { show } from '../../core/base/error'
 import { once } from '../../core/base/memo'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
 import type { DataClass } from '../node-message'
-import type { Rejection } from '../sync/rejection'
+import type { StepContext } from '../part'
+import type { Rejected, Rejection } from '../sync/rejection'
 import type { Versions } from '../sync/sync'
 
 /** Returns the reason and the fields at fault, or undefined if the change is allowed. */
@@ -35,4 +37,9 @@ export function judge(
       return data()
     },
   }
+}
+
+export function reportRejection(context: StepContext, of: DataClass, { from, reason }: Rejected): void {
+  const text = `Store: ${show(from)} has rejected a change that is final here, so it receives no more ${of} data until it reconnects. ${reason} Give both stores the same rules, limits and time.`
+  context.effects.push({ kind: 'error', text })
 }

@@ -3,7 +3,6 @@
  */
 
 import { invariant, show } from '../../core/base/error'
-import { memoByIdentity } from '../../core/base/memo'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isWhole } from '../../core/codec/envelope'
 import type { Limits } from '../../core/codec/format'
@@ -34,16 +33,6 @@ export interface Loaded<T extends AnyCrdt> {
   readonly isScattered: boolean
 }
 
-/** While records are read. */
-interface Loading<T extends AnyCrdt> {
-  version: Delta<T>
-  readonly schemas: Schemas | undefined
-  readonly found: DiskRecord<T>[]
-  readonly damaged: string[]
-  readonly kept: number[]
-  readonly useless: string[]
-}
-
 /**
  * Reads and joins all records of a class, but for those of a newer format, which stay as they are.
  *
@@ -64,78 +53,50 @@ export function load<T extends AnyCrdt>(
   isOrdered = of === 'causal',
 ): Loaded<T> {
   const keys = [...records.keys(), ...torn]
-  if (keys.length === 0) return nothingFor(type) as Loaded<T>
   const wholes = numbersOf(recordKey(of, '', true), keys)
   const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
   const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
-  const start = wholes.findLast(number => isReadable(type, keyOf(number), records)) ?? 0
-  const numbers = all.filter(number => number >= start)
+  // If a record that replaces the earlier ones is damaged, those are read. One with the right checksum is decoded once, in its turn.
+  const start = wholes.findLast(number => {
+    const bytes = records.get(keyOf(number))
+    return bytes !== undefined && (isWhole(bytes) || read(type, keyOf(number), bytes) !== 'damaged')
+  })
   const marked = numbersOf(markKey(of, ''), keys)
-  const loading: Loading<T> = { version: emptyDelta(type), schemas, found: [], damaged: [], kept: [], useless: [] }
-  const first = numbers.filter(number => !marked.includes(number))
-  const last = numbers.filter(number => marked.includes(number))
-  for (const some of [first, last]) readAll(type, of, some, keyOf, records, loading, isOrdered)
-  const { version, found, damaged, kept, useless } = loading
-  const replaced = all.filter(number => number < start).map(keyOf)
-  const unmarked = marked.filter(number => !kept.includes(number))
-  return {
-    version,
-    disk: {
-      gathered: undefined,
-      writing: undefined,
-      records: found.sort((a, b) => a.number - b.number),
-      next: (all.at(-1) ?? 0) + 1,
-      saved: version.seen,
-      isReplaced: false,
-    },
-    damaged,
-    kept: kept.map(keyOf),
-    useless: [...damaged, ...useless, ...replaced, ...unmarked.map(number => markKey(of, number))],
-    marks: isOrdered ? kept.filter(number => !marked.includes(number)).map(number => markKey(of, number)) : [],
-    isScattered: found.length > recordsMax,
-  }
-}
-
-/** What a new store finds. */
-const nothingFor = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): Loaded<AnyCrdt> => {
-  const none: readonly string[] = []
-  const [version, disk] = [emptyDelta(type), emptyDisk()]
-  return { version, disk, damaged: none, kept: none, useless: none, marks: none, isScattered: false }
-})
-
-function readAll<T extends AnyCrdt>(
-  type: T,
-  of: DataClass,
-  numbers: readonly number[],
-  keyOf: (number: number) => string,
-  records: ReadonlyMap<string, Uint8Array>,
-  loading: Loading<T>,
-  isCausal: boolean,
-): void {
-  const { found, damaged, kept, useless } = loading
-  for (const number of numbers) {
+  const isMarked = (number: number): boolean => marked.includes(number)
+  const found: DiskRecord<T>[] = []
+  const damaged: string[] = []
+  const useless: string[] = []
+  const kept: number[] = []
+  let version = emptyDelta(type)
+  for (const number of [...all.filter(each => !isMarked(each)), ...all.filter(isMarked)]) {
     const key = keyOf(number)
     const bytes = records.get(key)
-    if (isCausal && kept.length > 0) kept.push(number)
+    if (number < (start ?? 0)) useless.push(key)
+    else if (isOrdered && kept.length > 0) kept.push(number)
     else if (bytes === undefined) damaged.push(key)
-    else if (isCausal && damaged.length > 0) useless.push(key)
+    else if (isOrdered && damaged.length > 0) useless.push(key)
     else {
-      const delta = read(type, key, bytes, loading.schemas)
+      const delta = read(type, key, bytes, schemas)
       if (delta === 'damaged') damaged.push(key)
       else if (delta === 'kept') kept.push(number)
       else {
-        loading.version = merge(type, loading.version, delta)
-        found.push(recordOf(number, weightOf(type, delta, bytes), delta, key !== recordKey(of, number)))
+        version = merge(type, version, delta)
+        found.push(recordOf(number, weightOf(type, delta, bytes), delta, wholes.includes(number)))
       }
     }
   }
-}
-
-/** Whether a record that takes the place of earlier ones is whole: else those are read, if they are still there. */
-function isReadable(type: AnyCrdt, key: string, records: ReadonlyMap<string, Uint8Array>): boolean {
-  const bytes = records.get(key)
-  // With the right checksum it is not damaged, and is decoded once, when its turn comes.
-  return bytes !== undefined && (isWhole(bytes) || read(type, key, bytes) !== 'damaged')
+  found.sort((a, b) => a.number - b.number)
+  const last = all.at(-1)
+  const marksOf = (numbers: readonly number[]) => numbers.map(number => markKey(of, number))
+  return {
+    version,
+    disk: last === undefined ? emptyDisk() : { gathered: undefined, writing: undefined, records: found, next: last + 1, saved: version.seen, isReplaced: false }, // biome-ignore format: one line
+    damaged,
+    kept: kept.map(keyOf),
+    useless: [...damaged, ...useless, ...marksOf(marked.filter(number => !kept.includes(number)))],
+    marks: isOrdered ? marksOf(kept.filter(number => !isMarked(number))) : [],
+    isScattered: found.length > recordsMax,
+  }
 }
 
 /** An empty record that says of a kept one: what was written after it by a program that could not read it does not build on it. */

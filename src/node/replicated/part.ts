@@ -1,35 +1,28 @@
 /**
- * Eventual and causal data: local changes, imports, timers and writes. Each of the two classes has a replica, a sync machine and records.
+ * Eventual and causal data: requests, messages, timers and writes. Each of the two classes has a replica, a sync machine and records.
  *
  * `outbox/part.ts` decides which peers the machines talk to.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
-import { failed, unknown } from '../../core/base/outcome'
-import { attest, change } from '../../replica/change'
-import type { Delta, Replica } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import { unknown } from '../../core/base/outcome'
 import { note, reply, setTimer } from '../effects'
 import { votersOf } from '../members'
 import type { NodeEffect, NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
 import type { ClassMessage, DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
-import { fitsEdition } from '../old-storage/edition'
-import { hasDots } from '../outbox/ledger'
 import type { StepContext } from '../part'
 import { versionOfPeer } from '../schema/state'
-import { stampTime, timeSpan } from '../steady-clock'
-import { itemProblem } from '../sync/item-size'
-import type { MachineName, ProblemOf, Told } from './class-data'
-import { changeClass, hear, joinClass, rewrite, saved, startClass, tell, write } from './class-data'
+import { timeSpan } from '../steady-clock'
+import type { MachineName, Told } from './class-data'
+import { hear, rewrite, saved, startClass, tell, write } from './class-data'
 import { leaveWriters, takeOver } from './handover'
-import { decodeLacks, joinable, lacksRecord } from './lacks'
-import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
-import { copyFor, emptyPartial, hiddenFor, holdsHidden, lacksOf } from './partial-state'
+import { decodeLacks, lacksRecord } from './lacks'
+import { type Edit, edit, join } from './local-changes'
+import { memoryFor } from './memory-limits'
+import { copyFor, emptyPartial, hiddenFor, holdsHidden } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
-import { heldOf } from './without-fields'
 
 export type ReplicatedTimer =
   | readonly ['replicated', 'compact']
@@ -73,95 +66,17 @@ export function requestReplicated(
   settings: Replicated,
   { operation, request: asked, isRetry }: RequestEvent<ReplicatedRequest>,
 ): void {
-  if (asked.kind === 'join') join(context, settings, operation, asked)
-  else if (asked.kind === 'leave') leaveWriters(context, settings)
+  if (asked.kind === 'leave') leaveWriters(context, settings)
   else if (asked.kind === 'save') for (const of of classes) write(context, settings[of])
   else if (asked.kind === 'rewrite') rewrite(context, settings.eventual)
   else if (asked.kind === 'flush')
     for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
+  else if (asked.kind === 'join') reply(context, operation, join(context, settings, asked))
   else if (isRetry === true) {
     // A second change would be another one; whether the first was made is seen from its receipt.
     note(context, 'retried change')
     reply(context, operation, unknown(operation, 'A local change cannot be retried. Check its receipt.'))
-  } else if (context.life === 0) reply(context, operation, failed('The node has not started.'))
-  else edit(context, settings, operation, asked as Asked<'change'>)
-}
-
-type Asked<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
-
-const otherHistory =
-  'The data is older than the history of this client, or from another store. Import it on the server.'
-
-function join(context: StepContext, settings: Replicated, operation: OperationId, asked: Asked<'join'>): void {
-  const { of, delta, isOwn, without = [], exported } = asked
-  if (fitsEdition(context[of].sync.replica, delta)) {
-    const problemOf: ProblemOf = (...growth) => (isOwn ? undefined : ownProblem(context, settings, of, ...growth))
-    joinClass(
-      context,
-      settings[of],
-      operation,
-      joinable(context, settings, asked),
-      problemOf,
-      exported && hasDots(exported.voids),
-    )
-  } else if (isOwn) settings.oldStorage().setAside(context, settings[of], delta, without)
-  else reply(context, operation, failed(otherHistory))
-}
-
-function edit(
-  context: StepContext,
-  settings: Replicated,
-  operation: OperationId,
-  asked: Asked<'change' | 'offer' | 'attest'>,
-): void {
-  const part = settings[asked.of]
-  const { type } = part
-  if (asked.kind === 'attest') changeClass(context, part, operation, before => attest(type, before))
-  else if (asked.kind === 'offer') {
-    if (!fitsEdition(context[asked.of].sync.replica, asked.ghost)) {
-      reply(context, operation, failed(otherHistory))
-      return
-    }
-    const offerAgain = settings.offer()
-    const make = (before: Replica<AnyCrdt>) => offerAgain(type, before, asked.ghost)
-    changeClass(context, part, operation, make, (...growth) => ownProblem(context, settings, asked.of, ...growth))
-  } else {
-    const { recipe, now, undoes } = asked
-    const make = (before: Replica<AnyCrdt>) =>
-      change(
-        type,
-        before,
-        recipe as (edit: unknown) => unknown,
-        now === undefined ? {} : { now: stampTime(context.clock, context.moment, now) },
-      )
-    changeClass(
-      context,
-      part,
-      operation,
-      make,
-      (delta, before, after) => {
-        const problem = itemProblem(type, delta.state, settings.messageBytes)
-        return problem ?? ownProblem(context, settings, asked.of, delta, before, after)
-      },
-      undoes,
-    )
-  }
-}
-
-/** Why a change that is made here does not fit. */
-function ownProblem(
-  context: StepContext,
-  settings: ReplicatedSettings,
-  of: DataClass,
-  delta: Delta<AnyCrdt>,
-  before: Delta<AnyCrdt>,
-  after: Delta<AnyCrdt>,
-): string | undefined {
-  const { type } = settings[of]
-  const [hidden] = context.partial.lacks.length === 0 ? [] : heldOf(type, delta, lacksOf(context, settings[of]))
-  if (hidden !== undefined)
-    return `${hidden}: the field cannot be changed here, because this store cannot read it. Grant read permission on the server.`
-  return sizeProblem(settings.ownLimits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  } else reply(context, operation, edit(context, settings, asked as Edit))
 }
 
 /** For a message without data. */

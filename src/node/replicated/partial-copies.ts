@@ -18,6 +18,7 @@ import type { SyncEvent, SyncView } from '../sync/sync'
 import type { Told } from './class-data'
 import { carryOut } from './class-data'
 import type { ClassSettings } from './class-settings'
+import { reportRejection } from './judge'
 import type { PartialCopy } from './partial-state'
 import { partialWith } from './partial-state'
 
@@ -75,7 +76,9 @@ export function tellCopy(context: StepContext, copy: PartialCopy, told: Told): v
   const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
   if (peers.size === 0) copies.delete(number)
   context.partial = partialWith(context.partial, { copies })
-  for (const effect of step.effects) if (effect.kind !== 'joined') carryOut(context, of, number, effect)
+  for (const effect of step.effects)
+    if (effect.kind === 'rejected') reportRejection(context, of, effect)
+    else if (effect.kind !== 'joined') carryOut(context, of, number, effect)
 }
 
 /** Adds what confirmed state has gained to its copies. */

@@ -4,14 +4,13 @@
 
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { areAble } from '../member-quorums'
 import type { NodeStart } from '../node-event'
 import type { StepContext } from '../part'
 import type { SyncExtensions } from '../sync/extensions'
 import { receiving } from '../sync/receiving'
 import type { ClassSettings } from './class-settings'
 import { compactClass } from './compaction'
-import { judge } from './judge'
+import { judge, reportRejection } from './judge'
 import type { offerAgain } from './offer'
 import { growCopies, joinCopy, tellCopy } from './partial-copies'
 import type { ReplicatedSettings } from './settings'
@@ -20,7 +19,7 @@ export const peers = {
   compactClass,
   receiving,
   judge,
-  areAble,
+  reportRejection,
   joinCopy,
   tellCopy,
   growCopies,

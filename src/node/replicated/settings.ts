@@ -12,7 +12,6 @@ import type { SyncExtensions } from '../sync/extensions'
 import type { SyncOptions } from '../sync/sync'
 import { syncMachine } from '../sync/sync-machine'
 import type { ClassSettings } from './class-settings'
-import type { judge } from './judge'
 import { sizeProblem } from './memory-limits'
 import type { Groups } from './partial-state'
 
@@ -37,12 +36,13 @@ export interface ReplicatedSettings {
 
 interface Code {
   readonly sync: SyncExtensions
-  readonly peers: () => { readonly judge: typeof judge }
+  readonly peers: ClassSettings['peers']
 }
 
 export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Code): ReplicatedSettings {
   const { eventual, causal, groupMs = 0, isVolatile = false, compactMs = 60_000, compactDots = 1000 } = options
   const { sync: how = {}, changeFilter } = options
+  const isReliable = how.isReliable === true
   const limits = heldLimits(options.limits)
   const ruleFor = (of: DataClass, type: AnyCrdt): ClassSettings['judge'] =>
     changeFilter && ((from, versions, delta) => peers().judge(changeFilter, of, type, from, versions, delta))
@@ -63,8 +63,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
         extensions,
       )
     }
-    const isReliable = how.isReliable === true
-    return { of, type, machine: machineOf(type), machineOf, judge: ruleFor(of, type), groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
+    return { of, type, machine: machineOf(type), machineOf, judge: ruleFor(of, type), peers, groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
   }
   return {
     eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),
@@ -72,7 +71,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
     groups: options.groups ?? {},
     compactMs,
     compactDots,
-    isReliable: how.isReliable === true,
+    isReliable,
     messageBytes: how.messageBytes,
     batchMs: how.batchMs ?? 5,
     clockAheadMs: how.clockAheadMs ?? Number.POSITIVE_INFINITY,

@@ -2,14 +2,14 @@
  * The messages of replicated data as bytes. `wire.ts` writes the number of their kind.
  */
 
-import type { CausalContext, Runs } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../core/clock/causal-context'
 import { versionOf } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { compareVersions } from '../../core/clock/version-vector'
 import type { ByteReader } from '../../core/codec/byte-reader'
 import type { ByteWriter } from '../../core/codec/byte-writer'
-import { readReplicaMap, writeReplicaMap } from '../../core/codec/replica-map'
+import { readContext, readReplicaMap, writeContext, writeReplicaMap } from '../../core/codec/replica-map'
 import type { ClassMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { MessageOf, SyncMessage } from '../sync/sync-message'
@@ -161,28 +161,4 @@ export function readPart(from: BlobReader): ClassMessage {
     size,
   }
   return { to, sync: { ...part, bytes: from.blob(), whole: undefined } }
-}
-
-/** Writes a context. */
-export function writeContext(to: ByteWriter, context: CausalContext): void {
-  writeReplicaMap(to, context, runs => to.list(runs, (end, i) => to.after(runs[i - 1] ?? 0, end)))
-}
-
-/** Reads a context, or refuses what is none. */
-export function readContext(from: ByteReader): CausalContext {
-  return readReplicaMap(from, () => readRuns(from))
-}
-
-function readRuns(from: ByteReader): Runs {
-  let end = 0
-  const runs = from.list(i => {
-    const next = from.after(end)
-    // A run starts at 1 or leaves a gap, and holds at least one dot.
-    const least = end + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2)
-    if (next < least || next > counterMax) from.refuse('runs of dots that ascend and do not touch', next)
-    end = next
-    return next
-  })
-  if (runs.length === 0 || runs.length % 2 === 1) from.refuse('at least one run, each with two ends', runs.length)
-  return runs
 }

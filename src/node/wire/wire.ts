@@ -8,11 +8,11 @@
 import { invariant } from '../../core/base/error'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
-import type { ClassMessage, DeniedMessage, MembersMessage, NodeMessage } from '../node-message'
+import type { ClassMessage, MembersMessage, NodeMessage } from '../node-message'
 import type { MessageCodec } from '../part'
-import { readName, writeName } from './ask-name'
 import type { BlobReader, BlobWriter } from './blobs'
-import { readBlobs, readFlag, readText, withBlobs, writeText } from './blobs'
+import { readBlobs, readText, withBlobs, writeText } from './blobs'
+import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
 import { readPart, readSync, rejected, writePart, writeSync } from './sync-codec'
 
@@ -40,7 +40,7 @@ const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['rejected'],
   ['strong', 'proxy ask'],
   ['strong', 'proxy offer'],
-  ['denied'],
+  ['denied', 'denied'],
   ['partial'],
   ['strong', 'queued'],
   ['part'],
@@ -57,17 +57,26 @@ const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byNa
 export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array {
   return withBlobs(to => {
     if ('sync' in message) writeClassMessage(to, message)
-    else if (!writeCommon(to, message as CommonMessage)) {
-      writeKind(to, message.to, 'kind' in message ? message.kind : undefined)
-      const codec = codecs(message.to)
-      invariant(
-        codec !== undefined,
-        'argument',
-        () => `Node: the part ${message.to} sends messages, so it needs a codec.`,
-      )
-      codec.write(to, message)
-    }
+    else if (message.to === 'members') writeMembership(to, message as MembersMessage)
+    else writePartMessage(to, message, codecs(message.to))
   })
+}
+
+function writeMembership(to: BlobWriter, message: MembersMessage): void {
+  if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
+  else writeMembers(writeKind(to, 'members'), message.members)
+}
+
+/** These two parts share the number of `denied`, which a flag follows. */
+const denying = ['strong', 'quorum']
+
+function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCodec | undefined): void {
+  const kind = 'kind' in message ? message.kind : undefined
+  invariant(codec !== undefined, 'argument', () => `Node: the part ${message.to} sends messages, so it needs a codec.`)
+  if (kind === 'denied' && denying.includes(message.to))
+    writeKind(to, kind, kind).head.uint(denying.indexOf(message.to))
+  else writeKind(to, message.to, kind)
+  codec.write(to, message)
 }
 
 /** The same for a peer of an earlier release. Deltas say by themselves that they need a newer program (`types/struct.ts`). */
@@ -100,11 +109,12 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
     if (number < 2 * syncKinds.length && syncKind !== undefined)
       return { to: number < syncKinds.length ? 'eventual' : 'causal', sync: readSync(from, syncKind) }
     const [name, kind] = numbered[number - 2 * syncKinds.length] ?? [readPartName(from)]
-    return (
-      readCommon(from, name) ??
-      codecs(name)?.read(from, limits, kind) ??
-      head.refuse('a kind of message', number, 'upgrade')
-    )
+    if (name === 'rejected') return rejected.read(from)
+    if (name === 'part') return readPart(from)
+    if (name === 'members') return { to: name, members: readMembers(from) } as MembersMessage
+    if (name === 'epoch') return { to: 'members', epoch: head.uint() } as MembersMessage
+    const codec = codecs(name === 'denied' ? oneOf(denying).read(from) : name)
+    return codec?.read(from, limits, kind) ?? head.refuse('a kind of message', number, 'upgrade')
   })
 }
 
@@ -138,29 +148,4 @@ function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void
     writeNumber(to, syncKinds.indexOf(sync.kind) + (isCausal ? syncKinds.length : 0))
     writeSync(to, sync)
   }
-}
-
-/** The other messages that need no codec of a part. */
-type CommonMessage = MembersMessage | DeniedMessage
-
-/** Returns false for any other message. */
-function writeCommon(to: BlobWriter, message: CommonMessage): boolean {
-  if (message.to === 'members') {
-    if ('epoch' in message) writeKind(to, 'epoch').head.uint(message.epoch)
-    else writeMembers(writeKind(to, 'members'), message.members)
-  } else if (message.kind === 'denied' && (message.to === 'strong' || message.to === 'quorum')) {
-    writeKind(to, 'denied').head.uint(message.to === 'strong' ? 0 : 1)
-    writeName(to, message.name)
-    writeText(to, message.reason)
-  } else return false
-  return true
-}
-
-function readCommon(from: BlobReader, name: string): CommonMessage | ClassMessage | undefined {
-  if (name === 'rejected') return rejected.read(from)
-  if (name === 'part') return readPart(from)
-  if (name === 'members') return { to: 'members', members: readMembers(from) }
-  if (name === 'epoch') return { to: 'members', epoch: from.head.uint() }
-  if (name !== 'denied') return undefined
-  return { to: readFlag(from) ? 'quorum' : 'strong', kind: 'denied', name: readName(from), reason: readText(from) }
 }

@@ -5,6 +5,7 @@ import type { Self } from '../../../src/core/base/protocol'
 import type { Limits } from '../../../src/core/codec/format'
 import { ageCodec, agePart } from '../../../src/guarantees/bounded/part'
 import type { AgeMessage, Bounds, WithAges } from '../../../src/guarantees/bounded/state'
+import { epochs } from '../../../src/guarantees/membership/epochs'
 import { operationsMaxDefault } from '../../../src/guarantees/membership/operations'
 import { membershipPart } from '../../../src/guarantees/membership/part'
 import type { QuorumMessage } from '../../../src/guarantees/quorum/codec'
@@ -119,7 +120,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
     whole,
     code({
       parts: [
-        membershipPart(options.sync?.isReliable === true, changeFilter, peers.areAble),
+        membershipPart(options.sync?.isReliable === true, changeFilter, () => epochs),
         weakPart(weak, changeFilter),
         agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, whole, operationsMax),

@@ -7,11 +7,10 @@
  */
 
 import type { CausalContext } from '../../../core/clock/causal-context'
-import { counterMax } from '../../../core/clock/dot'
 import { byteWriter } from '../../../core/codec/byte-writer'
 import { seal, unseal } from '../../../core/codec/envelope'
 import type { Limits, Reader, Writer } from '../../../core/codec/format'
-import { readReplicaMap, writeReplicaMap } from '../../../core/codec/replica-map'
+import { readContext, writeContext } from '../../../core/codec/replica-map'
 import { popcount } from '../../../core/collections/champ'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'
@@ -130,7 +129,7 @@ export interface AnswerWriter {
 export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalContext, isNamed = false): AnswerWriter {
   const writer = byteWriter()
   writePrint(writer, print)
-  writeReplicaMap(writer, ahead, runs => writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end)))
+  writeContext(writer, ahead)
   return {
     isNamed,
     size: () => writer.done().length,
@@ -179,7 +178,7 @@ export function decodeAnswer(
   return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
     reader.expect(seen, false)
     const print = readPrint(reader)
-    const ahead = readReplicaMap(reader, () => readRuns(reader))
+    const ahead = readContext(reader)
     const ranges: AnsweredRange[] = []
     let isMarked = false
     while (reader.uint() > 0) {
@@ -320,16 +319,4 @@ function writePrint(writer: Writer, { low, high }: Fingerprint): void {
 
 function readPrint(reader: Reader): Fingerprint {
   return { low: reader.uint(), high: reader.uint() }
-}
-
-function readRuns(reader: Reader): readonly number[] {
-  let end = 0
-  const runs = reader.list(i => {
-    const next = reader.after(end)
-    if (next < end + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2) || next > counterMax)
-      reader.refuse('runs of dots that ascend and do not touch', next)
-    end = next
-    return next
-  })
-  return runs.length > 0 && runs.length % 2 === 0 ? runs : reader.refuse('runs with two ends each', runs.length)
 }
