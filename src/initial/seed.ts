@@ -10,7 +10,7 @@ import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import { goneStamp } from '../core/codec/format'
 import { hashWriter } from '../core/codec/hash-writer'
 import { champSingle } from '../core/collections/champ'
-import type { Place } from '../node/sync/leaf-fields'
+import { type Place, withPlace } from '../node/sync/leaf-fields'
 import { reconcile } from '../replica/reconcile'
 import { type Delta, makeDelta, replica } from '../replica/replica'
 import type { Seed } from '../replica/seeding'
@@ -44,7 +44,7 @@ export function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedS
   return {
     id,
     place,
-    delta: makeDelta(true, seen, ahead, chains, stamp, place.put(root.bottom, part)),
+    delta: makeDelta(true, seen, ahead, chains, stamp, withPlace(root.bottom, place, part)),
     isUntouched: whole => place.get(whole) === type.bottom,
   }
 }

@@ -7,7 +7,7 @@ import { memoByIdentity } from '../core/base/memo'
 import { joinContexts } from '../core/clock/causal-context'
 import { getOf } from '../core/clock/replica-map'
 import { valuesEqual } from '../core/codec/value'
-import { placesOf } from '../node/sync/leaf-fields'
+import { placesOf, withPlace } from '../node/sync/leaf-fields'
 import { merge } from '../replica/merge'
 import { type Delta, makeReplica } from '../replica/replica'
 import type { Seeding } from '../replica/seeding'
@@ -20,7 +20,8 @@ const seedsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly PlacedS
 
 function filled(type: AnyCrdt, state: unknown): unknown {
   return seedsOf(type).reduce(
-    (whole, { isUntouched, place, delta }) => (isUntouched(whole) ? place.put(whole, place.get(delta.state)) : whole),
+    (whole, { isUntouched, place, delta }) =>
+      isUntouched(whole) ? withPlace(whole, place, place.get(delta.state)) : whole,
     state,
   )
 }

@@ -18,7 +18,7 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
-import { placesOf } from '../sync/leaf-fields'
+import { placesOf, withPlace } from '../sync/leaf-fields'
 import { unlessDamaged } from '../wire/members-codec'
 import { editionOf, isSummary } from './edition'
 
@@ -27,8 +27,9 @@ export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<An
   const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
     mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
   let { state } = version
-  for (const { type: of, get, put } of placesOf(type, state))
-    if (isFoldable(of)) state = put(state, mapReplicas(kept(get(state) as CounterState), wholeRow))
+  for (const place of placesOf(type, state))
+    if (isFoldable(place.type))
+      state = withPlace(state, place, mapReplicas(kept(place.get(state) as CounterState), wholeRow))
   return makeDelta<AnyCrdt>(
     version.names,
     kept(version.seen),

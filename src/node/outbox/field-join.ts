@@ -14,7 +14,7 @@ import { namedSeen } from '../../types/contract'
 import type { FieldSet } from '../field-set'
 import { hasField, unite } from '../field-set'
 import type { FieldParts } from '../sync/leaf-fields'
-import { fieldsAcross, placeAlong } from '../sync/leaf-fields'
+import { fieldsAcross, placeAlong, withPlace } from '../sync/leaf-fields'
 import type { Ledger } from './ledger'
 import { commonDots, ledgerOf, missingIn } from './ledger'
 
@@ -82,7 +82,10 @@ export function withGains(
   const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
   const seen = joinContexts(replica.seen, dots)
   const chains = joinChains(replica.chains, marksWithin(delta.chains, delta.chains, dots), seen)
-  const state = gains.reduce((all, gain) => placeAlong(type, [gain]).put(all, gain.next), replica.state as unknown)
+  const state = gains.reduce(
+    (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.next),
+    replica.state as unknown,
+  )
   const ahead = subtractContexts(joinContexts(replica.ahead, gains.length > 0 ? delta.ahead : replica.ahead), seen)
   const version = makeDelta<AnyCrdt>(false, seen, ahead, chains, Math.max(replica.stamp, latestStamp(chains)), state)
   const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))

@@ -30,7 +30,7 @@ import { withoutEdition } from '../old-storage/retired-writers'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { newsFor } from '../sync/apply-delta'
-import { namesHeld, placeAlong } from '../sync/leaf-fields'
+import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
 import { haveSameMissing, haveSameVerdicts } from './agreement'
 import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import {
@@ -261,7 +261,10 @@ function withAllowedGains(
     }
     const next = withGains(type, held, offer, some, refused)
     // The limits measure the delta, and the rules compare the two versions.
-    const state = some.reduce((all, gain) => placeAlong(type, [gain]).put(all, gain.parts[1]), type.bottom as unknown)
+    const state = some.reduce(
+      (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.parts[1]),
+      type.bottom as unknown,
+    )
     const part = { ...offer.delta, state }
     return { next, problem: problemOf(judging, held.replica, next.replica, part, false) }
   }

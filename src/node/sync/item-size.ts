@@ -7,8 +7,7 @@
 import { show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { sizeWriter } from '../../core/codec/size-writer'
-import { type AnyChamp, champEntries } from '../../core/collections/champ'
-import { champSlice } from '../../core/collections/champ-part'
+import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
 import type { AnyCrdt } from '../../types/contract'
 import { placesOf } from './leaf-fields'
 
@@ -30,9 +29,8 @@ export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageByt
       if (bytes > bytesMax) return tooLarge(show(name), bytes, bytesMax)
       continue
     }
-    let at = 0
-    for (const [key] of champEntries(part as AnyChamp)) {
-      const bytes = bytesOf(of, champSlice(part as AnyChamp, at, ++at))
+    for (const [key, value] of champEntries(part as AnyChamp)) {
+      const bytes = bytesOf(of, champSet(emptyChamp(), key, value))
       if (bytes > bytesMax) return tooLarge(`${show(key)} in ${show(name)}`, bytes, bytesMax)
     }
   }

@@ -16,8 +16,8 @@ export interface Place {
   readonly names: readonly string[]
   readonly type: AnyCrdt
   get(whole: unknown): unknown
-  /** The whole with this part in its place. */
-  put(whole: unknown, part: unknown): unknown
+  /** Its first step, unless it is the whole. */
+  readonly within?: { readonly record: AnyCrdt; readonly key: FieldKey; readonly at: number; readonly inner: Place }
 }
 
 /**
@@ -91,31 +91,28 @@ function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (reado
 }
 
 /** Returns the place at the end of a path. A step that the type does not declare is a carried field. */
-export function placeAlong(type: AnyCrdt, [step, ...rest]: readonly FieldKey[]): Place {
-  if (step === undefined) return { names: [], type, get: whole => whole, put: (_, part) => part }
-  const at = type.children.findIndex(([name, child]) => compareFields({ name, type: child }, step) === 0)
-  const inner = placeAlong(type.children[at]?.[1] ?? step.type, rest)
-  const isStep = (field: FieldKey): boolean => compareFields(field, step) === 0
-  const get = (whole: ProductState): unknown => (at >= 0 ? whole[at] : carriedState(carriedIn(type, whole), step))
+export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): Place {
+  if (key === undefined) return { names: [], type: record, get: whole => whole }
+  const at = record.children.findIndex(([name, type]) => compareFields({ name, type }, key) === 0)
+  const inner = placeAlong(record.children[at]?.[1] ?? key.type, rest)
   return {
-    names: [step.name, ...inner.names],
+    names: [key.name, ...inner.names],
     type: inner.type,
-    get: (whole: ProductState) => inner.get(get(whole)),
-    put(whole: ProductState, part) {
-      const next = inner.put(get(whole), part)
-      if (next === get(whole)) return whole
-      const carried = carriedIn(type, whole)
-      if (at >= 0)
-        return withCarried(
-          type,
-          whole.map((old, i) => (i === at ? next : old)),
-          carried,
-        )
-      return withCarried(
-        type,
-        whole,
-        combineCarried(carried, [carriedField(step, next)], (field, old) => (isStep(field) ? next : old)),
-      )
-    },
+    get: (whole: ProductState) => inner.get(at >= 0 ? whole[at] : carriedState(carriedIn(record, whole), key)),
+    within: { record, key, at, inner },
   }
+}
+
+/** Returns a state with another part in one of its places. */
+export function withPlace(state: unknown, { within }: Place, part: unknown): unknown {
+  if (within === undefined) return part
+  const { record, key, at, inner } = within
+  const whole = state as ProductState
+  const carried = carriedIn(record, whole)
+  const before = at >= 0 ? whole[at] : carriedState(carried, key)
+  const next = withPlace(before, inner, part)
+  if (next === before) return whole
+  const declared = whole.map((old, i) => (i === at ? next : old))
+  const pick = (field: FieldKey, old: unknown): unknown => (compareFields(field, key) === 0 ? next : old)
+  return withCarried(record, declared, at >= 0 ? carried : combineCarried(carried, [carriedField(key, next)], pick))
 }

@@ -18,7 +18,7 @@ import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf } from '../item-size'
-import { placesOf } from '../leaf-fields'
+import { placesOf, withPlace } from '../leaf-fields'
 
 /** A fragment is at most so large where its entries allow it. */
 const bytesMax = 64 * 1024
@@ -84,12 +84,13 @@ function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'pla
   let left = at.entries
   let { place, entry, within } = at
   for (const places = placesOf(type, version.state); place < places.length && left > 0; ) {
-    const { type: of, get, put } = places[place] as (typeof places)[number]
+    const here = places[place] as (typeof places)[number]
+    const { type: of, get } = here
     const whole = get(version.state)
     const cutting = of.cutting
     if (of.isKeyed === true) {
       const upTo = Math.min(entry + left, (whole as AnyChamp).size)
-      if (upTo > entry) part = put(part, champSlice(whole as AnyChamp, entry, upTo))
+      if (upTo > entry) part = withPlace(part, here, champSlice(whole as AnyChamp, entry, upTo))
       left -= upTo - entry
       entry = upTo
       if (entry < (whole as AnyChamp).size) break
@@ -99,12 +100,12 @@ function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'pla
       !(cutting.isTangled(whole) && bytesOf(of, whole) <= tangledBytesMax)
     ) {
       const [some, next] = cutting.next(whole, within, left)
-      part = put(part, some)
+      part = withPlace(part, here, some)
       within = next
       left = 0
       if (within !== undefined) break
     } else {
-      part = put(part, whole)
+      part = withPlace(part, here, whole)
       if (whole !== of.bottom) left--
     }
     place++

@@ -16,7 +16,7 @@ import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, makeDelta } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
-import { type Place, placesOf } from '../leaf-fields'
+import { type Place, placesOf, withPlace } from '../leaf-fields'
 import {
   childrenOf,
   eachChild,
@@ -134,7 +134,7 @@ export function withAnswer<T extends AnyCrdt>(
       place.type.isKeyed === true
         ? learnKeyed(range, part as AnyChamp, place.get(own.state) as AnyChamp, more, isNamed)
         : learnWhole(range, part)
-    state = place.put(state, next)
+    state = withPlace(state, place, next)
     if (range.holds.kind === 'want') more.push({ place, prefix })
   }
   const pending = [...more, ...asker.pending.slice(done)]
