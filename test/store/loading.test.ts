@@ -136,7 +136,7 @@ test('members can be changed without strong fields', async () => {
   const forSync = loads.length
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
   expect(loads.slice(0, forSync)).toEqual(['serving', 'sending'])
-  expect(loads.slice(forSync)).toEqual(['strong', 'members', 'peers', 'deciding'])
+  expect(loads.slice(forSync)).toEqual(['strong', 'members', 'epochs', 'deciding'])
 })
 
 test('a deadline also holds while code loads', async () => {
@@ -297,8 +297,8 @@ test.each(['import', 'offer'] as const)('close and synced wait for an %s that wa
   const [server, client] = [await opened(schema, on('ann')), await opened(schema, on('bob'))]
   await client.synced()
   unloaded(pause)
-  // Both stores have loaded this when they met, and rely on it in every step.
-  await features.serving.load()
+  // Both stores have loaded this code when they met, and rely on it in every step.
+  await Promise.all([features.serving.load(), features.sending.load()])
   client[how](now.export())
   expect((await client.synced()).kind).toBe('ok')
   expect([...server.cart.value]).toEqual(['tea'])
