@@ -21,7 +21,6 @@ import {
   sortedEntries,
 } from '../core/collections/champ'
 import { champFrom } from '../core/collections/champ-build'
-import { eachDifference } from '../core/collections/champ-diff'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
 import {
@@ -128,17 +127,19 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
     since(newer, older, gap) {
       const keys: Key[] = []
       const parts: S[] = []
-      const compare = (key: Key, ours: S = none, theirs: S = none): void => {
+      const compare = (ours: S, theirs: S, key: Key): S | undefined => {
         const part = child.since(ours, theirs, gap) as S
-        if (part === none) return
-        keys.push(key)
-        parts.push(part)
+        if (part !== none) {
+          keys.push(key)
+          parts.push(part)
+        }
+        return keep(ours)
       }
-      if (!gap.resend) eachDifference(newer, older, compare)
-      else {
-        champEach(newer, (ours, key) => compare(key, ours, champGet(older, key)))
-        champEach(older, (theirs, key) => champGet(newer, key) === undefined && compare(key, undefined, theirs))
-      }
+      const onlyA = (ours: S, key: Key) => compare(ours, none, key)
+      const onlyB = (theirs: S, key: Key) => compare(none, theirs, key)
+      if (older.size === 0) champEach(newer, onlyA)
+      // The join only pairs the entries. Its result is `newer` again.
+      else joinChamps(newer, older, { both: compare, onlyA, onlyB, looksIntoShared: gap.resend })
       return champFrom(keys, parts)
     },
     write(writer, state) {
