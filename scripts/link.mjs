@@ -77,9 +77,11 @@ function checkOrder(file, checked, importers = []) {
 /** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
 function keepName(statement, local, name) {
   if (local === name || !statement.text.startsWith(`function ${local}(`)) return
-  if (statement.uses.includes(name))
-    throw new Error(`The public function ${name} uses something else of that name. Rename that.`)
-  statement.text = `var ${local} = ${statement.text.replace(` ${local}`, ` ${name}`)};`
+  const rest = statement.text.slice(`function ${local}`.length)
+  // Unlike a function expression, a method does not hide an internal function of the same name.
+  statement.text = statement.uses.includes(name)
+    ? `var ${local} = /* @__PURE__ */ (() => ({ ${name}${rest} }).${name})();`
+    : `var ${local} = function ${name}${rest};`
 }
 
 const shortName = source => source.replace(/\.ts$/, '').split('/').slice(-2).join('-')

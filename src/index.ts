@@ -70,12 +70,12 @@ export type {
 export type { SyncMessage, SyncSession } from './node/sync/sync-message'
 export { at } from './replica/at'
 export { ForkedReplicaError } from './replica/chain'
-export { type ChangeOptions, change } from './replica/change'
+export type { ChangeOptions } from './replica/change'
 export { changesSince } from './replica/changes-since'
 export { compact } from './replica/compact'
-export { type Changes, diff } from './replica/diff'
+export type { Changes } from './replica/diff'
 export { type Draftable, type DraftResult, draft, type MutableView } from './replica/draft'
-export { decode, type EncodeOptions, encode } from './replica/encode'
+export { decode } from './replica/encode'
 export {
   type RecordOptions,
   record,
@@ -86,15 +86,15 @@ export {
   undoHistory,
 } from './replica/history'
 export { type DeltaJson, fromJson, toJson } from './replica/json'
-export { merge } from './replica/merge'
 export { equal, leq } from './replica/order'
 export { type Overhead, overhead } from './replica/overhead'
 export { type CursorOptions, cursorAt, indexOfCursor, type Path, textDelta } from './replica/places'
 export { presentSince } from './replica/present-since'
 export { type ReconcileOptions, reconcile } from './replica/reconcile'
-export { branch, type Delta, emptyDelta, type Replica, replica } from './replica/replica'
+export { type Delta, emptyDelta, type Replica } from './replica/replica'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
 export { redo, type Undone, undo } from './replica/undo'
+export { branch, change, diff, type EncodeOptions, encode, merge, replica, why } from './replica/verbs'
 export { count, type Fold, fold, sum } from './replica/views/fold'
 export { groupBy } from './replica/views/group-by'
 export type { Entries } from './replica/views/incremental'
@@ -104,7 +104,6 @@ export { type Query, query } from './replica/views/query'
 export type { Rank } from './replica/views/sort-by'
 export { type Sorted, type SortOptions, sortBy } from './replica/views/sort-by'
 export { derive, select, view } from './replica/views/view'
-export { why } from './replica/why'
 export { type AddWinsSet, type AddWinsSetEdit, addWinsSet } from './types/add-wins-set'
 export {
   type BoundedCounter,

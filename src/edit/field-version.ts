@@ -4,9 +4,10 @@
 
 import { invariant } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
-import { decode, encode } from '../replica/encode'
+import { decode } from '../replica/encode'
 import type { Delta } from '../replica/replica'
 import { makeDelta } from '../replica/replica'
+import { encode } from '../replica/verbs'
 import { withCode } from '../store/lazy'
 import { versionsOf } from '../store/versions'
 import { type AnyCrdt, fieldView } from '../types/contract'

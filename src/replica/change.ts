@@ -13,7 +13,6 @@ import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendChain, type Mark } from './chain'
-import { origin, usable } from './copies'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 import { seedingOf } from './seeding'
 
@@ -23,38 +22,14 @@ export interface ChangeOptions {
   readonly now?: number
 }
 
-/**
- * Edits a replica and returns `[next, delta]`. Merge the delta into other replicas to apply the change there.
- *
- * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the error is
- * rethrown.
- *
- * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
- * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
- * @throws InvariantError `value` if the type cannot hold a value.
- * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica, or `clock-exhausted` after a stamp from the year
- * 2074.
- *
- * @example
- * ```ts
- * import { change, merge, pnCounter, replica, view } from 'meldkit'
- *
- * const Likes = pnCounter()
- * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
- * view(Likes, alice) // => 1
- * view(Likes, merge(Likes, replica(Likes, 'bob'), delta)) // => 1
- * ```
- *
- * @see docs/verbs.md
- */
+/** Edits a replica and returns `[next, delta]`. */
 export function change<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   recipe: (edit: Edit<T>) => unknown,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  if (type.seeding || replica.origin !== origin)
-    return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
+  if (type.seeding) return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options.now === undefined ? 0 : options.now))
   try {
     return settle(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
@@ -78,9 +53,7 @@ export function changeInScope<T extends AnyCrdt>(
       scope.change.isOpen = false
     }
   }
-  const base = usable(type, replica)
-  const [next, delta] = seedingOf(type)?.change(type, base, make) ?? make(base)
-  return [next === base ? replica : next, delta]
+  return seedingOf(type)?.change(type, replica, make) ?? make(replica)
 }
 
 /**

@@ -50,7 +50,12 @@ export function changesSince<T extends AnyCrdt>(
     entry => !contextsDisjoint(entry.seen, missing) && isUsable(type, entry),
   )
   const saved = [...recent].filter(entry => contextLeq(entry.seen, version.seen))
-  const changes = loggedChanges(type, version, seen, [...logged, ...saved])
+  const changes = loggedChanges(
+    type,
+    version,
+    seen,
+    [...logged, ...saved].map(entry => usable(type, entry)),
+  )
   const delta = changes.kind === 'state' ? storedChanges(type, version, missing) : undefined
   return delta === undefined ? changes : { kind: 'delta', delta }
 }

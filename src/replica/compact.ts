@@ -10,8 +10,8 @@ import { contextOf, emptyContext, prefixOf } from '../core/clock/causal-context'
 import { eachReplica } from '../core/clock/replica-map'
 import type { VersionVector } from '../core/clock/version-vector'
 import type { AnyCrdt, Scope, State } from '../types/contract'
-import { changeInScope } from './change'
 import type { Delta, Replica } from './replica'
+import { changeInScope } from './verbs'
 
 // Source: Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014), section 5, causal stability. Unlike
 // the paper, we list the dropped entries in a delta. docs/internals/replica.md explains why.

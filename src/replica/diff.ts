@@ -14,38 +14,18 @@ import { countReplicas, mapDifferentReplicas } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
-import { usable } from './copies'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 
 // Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV, join
 // decompositions.
-/**
- * Returns the smallest delta that has the same effect on `older` as merging `newer`.
- *
- * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included again.
- *
- * @throws ForkedReplicaError if the versions contain different changes under the same dot.
- *
- * @example
- * ```ts
- * import { addWinsSet, change, diff, replica, view } from 'meldkit'
- *
- * const Tags = addWinsSet<string>()
- * const [one] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
- * const [two] = change(Tags, one, tags => tags.add('jam'))
- * view(Tags, diff(Tags, two, one)) // => ['jam']
- * ```
- *
- * @see docs/deltas-and-sync.md
- */
+/** Returns the smallest delta that has the same effect on `older` as merging `newer`. */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
-  const [ours, theirs] = [usable(type, newer).state, usable(type, older).state]
   const claimed = claim(newer.seen, older.seen)
   if (countReplicas(claimed) === 0) return emptyDelta(type)
   const resend = !contextsDisjoint(claimed, older.seen)
   const gap = { claimed, resend, seenByNewer: newer.seen, seenByOlder: older.seen }
-  const state = type.since(ours, theirs, gap) as State<T>
+  const state = type.since(newer.state, older.state, gap) as State<T>
   const chains = marksWithin(newer.chains, older.chains, claimed)
   const writer = hashWriter(0)
   type.write(writer, state)

@@ -14,7 +14,6 @@ import type { AnyCrdt, Value } from '../types/contract'
 import { shownState, shownType } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
-import { changeInScope } from './change'
 import { usable } from './copies'
 import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
 import { type CollectionChange, compareCollections } from './draft-changes'
@@ -22,6 +21,7 @@ import type { ReconcileHints } from './reconcile'
 import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
 import { restoreBytes } from './restore-bytes'
+import { changeInScope } from './verbs'
 
 /** The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first. */
 export type Draftable<View> = Json extends View ? View : MutableView<View>

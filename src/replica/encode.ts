@@ -16,31 +16,11 @@ import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../core/co
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, retain } from './chain'
-import { usable } from './copies'
 import { type Delta, makeDelta } from './replica'
 
-/**
- * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
- *
- * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
- *
- * @example
- * ```ts
- * import { addWinsSet, change, encode, replica } from 'meldkit'
- *
- * const Tags = addWinsSet<string>()
- * const [alice] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
- * encode(Tags, alice) instanceof Uint8Array // => true
- * ```
- *
- * @see docs/verbs.md#save-and-restore
- */
-export function encode<T extends AnyCrdt>(
-  type: T,
-  delta: Delta<T>,
-  { history = true }: EncodeOptions = {},
-): Uint8Array {
-  return encodeWith(byteWriter, type, history ? delta : withoutHistory(type, usable(type, delta)))
+/** Encodes a replica or delta as bytes. */
+export function encode<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array {
+  return encodeWith(byteWriter, type, delta)
 }
 
 /** The same with little packing, where nothing else happens meanwhile. */
@@ -53,22 +33,6 @@ function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, del
   writeDelta(type, writer, delta)
   if (writer.needsForm) return encodeWith(newWriter, writer.needsForm(type as never) as T, delta)
   return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
-}
-
-/** Options for {@link encode}. */
-export interface EncodeOptions {
-  /**
-   * False to omit the history of texts and lists: deleted content, and when it was deleted. Default: true.
-   *
-   * `at` and exact deltas need this history. A replica that merges bytes without it also loses its earlier history.
-   */
-  readonly history?: boolean
-}
-
-function withoutHistory<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
-  const { names, seen, ahead, chains, stamp, state } = delta
-  if (type.withoutHistory === undefined) return delta
-  return makeDelta<T>(names, seen, ahead, chains, stamp, type.withoutHistory(state) as State<T>)
 }
 
 /**
@@ -136,7 +100,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
       }),
     )
   })
-  type.write(writer, usable(type, delta).state)
+  type.write(writer, delta.state)
 }
 
 /** Reads what `writeDelta` writes. */

@@ -7,6 +7,7 @@ import { jsonReader } from '../core/codec/json-reader'
 import { jsonWriter } from '../core/codec/json-writer'
 import type { AnyCrdt } from '../types/contract'
 import { shapeOf } from '../types/shape'
+import { usable } from './copies'
 import { readDelta, refuseCarried, writeDelta } from './encode'
 import type { Delta } from './replica'
 
@@ -26,7 +27,7 @@ import type { Delta } from './replica'
  */
 export function toJson<T extends AnyCrdt>(type: T, delta: Delta<T>): DeltaJson {
   const writer = jsonWriter()
-  writeDelta(type, writer, delta)
+  writeDelta(type, writer, usable(type, delta))
   refuseCarried(writer)
   const [names, writers, state] = writer.done() as [0 | 1, CanonicalJson, CanonicalJson]
   if (!holdsBytes(state)) return { type: shapeOf(type), names, writers, state }

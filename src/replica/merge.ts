@@ -10,38 +10,17 @@ import {
 } from '../core/clock/causal-context'
 import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contract'
 import { joinChains } from './chain'
-import { usable } from './copies'
 import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './replica'
 
 // Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). Unlike the paper, we decide from `seen` alone
 // if the source adds anything, because the state is a function of the changes seen. Only a fork makes validated input throw.
-/**
- * Merges a delta or replica into `target` and returns the result, or `target` itself if nothing is new.
- *
- * Order and duplicates do not matter. A replica keeps its id, and two deltas merge into one larger delta.
- *
- * @throws ForkedReplicaError if the versions contain different changes under the same dot. Nothing is merged.
- *
- * @example
- * ```ts
- * import { change, merge, pnCounter, replica, view } from 'meldkit'
- *
- * const Likes = pnCounter()
- * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
- * const [, delta] = change(Likes, replica(Likes, 'bob'), likes => likes.increment(2))
- * view(Likes, merge(Likes, alice, delta)) // => 3
- * ```
- *
- * @see docs/verbs.md
- */
+/** Merges a delta or replica into `target`. Returns `target` itself if nothing is new. */
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
-export function merge<T extends AnyCrdt>(type: T, into: Delta<T> | Replica<T>, from: Delta<T>): Delta<T> {
-  const target = usable(type, into)
-  const source = usable(type, from)
+export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>, source: Delta<T>): Delta<T> {
   const seen = joinContexts(target.seen, source.seen)
   const chains = joinChains(target.chains, source.chains, seen)
-  if (seen === target.seen) return into
+  if (seen === target.seen) return target
   const isNews = contextsDisjoint(target.seen, source.seen)
   const names = target.names && source.names
   const seenByTarget = names ? emptyContext() : seenFor(target, source, isNews)

@@ -10,8 +10,9 @@ import { allTypes } from '../types/versions/all-types'
 import { translatorOf } from '../types/versions/translator'
 import { schemasWith } from '../types/versions/version-reader'
 import { usable } from './copies'
-import { decode, encode } from './encode'
+import { decode } from './encode'
 import type { Delta } from './replica'
+import { encode } from './verbs'
 
 /** `encode` and `decode` for data that several versions of a program share. */
 export interface PortableCodec<T extends AnyCrdt> {

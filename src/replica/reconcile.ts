@@ -3,9 +3,10 @@
 import { named, pathText } from '../core/base/error'
 import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
 import { facetsOf } from '../types/facets'
-import { type ChangeOptions, changeInScope } from './change'
+import type { ChangeOptions } from './change'
 import type { Delta, Replica } from './replica'
 import { restoreBytes } from './restore-bytes'
+import { changeInScope } from './verbs'
 
 /** Options for {@link reconcile}. */
 export interface ReconcileOptions extends ChangeOptions {

@@ -10,7 +10,7 @@ import { type CausalContext, emptyContext, highestOf, subtractContexts } from '.
 import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
-import { origin, usable } from './copies'
+import { origin } from './copies'
 
 /** A set of changes that can be merged into a replica: one change, several, or a full snapshot. */
 export interface Delta<T extends AnyCrdt> {
@@ -103,24 +103,7 @@ export function emptyDelta<T extends AnyCrdt>(type: T): Delta<T> {
   return makeDelta<T>(true, emptyContext(), emptyContext(), emptyChains(), 0, type.bottom as State<T>)
 }
 
-/**
- * Creates a replica: an independent copy of the data that you can edit and merge without a store.
- *
- * @param id A unique writer id. After a restart, use a new incarnation from {@link replicaId}.
- * @param from Saved or received data to start from. Default: empty.
- * @throws InvariantError `replica-id` if `id` is invalid.
- * @throws InvariantError `argument` if `from` already contains changes by `id`.
- *
- * @example
- * ```ts
- * import { pnCounter, replica, view } from 'meldkit'
- *
- * const Likes = pnCounter()
- * view(Likes, replica(Likes, 'alice')) // => 0
- * ```
- *
- * @see docs/verbs.md
- */
+/** Creates a replica under an id that has not written to `from`. */
 export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> = emptyDelta(type)): Replica<T> {
   const writer = replicaId(id)
   // Throws for invalid initial content.
@@ -130,34 +113,13 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
     'argument',
     () => `Replica ${writer} has already written to this data. Use a new incarnation: replicaId(name, incarnation).`,
   )
-  const held = usable(type, from).state
   // A delta lists the removals of its own dots, and a replica does not keep those.
-  const state = from.names ? type.join(type.bottom, held, emptyContext(), namedSeen(from.seen), null) : held
+  const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state
   return replicaOf(
     writer,
     makeDelta<T>(false, from.seen, subtractContexts(from.ahead, from.seen), from.chains, from.stamp, state as State<T>),
     emptyDeltaLog(),
   )
-}
-
-/**
- * Copies any version of a replica under a new id, so you can edit it separately and merge it later.
- *
- * Always branch before you edit an old version. The branch keeps the delta log. Throws like {@link replica}.
- *
- * @example
- * ```ts
- * import { addWinsSet, branch, change, merge, replica, view } from 'meldkit'
- *
- * const Tags = addWinsSet<string>()
- * const [main] = change(Tags, replica(Tags, 'main'), tags => tags.add('tea'))
- * const [trial] = change(Tags, branch(Tags, main, 'trial'), tags => tags.remove('tea'))
- * view(Tags, main).has('tea') // => true
- * view(Tags, merge(Tags, main, trial)).has('tea') // => false
- * ```
- */
-export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string): Replica<T> {
-  return replicaOf(replica(type, id, from).id, usable(type, from), from.log)
 }
 
 // The latest deltas that a replica made or merged, for `changesSince`: between 512 and 1,024 of them.

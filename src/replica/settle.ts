@@ -15,10 +15,10 @@ import { blankOf } from '../types/settle/blank'
 import { rebasing } from '../types/settle/rebase'
 import { cellOf, mapParts, partsOf } from '../types/settle/structure'
 import { usable } from './copies'
-import { merge } from './merge'
 import { type Delta, makeDelta } from './replica'
 import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
+import { merge } from './verbs'
 
 export { insertsNextTo, meetsWaiting } from '../types/settle/waiting'
 

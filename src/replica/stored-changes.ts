@@ -22,9 +22,9 @@ import { countReplicas, eachReplica, getOf, mapReplicas } from '../core/clock/re
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, type Mark, marksWithin } from './chain'
-import { merge } from './merge'
 import { type Delta, emptyDelta, makeDelta } from './replica'
 import { stateDots } from './state-dots'
+import { merge } from './verbs'
 
 /** Verifying a change by its hash reads the whole state, so only this many are tried. */
 const verifiedMax = 8

@@ -13,9 +13,9 @@ import { attempt } from '../types/record-fields'
 import { hasSameKeys, onlyAdds } from '../types/settle/harmless-undo'
 import { mapParts } from '../types/settle/structure'
 import { hiddenIn } from '../types/view-source'
-import { changeInScope } from './change'
 import { type Delta, emptyDeltaLog, replicaOf } from './replica'
 import { authorOf } from './settle'
+import { changeInScope } from './verbs'
 
 /** The versions of a record around one change. */
 type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]

@@ -8,11 +8,12 @@ import type { AnyCrdt, Restored, Scope, State } from '../types/contract'
 import { shownState } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { showsSame } from '../types/looks-same'
-import { type ChangeOptions, changeInScope } from './change'
+import type { ChangeOptions } from './change'
 import { usable } from './copies'
 import { makeGroup, makeHistory, type UndoGroup, type UndoHistory, usableHistory } from './history'
 import { type Delta, emptyDelta, type Replica } from './replica'
 import { type Direction, noteRestored, restoredAs } from './restored'
+import { changeInScope } from './verbs'
 
 /** The result of `undo` or `redo`. */
 export interface Undone<T extends AnyCrdt> {

@@ -3,8 +3,9 @@
  */
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
-import { decode, encode } from '../../replica/encode'
+import { decode } from '../../replica/encode'
 import type { Delta, Replica } from '../../replica/replica'
+import { encode } from '../../replica/verbs'
 import type { AnyCrdt } from '../../types/contract'
 
 /** A gossip message: the sender's persisted replica as canonical bytes. */

@@ -1,0 +1,218 @@
+/**
+ * The public verbs that stores also use. Each repairs arguments that are copies (`copies.ts`), and calls the function of the same name.
+ *
+ * A store makes all its versions itself. It calls those functions directly, so a page does not load the repair.
+ */
+
+import type { Scalar } from '../core/collections/key'
+import type { AnyCrdt, Edit, Explanation, Scope, State } from '../types/contract'
+import { type ChangeOptions, change as changeOriginal, changeInScope as changeOriginalInScope } from './change'
+import { origin, usable } from './copies'
+import { diff as diffOriginals } from './diff'
+import { encode as encodeOriginal } from './encode'
+import { merge as mergeOriginals } from './merge'
+import { type Delta, makeDelta, type Replica, replica as replicaFromOriginal, replicaOf } from './replica'
+import { why as explainOriginal } from './why'
+
+/**
+ * Creates a replica: an independent copy of the data that you can edit and merge without a store.
+ *
+ * @param id A unique writer id. After a restart, use a new incarnation from {@link replicaId}.
+ * @param from Saved or received data to start from. Default: empty.
+ * @throws InvariantError `replica-id` if `id` is invalid.
+ * @throws InvariantError `argument` if `from` already contains changes by `id`.
+ *
+ * @example
+ * ```ts
+ * import { pnCounter, replica, view } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * view(Likes, replica(Likes, 'alice')) // => 0
+ * ```
+ *
+ * @see docs/verbs.md
+ */
+export function replica<T extends AnyCrdt>(type: T, id: string, from?: Delta<T>): Replica<T> {
+  return replicaFromOriginal(type, id, from && usable(type, from))
+}
+
+/**
+ * Copies any version of a replica under a new id, so you can edit it separately and merge it later.
+ *
+ * Always branch before you edit an old version. The branch keeps the delta log. Throws like {@link replica}.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, branch, change, merge, replica, view } from 'meldkit'
+ *
+ * const Tags = addWinsSet<string>()
+ * const [main] = change(Tags, replica(Tags, 'main'), tags => tags.add('tea'))
+ * const [trial] = change(Tags, branch(Tags, main, 'trial'), tags => tags.remove('tea'))
+ * view(Tags, main).has('tea') // => true
+ * view(Tags, merge(Tags, main, trial)).has('tea') // => false
+ * ```
+ */
+export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string): Replica<T> {
+  return replicaOf(replica(type, id, from).id, usable(type, from), from.log)
+}
+
+/**
+ * Edits a replica and returns `[next, delta]`. Merge the delta into other replicas to apply the change there.
+ *
+ * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the error is
+ * rethrown.
+ *
+ * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
+ * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
+ * @throws InvariantError `value` if the type cannot hold a value.
+ * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica, or `clock-exhausted` after a stamp from the year
+ * 2074.
+ *
+ * @example
+ * ```ts
+ * import { change, merge, pnCounter, replica, view } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * view(Likes, alice) // => 1
+ * view(Likes, merge(Likes, replica(Likes, 'bob'), delta)) // => 1
+ * ```
+ *
+ * @see docs/verbs.md
+ */
+export function change<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  recipe: (edit: Edit<T>) => unknown,
+  options: ChangeOptions = {},
+): readonly [Replica<T>, Delta<T>] {
+  return replica.origin === origin
+    ? changeOriginal(type, replica, recipe, options)
+    : changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
+}
+
+/** The same for what works on the scope itself. */
+export function changeInScope<T extends AnyCrdt>(
+  type: T,
+  replica: Replica<T>,
+  work: (scope: Scope<State<T>>) => unknown,
+  options: ChangeOptions,
+): readonly [Replica<T>, Delta<T>] {
+  const base = usable(type, replica)
+  const [next, delta] = changeOriginalInScope(type, base, work, options)
+  return [next === base ? replica : next, delta]
+}
+
+/**
+ * Merges a delta or replica into `target` and returns the result, or `target` itself if nothing is new.
+ *
+ * Order and duplicates do not matter. A replica keeps its id, and two deltas merge into one larger delta.
+ *
+ * @throws ForkedReplicaError if the versions contain different changes under the same dot. Nothing is merged.
+ *
+ * @example
+ * ```ts
+ * import { change, merge, pnCounter, replica, view } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * const [, delta] = change(Likes, replica(Likes, 'bob'), likes => likes.increment(2))
+ * view(Likes, merge(Likes, alice, delta)) // => 3
+ * ```
+ *
+ * @see docs/verbs.md
+ */
+export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
+export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
+export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T> {
+  const base = usable(type, target)
+  const merged = mergeOriginals(type, base, usable(type, source))
+  return merged === base ? target : merged
+}
+
+/**
+ * Returns the smallest delta that has the same effect on `older` as merging `newer`.
+ *
+ * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included again.
+ *
+ * @throws ForkedReplicaError if the versions contain different changes under the same dot.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, change, diff, replica, view } from 'meldkit'
+ *
+ * const Tags = addWinsSet<string>()
+ * const [one] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
+ * const [two] = change(Tags, one, tags => tags.add('jam'))
+ * view(Tags, diff(Tags, two, one)) // => ['jam']
+ * ```
+ *
+ * @see docs/deltas-and-sync.md
+ */
+export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
+  return diffOriginals(type, usable(type, newer), usable(type, older))
+}
+
+/**
+ * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
+ *
+ * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, change, encode, replica } from 'meldkit'
+ *
+ * const Tags = addWinsSet<string>()
+ * const [alice] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
+ * encode(Tags, alice) instanceof Uint8Array // => true
+ * ```
+ *
+ * @see docs/verbs.md#save-and-restore
+ */
+export function encode<T extends AnyCrdt>(
+  type: T,
+  delta: Delta<T>,
+  { history = true }: EncodeOptions = {},
+): Uint8Array {
+  const version = usable(type, delta)
+  return encodeOriginal(type, history ? version : withoutHistory(type, version))
+}
+
+/** Options for {@link encode}. */
+export interface EncodeOptions {
+  /**
+   * False to omit the history of texts and lists: deleted content, and when it was deleted. Default: true.
+   *
+   * `at` and exact deltas need this history. A replica that merges bytes without it also loses its earlier history.
+   */
+  readonly history?: boolean
+}
+
+function withoutHistory<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
+  const { names, seen, ahead, chains, stamp, state } = delta
+  if (type.withoutHistory === undefined) return delta
+  return makeDelta<T>(names, seen, ahead, chains, stamp, type.withoutHistory(state) as State<T>)
+}
+
+/**
+ * Explains a value: returns the writes that produce it (`winners`) and the concurrent writes that are kept but hidden (`losers`).
+ *
+ * For a map, each write has its `key`, and the writes that make a key present are included. Below a key, only the child is
+ * explained.
+ *
+ * @param path Field names, map keys and set elements, from the outside in. Default: the whole value.
+ * @throws InvariantError `argument` if the path does not exist, or a custom type on it has no facets.
+ *
+ * @example
+ * ```ts
+ * import { change, lwwRegister, merge, replica, why } from 'meldkit'
+ *
+ * const Title = lwwRegister('')
+ * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('tea'))
+ * const [bob] = change(Title, replica(Title, 'bob'), title => title.set('jam'))
+ * why(Title, merge(Title, alice, bob)).losers // => [{ dot: '1@alice', value: 'tea', stamp: 1 }]
+ * ```
+ */
+export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {
+  return explainOriginal(type, usable(type, version), path)
+}
