@@ -12,7 +12,11 @@ const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map
 /** Types compare their empty states with `===`, also those of other types. */
 const isEmptyState = ({ source, text }) => source.startsWith('src/types/') && /^var \w+ = \[\];$/.test(text)
 
+const canBeSingle = statement =>
+  isEmptyState(statement) || (hasIdentity.test(statement.text) && reach([statement]).size === 1)
+
 const listName = '$shared'
+const singleName = '$single'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
@@ -25,10 +29,12 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
  * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
  */
 export function lazyModules({ statements, declared, exportsOf }, open, published) {
-  // Published empty states, symbols, maps, sets and classes are passed too, if they need no other code.
-  const isPassed = statement =>
-    isEmptyState(statement) || (hasIdentity.test(statement.text) && reach([statement]).size === 1)
-  const kernel = reach([open, ...[...published].filter(isPassed)])
+  const ofOpen = reach([open])
+  const exportedBy = source => [...exportsOf.get(source).values()].map(local => declared.get(local))
+  const singles = [...reach(importsOf(statements).flatMap(exportedBy))].filter(
+    statement => published.has(statement) && !ofOpen.has(statement) && canBeSingle(statement),
+  )
+  const kernel = new Set([...ofOpen, addSingles(singles, statements, declared)])
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
   const modules = new Map()
@@ -39,13 +45,13 @@ export function lazyModules({ statements, declared, exportsOf }, open, published
   function add(source, shared) {
     if (modules.has(source)) throw new Error(`${source} is loaded by a lazy module, so no other code can load it.`)
     const exported = [...exportsOf.get(source)]
-    const needed = reach(exported.map(([, local]) => declared.get(local)))
+    const needed = reach(exportedBy(source))
     const own = statements.filter(statement => needed.has(statement) && !shared.has(statement))
     const used = new Set([...own.flatMap(({ uses }) => uses), ...exported.map(([, local]) => local)])
     for (const name of used) {
       const statement = declared.get(name)
       const isCopy = own.includes(statement) && taken.has(statement) && hasIdentity.test(statement.text)
-      if (statement.external || assigned.has(name) || isCopy)
+      if (statement.external || assigned.has(name) || (isCopy && !singles.includes(statement)))
         throw new Error(
           `${source} is loaded later, so it cannot use ${name}. See "The files of dist/" in docs/internals/toolchain.md.`,
         )
@@ -76,6 +82,25 @@ export function lazyModules({ statements, declared, exportsOf }, open, published
   statements.splice(statements.indexOf(open), 0, list)
   declared.set(listName, list)
   return modules
+}
+
+/**
+ * Makes all copies of some constants one value: the first copy that runs registers it. So a page only loads those that it uses itself.
+ * Returns the statement of the registry.
+ */
+function addSingles(singles, statements, declared) {
+  const text = `var ${singleName} = /* @__PURE__ */ ((values) => (key, value) => values[key] ??= value)([]);`
+  const registry = { source: 'scripts/lazy-modules.mjs', names: [singleName], uses: [], needs: [], assigns: [], text }
+  statements.unshift(registry)
+  declared.set(singleName, registry)
+  singles.forEach((statement, key) => {
+    const [, name, value] = /^var (\w+) = (.*);$/s.exec(statement.text)
+    const named = value.replace(/^class (?=\{|extends )/, `class ${name} `)
+    statement.text = `var ${name} = /* @__PURE__ */ ${singleName}(${key}, ${named});`
+    statement.uses.push(singleName)
+    statement.needs.push(registry)
+  })
+  return registry
 }
 
 const importsOf = statements => [
