@@ -14,7 +14,6 @@ import {
   champEach,
   champEntries,
   champGet,
-  champOf,
   champSingle,
   champUpdate,
   emptyChamp,
@@ -109,12 +108,15 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
       })
     },
     clear(state) {
-      const cleared: [Key, S][] = []
+      const keys: Key[] = []
+      const parts: S[] = []
       champEach(state, (part, key) => {
         const delta = child.clear(part) as S
-        if (delta !== none) cleared.push([key, delta])
+        if (delta === none) return
+        keys.push(key)
+        parts.push(delta)
       })
-      return champOf(cleared)
+      return champFrom(keys, parts)
     },
     alive(state) {
       for (const [, part] of champEntries(state)) if (child.alive(part)) return true

@@ -24,7 +24,7 @@ import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type MemoryLimits, type Packer, type Reader, sizeMaxDefault } from './format'
-import { type PackedReader, packedReader } from './packed-reader'
+import { numberSize, type PartSource, readNumbers, readText } from './packed-reader'
 import { valueDepthMax } from './value'
 import { type ValueReader, valueReader } from './value-reader'
 
@@ -44,9 +44,6 @@ export interface ByteReader extends Reader, Ahead {
 
 const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** So many numbers, and bytes of text, are always below what is packed. */
-const shortPart = 8
-
 /** From how many writers on what was seen is looked up by a hash, if so many bytes follow for each: to make it takes a look at all of them. */
 const manyWriters = 256
 const bytesPerWriter = 4
@@ -59,19 +56,15 @@ function hashed(context: CausalContext): ReadonlyMap<ReplicaId, Runs> {
 
 type Fail = (code: DecodeCode, expected: string, got: unknown) => never
 
-/**
- * Makes a reader of `bytes` from offset `start` to offset `end`, in which some ids are known; `failAs` reports faults where
- * these have no place of their own.
- */
+/** Makes a reader of `bytes` from offset `start` to offset `end`, in which some ids are known. */
 export function byteReader(
   bytes: Uint8Array,
   start: number,
   end: number,
   limits: MemoryLimits = {},
   known: readonly ReplicaId[] = [],
-  failAs?: Fail,
 ): ByteReader {
-  const reader = emptyReader(failAs)
+  const reader = emptyReader()
   reader.begin(bytes, start, end, limits, known)
   return reader
 }
@@ -86,8 +79,8 @@ export interface ReusableReader extends ByteReader {
   begin(bytes?: Uint8Array, start?: number, end?: number, limits?: MemoryLimits, known?: readonly ReplicaId[]): void
 }
 
-/** A reader of nothing, until it begins. */
-function emptyReader(failAs?: Fail): ReusableReader {
+/** A reader of nothing, until it begins. `failAs` reports the faults of an unpacked part, which has no offset in the message. */
+function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   let bytes: Uint8Array = nothing
   let end = 0
   let limits = noLimits
@@ -104,9 +97,10 @@ function emptyReader(failAs?: Fail): ReusableReader {
   let seenOfMany: ReadonlyMap<ReplicaId, Runs> | undefined
   let names = false
   let ahead: CollectedDots
-  // Made when they are needed: most messages hold neither values nor long parts.
+  /** How many bytes the packed parts may still unfold to. */
+  let room = 0
+  // Made when it is needed: most messages hold no values.
   let values: ValueReader | undefined
-  let packed: PackedReader | undefined
 
   function seenOf(id: ReplicaId): Runs {
     return (seenOfMany === undefined ? getOf(seen, id) : seenOfMany.get(id)) ?? []
@@ -117,28 +111,9 @@ function emptyReader(failAs?: Fail): ReusableReader {
     return values
   }
 
-  function parts(): PackedReader {
-    packed ??= packedReader({
-      ...{ uint, text, fail, memory: limits.memory, unpacked, inner, offset: () => at, left: () => end - at },
-      sizeMax: limits.sizeMax ?? sizeMaxDefault,
-    })
-    return packed
-  }
-
-  /** Whether a part that begins here is so short that it stands as it is, by the byte of its head. */
-  function isShort(): boolean {
-    return at < end && (bytes[at] as number) % 2 === 0 && (bytes[at] as number) < 2 * shortPart
-  }
-
   function fail(code: DecodeCode, expected: string, got: unknown): never {
     if (failAs !== undefined) failAs(code, expected, got)
     throw new DecodeError(code, at, expected, got)
-  }
-
-  /** A part that was unpacked, whose faults are told at its place in the message. */
-  function inner(part: Uint8Array) {
-    const { uint, offset, utf8 } = byteReader(part, 0, part.length, {}, [], fail)
-    return { uint, offset, text: utf8 }
   }
 
   function byte(): number {
@@ -205,14 +180,17 @@ function emptyReader(failAs?: Fail): ReusableReader {
     return name
   }
 
-  /** The bytes of a packed part behind its length. */
-  function unpacked(most: number, packer: Packer): Uint8Array {
+  function unpacked(packer: Packer, bytesEach: number, lengthMax = room): PartSource {
     const size = uint()
     if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
+    const most = Math.min(lengthMax, Math.floor(room / bytesEach))
     const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
     if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
     at += size
-    return part
+    room -= bytesEach * part.length
+    const inner = emptyReader(fail)
+    inner.begin(part, 0, part.length)
+    return inner
   }
 
   function items<Item>(read: (index: number) => Item): Item[] {
@@ -304,11 +282,12 @@ function emptyReader(failAs?: Fail): ReusableReader {
     return entries as Entry[]
   }
 
-  const reader: ReusableReader & {
-    stampMax: number
-    memory: MemoryLimits['memory']
-    schemas: MemoryLimits['schemas']
-  } = {
+  const reader: ReusableReader &
+    PartSource & {
+      stampMax: number
+      memory: MemoryLimits['memory']
+      schemas: MemoryLimits['schemas']
+    } = {
     begin(next = nothing, start = 0, stop = 0, within = noLimits, of = noIds) {
       bytes = next
       at = start
@@ -325,7 +304,8 @@ function emptyReader(failAs?: Fail): ReusableReader {
       seen = emptyContext()
       seenOfMany = undefined
       names = false
-      knownIds = ahead = packed = undefined
+      knownIds = ahead = undefined
+      room = limits.sizeMax ?? sizeMaxDefault
       reader.stampMax = limits.stampMax ?? stampMax
       reader.memory = limits.memory
       reader.schemas = limits.schemas
@@ -372,16 +352,14 @@ function emptyReader(failAs?: Fail): ReusableReader {
     hasSeen: (of, counter) => inRuns(seenOf(of), counter),
     refuse: (expected, got, code = 'malformed') => fail(code, expected, got),
     list: items,
-    numbers(packer) {
-      if (!isShort()) return parts().numbers(packer)
-      const count = uint() / 2
-      if (count > end - at) fail('truncated', `${count} integers`, `${end - at} bytes`)
-      const list: number[] = []
-      for (let i = 0; i < count; i++) list.push(uint())
-      return list
+    numbers: packer => readNumbers(reader, packer),
+    text: packer => readText(reader, packer),
+    unfold(elements) {
+      if (numberSize * elements > room) fail('limit', `at most ${room} more unpacked bytes`, numberSize * elements)
+      room -= numberSize * elements
     },
-    text: packer => (isShort() ? text(uint() / 2) : parts().text(packer)),
-    unfold: elements => parts().unfold(elements),
+    unpacked,
+    left: () => end - at,
     utf8: text,
     gone(of, from, to) {
       ahead = collectDot(ahead, of, from, to)

@@ -4,101 +4,69 @@
  */
 import { isWellFormed } from '../clock/replica-id'
 import { packMin } from './byte-format'
-import type { DecodeCode } from './decode-error'
-import type { Memory, Packer } from './format'
+import type { Packer, Reader } from './format'
 
 /** Where the bytes come from; each call goes on behind the one before. */
-export interface PartSource {
-  uint(): number
-  offset(): number
-  /** How many bytes are left. */
+export interface PartSource extends Pick<Reader, 'uint' | 'memory' | 'refuse'> {
+  /** Returns how many bytes are left. */
   left(): number
-  /** Text of so many bytes of UTF-8. */
-  text(size: number): string
-  /** A part that was packed, if it unfolds to at most so many bytes. */
-  unpacked(most: number, packer: Packer): Uint8Array
-  /** The same for the bytes of a part, with faults at the place of the part. */
-  inner(part: Uint8Array): Pick<PartSource, 'uint' | 'offset' | 'text'>
-  readonly memory: Memory | undefined
-  fail(code: DecodeCode, expected: string, got: unknown): never
-  /** How many bytes all parts may unfold to. */
-  readonly sizeMax: number
-}
-
-/** What reads parts that may be packed. */
-export interface PackedReader {
-  numbers(packer: Packer): readonly number[]
-  text(packer: Packer): string
-  /** Counts elements that take no bytes at all. */
-  unfold(elements: number): void
+  /** Reads text of so many bytes. */
+  utf8(size: number): string
+  /** Unpacks the next part, of at most `lengthMax` bytes. Each counts as `bytesEach` against the size limit. */
+  unpacked(packer: Packer, bytesEach: number, lengthMax?: number): PartSource
 }
 
 /** What comes of a number in a column: it stands for a part of a run, a span or a deletion. */
 const elementMemory = 64
 /** What a number, or an element that holds nothing, takes in memory. */
-const numberSize = 8
+export const numberSize = 8
 
-/** Makes a reader of parts. */
-export function packedReader(source: PartSource): PackedReader {
-  const { uint, offset, left, text, memory, unpacked, inner, sizeMax } = source
-  // Its type is said, so that what follows a call of it is known not to be reached.
-  const fail: PartSource['fail'] = source.fail
-  let room = sizeMax
-
-  function numbers(packer: Packer): readonly number[] {
-    const head = uint()
-    const count = Math.floor(head / 2)
-    if (head % 2 === 0) {
-      if (count > left()) fail('truncated', `${count} integers`, `${left()} bytes`)
-      const start = offset()
-      const plain = readNumbers(count, uint)
-      if (offset() - start >= packMin) fail('non-canonical', 'a long part packed', offset() - start)
-      return plain
-    }
-    memory?.take(elementMemory * count)
-    const part = unpacked(Math.floor(room / numberSize), packer)
-    room -= numberSize * part.length
-    if (count > part.length) fail('malformed', `at most ${part.length} integers`, count)
-    const within = inner(part)
-    const list = readNumbers(count, within.uint)
-    if (within.offset() < part.length) fail('malformed', 'no bytes after the integers', part.length - within.offset())
-    return list
+/** Reads what `Writer.numbers` wrote. */
+export function readNumbers(source: PartSource, packer: Packer): readonly number[] {
+  const head = source.uint()
+  const count = Math.floor(head / 2)
+  if (head % 2 === 0) {
+    const left = source.left()
+    if (count > left) source.refuse(`${count} integers`, `${left} bytes`, 'truncated')
+    const plain = numbersFrom(source, count)
+    const size = left - source.left()
+    return size < packMin ? plain : source.refuse('a long part packed', size, 'non-canonical')
   }
-
-  function unitText(packer: Packer): string {
-    const head = uint()
-    const size = Math.floor(head / 2)
-    const isUnits = head % 2 === 1
-    if (size < packMin) return isUnits ? units(uint, offset, offset() + size) : text(size)
-    memory?.take(2 * size)
-    const part = unpacked(Math.min(size, room), packer)
-    room -= part.length
-    if (part.length !== size) fail('malformed', `${size} bytes of text`, part.length)
-    const within = inner(part)
-    return isUnits ? units(within.uint, within.offset, size) : within.text(size)
-  }
-
-  function units(next: () => number, at: () => number, end: number): string {
-    let out = ''
-    while (at() < end) {
-      const unit = next()
-      if (unit > 0xffff) fail('malformed', 'a UTF-16 unit', unit)
-      out += String.fromCharCode(unit)
-    }
-    if (at() > end) fail('malformed', 'units that end with their bytes', at() - end)
-    return isWellFormed(out) ? fail('non-canonical', 'well-formed text as UTF-8', out.length) : out
-  }
-
-  function unfold(elements: number): void {
-    if (numberSize * elements > room) fail('limit', `at most ${room} more unpacked bytes`, numberSize * elements)
-    room -= numberSize * elements
-  }
-
-  return { numbers, text: unitText, unfold }
+  source.memory?.take(elementMemory * count)
+  const part = source.unpacked(packer, numberSize)
+  if (count > part.left()) source.refuse(`at most ${part.left()} integers`, count)
+  const list = numbersFrom(part, count)
+  return part.left() === 0 ? list : source.refuse('no bytes after the integers', part.left())
 }
 
-function readNumbers(count: number, next: () => number): number[] {
+function numbersFrom(source: PartSource, count: number): number[] {
   const list: number[] = []
-  for (let i = 0; i < count; i++) list.push(next())
+  for (let i = 0; i < count; i++) list.push(source.uint())
   return list
+}
+
+/** Reads what `Writer.text` wrote. */
+export function readText(source: PartSource, packer: Packer): string {
+  const head = source.uint()
+  const size = Math.floor(head / 2)
+  let part = source
+  if (size >= packMin) {
+    source.memory?.take(2 * size)
+    part = source.unpacked(packer, 1, size)
+    if (part.left() !== size) source.refuse(`${size} bytes of text`, part.left())
+  }
+  return head % 2 === 0 ? part.utf8(size) : unitsFrom(part, size)
+}
+
+/** Reads ill-formed text, which has one varint for each UTF-16 unit. */
+function unitsFrom(source: PartSource, size: number): string {
+  const rest = source.left() - size
+  let text = ''
+  while (source.left() > rest) {
+    const unit = source.uint()
+    if (unit > 0xffff) source.refuse('a UTF-16 unit', unit)
+    text += String.fromCharCode(unit)
+  }
+  if (source.left() < rest) source.refuse('units that end with their bytes', rest - source.left())
+  return isWellFormed(text) ? source.refuse('well-formed text as UTF-8', text.length, 'non-canonical') : text
 }
