@@ -24,8 +24,9 @@ renameSync(tarball, join(reports, 'package.tgz'))
 /** Loads each entry point, and opens a store that loads more code. */
 const program = (load, ids = entries) => `(async () => {
   for (const id of ${JSON.stringify(ids)}) ${load}(id)
-  const { register, strong, text } = ${load}('meldkit')
-  if (text.name !== 'text') throw new Error('Error messages would name ' + text.name)
+  const { merge, register, strong, text } = ${load}('meldkit')
+  const names = [text.name, merge.name].join()
+  if (names !== 'text,merge') throw new Error('Error messages would name ' + names)
   const store = await (${load}('meldkit/store')).open({ seats: strong(register(1)) })
   const outcome = await store.seats.update(seats => seats + 1)
   if (outcome.value !== 2) throw new Error(JSON.stringify(outcome))
