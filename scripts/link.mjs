@@ -3,13 +3,14 @@
 
 import { posix } from 'node:path'
 import { command, distName, entries } from './entries.mjs'
+import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
 import { addShortMessages, messageModules } from './short-messages.mjs'
 import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
-  const program = parse(await compile())
+  const program = parse(inlineConstants(await compile()))
   const { statements, declared, exportsOf } = program
   const sources = Object.values(entries)
   for (const [name, local] of sources.flatMap(source => [...exportsOf.get(source)]))

@@ -84,7 +84,7 @@ function namesIn(node, names = new Set()) {
 }
 
 /** Returns the names of the variables that a syntax tree assigns to. */
-function assignedIn(node, names = new Set()) {
+export function assignedIn(node, names = new Set()) {
   if (typeof node !== 'object' || node === null) return names
   const target =
     node.type === 'UpdateExpression' ? node.argument : /^(AssignmentE|ForIn|ForOf)/.test(node.type) && node.left
