@@ -85,7 +85,7 @@ function keepName(statement, local, name) {
     : `var ${local} = function ${name}${rest};`
 }
 
-const shortName = source => source.replace(/\.ts$/, '').split('/').slice(-2).join('-')
+const shortName = source => source.replace(/\.\w+$/, '').split('/').slice(-2).join('-')
 const lazyPath = source => `lazy/${shortName(source)}.js`
 
 /** Adds a file, with a number after its name if that is taken. `exports` maps public names to local ones. */
