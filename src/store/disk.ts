@@ -178,3 +178,12 @@ export function recordsOf(
   const { damaged, uncopiedId } = session
   return { records, damaged: damaged.filter(key => !lost.includes(key)), ...(uncopiedId && { uncopiedId }) }
 }
+
+/** Returns a record that holds a text as UTF-8. */
+export const textRecord = (key: string, text: string): RecordChange => ({ key, value: new TextEncoder().encode(text) })
+
+/** Reads such a record. Returns undefined if there is none. */
+export function textIn({ records }: StorageSession, key: string): string | undefined {
+  const bytes = records.get(key)
+  return bytes && new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+}

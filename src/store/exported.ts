@@ -14,7 +14,6 @@ import { joinContexts, subtractContexts } from '../core/clock/causal-context'
 import { isInitialWriter } from '../core/clock/initial-writer'
 import { countReplicas } from '../core/clock/replica-map'
 import { DecodeError } from '../core/codec/decode-error'
-import type { Limits } from '../core/codec/format'
 import { readContext, writeContext } from '../core/codec/replica-map'
 import { covers, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
@@ -41,24 +40,18 @@ import { features } from './features'
 import type { ExportOptions } from './store'
 
 const header = [0x4d, 0x58]
-/** With the version and the length of the first part. */
-const headerSize = 7
+/** After the header and the version. */
+const lengthsAt = 3
 
 /** The bytes of all data of a store. Equal content gives equal bytes. */
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
   const state = context.state()
-  const { partial } = state
+  const { lacks } = state.partial
   const formOf = (type: AnyCrdt): AnyCrdt =>
     options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
   const parts = classes.map(of => ({ of, ...exportedOf(state, context.plan[of], of, options?.fieldNames === false) }))
-  const [first, second] = parts.map(({ of, version }) => encode(formOf(context.plan[of]), version)) as [
-    Uint8Array,
-    Uint8Array,
-  ]
-  const data =
-    partial.lacks.length === 0
-      ? joined([...header, 1], [first.length], [first, second])
-      : joined([...header, 2], [first.length, second.length], [first, second, encodeLacks(partial.lacks)])
+  const versions = parts.map(({ of, version }) => encode(formOf(context.plan[of]), version))
+  const data = lacks.length === 0 ? joined(1, versions) : joined(2, [...versions, encodeLacks(lacks)])
   if (!parts.some(({ voids, entries }) => hasDots(voids) || entries.length > 0)) return data
   const outbox = checked(outboxMark, to => {
     for (const { of, voids, entries } of parts) {
@@ -66,28 +59,10 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
       to.blob(encodeEntries(formOf(context.plan[of]), entries, false))
     }
   })
-  return joined([...header, 3], [data.length], [data, outbox])
+  return joined(3, [data, outbox])
 }
 
 const outboxMark = 0x6d786f31
-
-/** Splits version 3 into the export that it wraps and its outbox section. */
-function unwrapped(bytes: Uint8Array): readonly [data: Uint8Array, outbox: Uint8Array | undefined] {
-  if (
-    !(bytes instanceof Uint8Array) ||
-    bytes.length < headerSize ||
-    [...header, 3].some((byte, at) => bytes[at] !== byte)
-  )
-    return [bytes, undefined]
-  const end = headerSize + new DataView(bytes.buffer, bytes.byteOffset).getUint32(header.length + 1)
-  return [bytes.subarray(headerSize, end), bytes.subarray(end)]
-}
-
-function readOutbox({ plan }: StoreContext, bytes: Uint8Array, limits: Limits): readonly Omit<Exported, 'version'>[] {
-  const read: Parameters<typeof opened<Omit<Exported, 'version'>[]>>[2] = from =>
-    classes.map(of => ({ voids: readContext(from.head), entries: decodeEntries(plan[of], from.blob(), limits) }))
-  return opened(bytes, outboxMark, read, limits)
-}
 
 /** Returns true if another version could not find a type from its identity alone (`types/versions/identities.ts`). */
 function needsNames({ tag, children }: AnyCrdt, depth = 0): boolean {
@@ -98,17 +73,40 @@ function needsNames({ tag, children }: AnyCrdt, depth = 0): boolean {
   )
 }
 
-function joined(start: readonly number[], lengths: readonly number[], parts: readonly Uint8Array[]): Uint8Array {
-  const head = new Uint8Array(start.length + 4 * lengths.length)
-  head.set(start)
-  lengths.forEach((length, i) => new DataView(head.buffer).setUint32(start.length + 4 * i, length))
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, head.length))
-  let at = 0
-  for (const part of [head, ...parts]) {
+/** Writes the header, the lengths of all parts but the last, and the parts. */
+function joined(version: number, parts: readonly Uint8Array[]): Uint8Array {
+  let at = lengthsAt + 4 * (parts.length - 1)
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, at))
+  bytes.set([...header, version])
+  parts.forEach((part, i) => {
+    if (i < parts.length - 1) new DataView(bytes.buffer).setUint32(lengthsAt + 4 * i, part.length)
     bytes.set(part, at)
     at += part.length
-  }
+  })
   return bytes
+}
+
+/** Reads what `joined` wrote. */
+function split(bytes: Uint8Array, versionMax: number): readonly [Uint8Array, Uint8Array, Uint8Array?] {
+  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
+  const version = bytes[header.length] as number
+  const count = version === 2 ? 2 : 1
+  let at = lengthsAt + 4 * count
+  if (bytes.length < at)
+    throw new DecodeError('truncated', bytes.length, `a header of ${at} bytes`, `${bytes.length} bytes`)
+  header.forEach((byte, i) => {
+    if (bytes[i] !== byte) throw new DecodeError('malformed', i, `the byte ${byte} of an export of a store`, bytes[i])
+  })
+  if (version < 1 || version > versionMax)
+    throw new DecodeError('version', header.length, 'version 1, 2 or 3 of an export of a store', version)
+  const parts = classes.slice(0, count).map((of, i) => {
+    const length = new DataView(bytes.buffer, bytes.byteOffset).getUint32(lengthsAt + 4 * i)
+    if (at + length > bytes.length)
+      throw new DecodeError('truncated', lengthsAt + 4 * i, `${length} bytes of ${of} data`, bytes.length - at)
+    at += length
+    return bytes.subarray(at - length, at)
+  })
+  return [...parts, bytes.subarray(at)] as [Uint8Array, Uint8Array]
 }
 
 /**
@@ -118,24 +116,28 @@ function joined(start: readonly number[], lengths: readonly number[], parts: rea
 export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' | 'offer'): void {
   context.assertOpen()
   const { limits = {} } = context.options
-  const [data, outbox] = unwrapped(bytes)
-  const [first, second, third] = partsOf(data)
   const { plan } = context
-  const without = decodeLacks(third)
+  const state = context.state()
+  const outer = split(bytes, 3)
+  const hasOutbox = bytes[header.length] === 3
+  const parts = hasOutbox ? split(outer[0], 2) : outer
+  const without = decodeLacks(parts[2])
   checkFields(context, without)
-  const within = { ...limits, schemas: schemasOf(context.state()) }
-  const pending = outbox && readOutbox(context, outbox, within)
+  const within = { ...limits, schemas: schemasOf(state) }
+  const readOutbox: Parameters<typeof opened<Omit<Exported, 'version'>[]>>[2] = from =>
+    classes.map(of => ({ voids: readContext(from.head), entries: decodeEntries(plan[of], from.blob(), within) }))
+  const pending = hasOutbox ? opened(outer[1], outboxMark, readOutbox, within) : []
   const [eventual, causal] = classes.map((of, i) => {
-    const version: Delta<AnyCrdt> = decode(plan[of], i === 0 ? first : second, within)
-    const exported = pending && { version, ...(pending[i] as Omit<Exported, 'version'>) }
+    const version: Delta<AnyCrdt> = decode(plan[of], parts[i] as Uint8Array, within)
+    const exported = pending[i] && { version, ...pending[i] }
     const all = exported?.entries.reduce((all, { delta }) => merge(plan[of], all, delta), version) ?? version
     return { of, version, exported, all }
   }) as [Part, Part]
   // A fork in the second part, and what does not fit, is found before the first is joined.
-  const { chains, seen } = shownOf(context.state(), 'causal')
+  const { chains, seen } = shownOf(state, 'causal')
   if (how === 'join') {
     joinChains(chains, causal.all.chains, joinContexts(seen, causal.all.seen))
-    const data = { ...context.state(), parts: context.currentNode().shell.parts() }
+    const data = { ...state, parts: context.currentNode().shell.parts() }
     const problem = joinProblem(heldLimits(limits), data, plan, causal.all, eventual.all)
     invariant(problem === undefined, 'argument', () => problem as string)
   }
@@ -162,7 +164,7 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
   const lacksAll = classes
     .map(of => ({ of, type: context.plan[of] }))
     .every(part => covers(lacksOf(state, part), fieldsOf(state, part, without)))
-  const isEmpty = countReplicas(shownOf(state, 'eventual').seen) + countReplicas(shownOf(state, 'causal').seen) === 0
+  const isEmpty = classes.every(of => countReplicas(shownOf(state, of).seen) === 0)
   invariant(isEmpty || lacksAll, 'permission', () => {
     return `Import: this export comes from a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or sync with the store that exported it.`
   })
@@ -181,29 +183,4 @@ function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>
     ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
   context.rights.check([...new Set(changed.map(({ name }) => name))])
-}
-
-function partsOf(bytes: Uint8Array): readonly [Uint8Array, Uint8Array, Uint8Array | undefined] {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
-  if (bytes.length < headerSize)
-    throw new DecodeError('truncated', bytes.length, `a header of ${headerSize} bytes`, `${bytes.length} bytes`)
-  header.forEach((byte, at) => {
-    if (bytes[at] !== byte)
-      throw new DecodeError('malformed', at, `the byte ${byte} of an export of a store`, bytes[at])
-  })
-  const version = bytes[header.length]
-  if (version !== 1 && version !== 2)
-    throw new DecodeError('version', header.length, 'version 1, 2 or 3 of an export of a store', version)
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const start = version === 1 ? headerSize : headerSize + 4
-  if (bytes.length < start)
-    throw new DecodeError('truncated', bytes.length, `a header of ${start} bytes`, `${bytes.length} bytes`)
-  const end = start + view.getUint32(header.length + 1)
-  if (end > bytes.length)
-    throw new DecodeError('truncated', header.length, `${end - start} bytes of eventual data`, bytes.length - start)
-  if (version === 1) return [bytes.subarray(start, end), bytes.subarray(end), undefined]
-  const last = end + view.getUint32(headerSize)
-  if (last > bytes.length)
-    throw new DecodeError('truncated', headerSize, `${last - end} bytes of causal data`, bytes.length - end)
-  return [bytes.subarray(start, end), bytes.subarray(end, last), bytes.subarray(last)]
 }

@@ -7,10 +7,9 @@ import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import { runtimes } from '../guarantees/runtimes'
 import type { Migrating, Migration, Schema } from '../guarantees/schema'
 import { classOf } from '../guarantees/schema'
-import type { DataClass } from '../node/node-message'
+import { classes, type DataClass } from '../node/node-message'
 import type { AnyCrdt } from '../types/contract'
 import { shownState } from '../types/contract'
-import type { Fields } from '../types/struct'
 import { openStruct } from '../types/struct'
 import { showUncalled } from './options'
 import type { Field, LocalField, Plan } from './plan'
@@ -26,65 +25,66 @@ const taken = [
  *
  * @throws InvariantError `argument` when it is no schema, `schema` when a migration is impossible.
  */
-export const planOf: (schema: Schema) => Plan = /* @__PURE__ */ sharedPlans(newPlan)
-
-function newPlan(schema: Schema): Plan {
+export function planOf(schema: Schema): Plan {
   const isOneField = isType(schema) || typeof schema?.guarantee === 'string'
   invariant(typeof schema === 'object' && schema !== null && !isOneField, 'argument', () => {
     return `Schema: expected fields by name, such as { notes: eventual(text()) }, got ${show(schema)}.`
   })
-  for (const name of Object.keys(schema)) checkName(schema, name)
-  const parts = Reflect.ownKeys(schema).map(key => Reflect.get(schema, key))
-  const migration = parts.map(part => migrationIn(part?.type ?? part)).find(Boolean)?.(schema)
-  return storedPlan(migration?.stored ?? schema, migration)
+  for (const name of Object.keys(schema)) checkField(name, schema[name])
+  // Migrations are under symbols.
+  const keys = Reflect.ownKeys(schema) as string[]
+  // A copy, since the application may change its objects.
+  const content = keys.flatMap(key => [key, ...Object.entries(schema[key] ?? {}).flat()])
+  const type = Object.values(schema)[0]?.type ?? plans
+  const known = plans.get(type) ?? []
+  const hit = known.find(each => hasSame(each.content, content))
+  if (hit !== undefined) return hit.plan
+  const migration = keys.map(key => migrationIn(schema[key]?.type ?? (schema[key] as Migrating))).find(Boolean)?.(
+    schema,
+  )
+  const plan = storedPlan(migration?.stored ?? schema, migration)
+  plans.set(type, [{ content, plan }, ...known.slice(0, plansMax - 1)])
+  return plan
 }
+
+/** The latest plans by the type of their first field, for as long as that lives. Empty schemas are under the map itself. */
+const plans = /* @__PURE__ */ new WeakMap<object, readonly { readonly content: unknown[]; readonly plan: Plan }[]>()
+const plansMax = 8
 
 function migrationIn(part: (Migrating & Partial<AnyCrdt>) | undefined): Migrating['migration'] {
   return part?.migration ?? part?.children?.map(([, child]) => migrationIn(child)).find(Boolean)
 }
 
 function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
-  const names = Object.keys(schema)
-  const namesOf = (name: string) => ({ name, label: name, ...migration?.names.get(name) })
-  const structOf = (of: DataClass) => openStruct(fieldsOf(schema, of))
-  const classes = { eventual: structOf('eventual'), causal: structOf('causal') }
-  const shown: { [Of in DataClass]: AnyCrdt } = { ...classes }
-  if (migration !== undefined)
-    for (const of of ['eventual', 'causal'] as const) {
-      shown[of] = migration.show(of, classes[of])
-      // Only the application's recipes use the mutators of a class.
-      classes[of] = { ...classes[of], edit: shown[of].edit }
-    }
-  const local = (['eventual', 'causal'] as const).flatMap(of =>
-    classes[of].children.map(
-      ([name, type], at): LocalField => ({
-        ...namesOf(name),
-        key: name,
-        of,
-        at,
-        type,
-        datum: schema[name] as Guaranteed,
-      }),
-    ),
-  )
+  const entries = Object.entries(schema)
+  const fieldOf = (name: string, at: number, type: AnyCrdt): Field => {
+    return { name, label: name, ...migration?.names.get(name), key: name, at, type, datum: schema[name] as Guaranteed }
+  }
+  const local: LocalField[] = []
+  const stored = {} as Record<DataClass, Plan[DataClass]>
+  const shown = {} as Record<DataClass, AnyCrdt>
+  for (const of of classes) {
+    const types = entries.flatMap(([name, datum]) => (classOf(datum) === of ? [[name, datum.type] as const] : []))
+    const struct = openStruct(Object.fromEntries(types))
+    shown[of] = migration?.show(of, struct) ?? struct
+    // Only the application's recipes use the mutators of a class.
+    stored[of] = migration === undefined ? struct : { ...struct, edit: shown[of].edit }
+    local.push(...struct.children.map(([name, type], at) => ({ ...fieldOf(name, at, type), of })))
+    // Throws for invalid initial content, before the storage is opened.
+    shownState(stored[of], struct.bottom)
+  }
   const guarantees = (Object.keys(runtimes) as Guarantee[]).filter(each =>
-    names.some(name => schema[name]?.guarantee === each),
+    entries.some(([, { guarantee }]) => guarantee === each),
   )
   const others = guarantees.flatMap(guarantee =>
-    Object.entries(schema)
+    entries
       .filter(([, datum]) => datum.guarantee === guarantee && classOf(datum) === undefined)
-      .map(
-        ([name, datum], at): Field => ({
-          ...namesOf(name),
-          key: ('group' in datum && datum.group) || name,
-          at,
-          type: datum.type,
-          datum,
-        }),
-      ),
+      .map(([name, datum], at) => ({
+        ...fieldOf(name, at, datum.type),
+        key: ('group' in datum && datum.group) || name,
+      })),
   )
-  // Throws for invalid initial content, before the storage is opened.
-  for (const { label, type } of [...Object.values(classes).map(type => ({ label: '', type })), ...others])
+  for (const { label, type } of others)
     named(
       () => label,
       () => shownState(type, type.bottom),
@@ -92,7 +92,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   const fields = [...local, ...others]
   const isAgreed = ({ datum }: Field): boolean => runtimes[datum.guarantee].isAgreed === true
   return {
-    ...classes,
+    ...stored,
     shown,
     version: migration?.version ?? 0,
     earlier: migration?.earlier ?? [],
@@ -105,97 +105,57 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   }
 }
 
-function fieldsOf(schema: Schema, of: DataClass): Fields {
-  const entries = Object.entries(schema).filter(([, datum]) => classOf(datum) === of)
-  return Object.fromEntries(entries.map(([name, { type }]) => [name, type]))
-}
-
-function checkName(schema: Schema, name: string): void {
+/** The compiler reports the same mistakes: `checked-schema.ts`. */
+function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(!taken.includes(name), 'argument', () => {
     return `Schema: ${show(name)} is reserved by the store. Rename the field.`
   })
   invariant(name !== '' && name !== '__proto__', 'argument', () => {
     return `Schema: a field needs a name that is not empty and not "__proto__", got ${show(name)}.`
   })
-  const field: Guaranteed | undefined = schema[name]
-  invariant(Object.hasOwn(runtimes, field?.guarantee ?? ''), 'argument', () => {
-    return `Schema: ${show(name)} ${mistakeOf(field)}`
+  // The advice is part of the message, so that production bundles drop it.
+  invariant(hasGuarantee(field), 'argument', () => {
+    const given: unknown = field
+    return `Schema: ${show(name)} ${
+      isType(given)
+        ? `has no guarantee. Wrap it: eventual(${given.tag}(${hasArguments(given) ? '…' : ''})).`
+        : typeof given !== 'function'
+          ? `${adviceFor(given)}.`
+          : Object.hasOwn(runtimes, given.name)
+            ? `has no data type. Add one: ${given.name}(register(0)).`
+            : `is a function. Call it and wrap it: eventual(${given.name || 'text'}()).`
+    }`
   })
-  invariant(!Object.hasOwn(runtimes, (field?.type as unknown as Guaranteed)?.guarantee ?? ''), 'argument', () => {
-    return `Schema: ${show(name)} has two nested guarantees. Keep one: ${field?.guarantee}(text()).`
+  const { guarantee, type } = field as Guaranteed
+  invariant(!hasGuarantee(type), 'argument', () => {
+    return `Schema: ${show(name)} has two nested guarantees. Keep one: ${guarantee}(text()).`
   })
-  invariant(isType(field?.type), 'argument', () => {
-    return `Schema: ${show(name)} needs a data type, such as ${field?.guarantee}(register(0)), got ${showUncalled(field?.type)}.`
+  invariant(isType(type), 'argument', () => {
+    return `Schema: ${show(name)} needs a data type, such as ${guarantee}(register(0)), got ${showUncalled(type)}.`
   })
 }
 
-/** What is wrong with a field without a guarantee, and how to correct it. The compiler says the same: `checked-schema.ts`. */
-function mistakeOf(field: unknown): string {
-  if (isType(field)) {
-    const hasArguments = field.children.length > 0 || ['register', 'lwwRegister', 'struct'].includes(field.tag)
-    return `has no guarantee. Wrap it: eventual(${field.tag}(${hasArguments ? '…' : ''})).`
-  }
-  if (typeof field === 'function') {
-    if (Object.hasOwn(runtimes, field.name)) return `has no data type. Add one: ${field.name}(register(0)).`
-    return `is a function. Call it and wrap it: eventual(${field.name || 'text'}()).`
-  }
-  if (['string', 'number', 'boolean'].includes(typeof field))
-    return `is the value ${show(field)}. Make it a register: eventual(lwwRegister(${show(field)})).`
-  return `must be a guarantee and a data type, such as eventual(text()), got ${show(field)}.`
-}
+const hasGuarantee = (value: unknown): boolean =>
+  Object.hasOwn(runtimes, (value as Guaranteed | undefined)?.guarantee ?? '')
+
+const hasArguments = ({ children, tag }: AnyCrdt): boolean =>
+  children.length > 0 || ['register', 'lwwRegister', 'struct'].includes(tag)
+
+/** Says what is wrong with a plain value in place of a field. */
+const adviceFor = (value: unknown): string =>
+  ['string', 'number', 'boolean'].includes(typeof value)
+    ? `is the value ${show(value)}. Make it a register: eventual(lwwRegister(${show(value)}))`
+    : `must be a guarantee and a data type, such as eventual(text()), got ${show(value)}`
 
 function isType(value: unknown): value is AnyCrdt {
   return typeof (value as AnyCrdt | undefined)?.view === 'function'
 }
 
-interface Known {
-  readonly fields: Schema
-  readonly plan: Plan
-}
-
-/** How many schemas are remembered that begin with the same type. */
-const countMax = 8
-
-/** Remembers what `make` returns for as long as the type of the first field lives. */
-function sharedPlans(make: (schema: Schema) => Plan): (schema: Schema) => Plan {
-  const byType = new WeakMap<AnyCrdt, readonly Known[]>()
-  return schema => {
-    const type = firstType(schema)
-    const known = (type && byType.get(type)) ?? []
-    const hit = known.find(({ fields }) => isEqual(fields, schema))
-    if (hit !== undefined) return hit.plan
-    const plan = make(schema)
-    // A copy: the application may change its object.
-    const fields = Object.fromEntries(
-      Reflect.ownKeys(schema).map(key => [key, { ...Reflect.get(schema, key) }]),
-    ) as Schema
-    if (type !== undefined) byType.set(type, [{ fields, plan }, ...known.slice(0, countMax - 1)])
-    return plan
-  }
-}
-
-/** Undefined for what is no schema, too. */
-function firstType(schema: Schema | null | undefined): AnyCrdt | undefined {
-  if (typeof schema !== 'object' || schema === null) return undefined
-  const type: unknown = Object.values(schema)[0]?.type
-  return typeof type === 'object' && type !== null ? (type as AnyCrdt) : undefined
-}
-
-function isEqual(one: Schema, other: Schema): boolean {
-  const names = Reflect.ownKeys(one) as string[]
-  const others = Reflect.ownKeys(other)
+/** Returns true if two objects or arrays have the same properties with the same values. */
+export function hasSame(one: object, other: object): boolean {
+  const entries = Object.entries(one)
   return (
-    names.length === others.length && names.every((name, i) => name === others[i] && hasSame(one[name], other[name]))
-  )
-}
-
-/** Whether two objects have the same properties with the same values. */
-export function hasSame(one: object | undefined, other: object | undefined): boolean {
-  if (one === other) return true
-  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
-  const keys = Object.keys(one)
-  return (
-    keys.length === Object.keys(other).length &&
-    keys.every(key => Object.hasOwn(other, key) && Object.is(Reflect.get(one, key), Reflect.get(other, key)))
+    entries.length === Object.keys(other).length &&
+    entries.every(([key, value]) => Object.hasOwn(other, key) && Object.is(value, Reflect.get(other, key)))
   )
 }

@@ -5,10 +5,8 @@
  */
 import { InvariantError, show } from '../core/base/error'
 import { toBase64Url } from '../core/codec/base64url'
-import { votersOf } from '../node/members'
-import { decodeMembers } from '../node/wire/members-codec'
 import type { StorageSession } from './adapter'
-import { isVote } from './disk'
+import { textIn, textRecord } from './disk'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 
@@ -31,43 +29,14 @@ export function isNameOf(name: string, own: string): boolean {
 }
 
 /** The name that a storage remembers; undefined if it has none. */
-export function storedName({ records, damaged }: StorageSession): string | undefined {
-  const bytes = damaged.includes(nameRecord) ? undefined : records.get(nameRecord)
-  return bytes && new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+export function storedName(session: StorageSession): string | undefined {
+  return session.damaged.includes(nameRecord) ? undefined : textIn(session, nameRecord)
 }
 
 /** Keeps the name for the next start. If that fails, later writes fail as well, and the store says so. */
 export function keepName(session: StorageSession, name: string): void {
   if (storedName(session) === name) return
-  session.write([{ key: nameRecord, value: new TextEncoder().encode(name) }]).catch(() => {})
-}
-
-/**
- * The name under which a storage without one was written, if it is a member's. Undefined where a new name loses nothing: changes are
- * found by their own ids.
- *
- * @throws InvariantError `replica-id` when it is a member's and nobody knows which one's.
- */
-export function memberName({ records }: StorageSession, given: readonly string[]): string | undefined {
-  // Only members keep these.
-  if (![...records.keys()].some(isVote)) return undefined
-  const members = membersIn(records) ?? given
-  if (members.length === 1) return members[0]
-  const whose = members.length === 0 ? 'a member' : `one of the members ${members.map(show).join(', ')}`
-  throw new InvariantError(
-    'replica-id',
-    `Store: this storage belongs to ${whose}, but has no saved name. Open it once with that member's name as replica.`,
-  )
-}
-
-function membersIn(records: StorageSession['records']): readonly string[] | undefined {
-  const bytes = records.get('members')
-  try {
-    return bytes && votersOf(decodeMembers(bytes))
-  } catch {
-    // Damaged: the node says so.
-    return undefined
-  }
+  session.write([textRecord(nameRecord, name)]).catch(() => {})
 }
 
 /** The members of a store that has been given none: itself, if nothing outlasts it and nobody can ever join it. */

@@ -6,6 +6,7 @@
  */
 import { show } from '../core/base/error'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from './adapter'
+import { textIn, textRecord } from './disk'
 
 /** The key of the record that has the room's name, as UTF-8. */
 export const roomKey = 'room'
@@ -18,7 +19,7 @@ export interface OwnRoom {
   readonly adopt: (room: string, isFromClient: boolean) => void
 }
 
-export const roomRecord = (room: string): RecordChange => ({ key: roomKey, value: new TextEncoder().encode(room) })
+export const roomRecord = (room: string): RecordChange => textRecord(roomKey, room)
 
 /**
  * Returns the room that a storage remembers, or undefined if it has none.
@@ -26,12 +27,11 @@ export const roomRecord = (room: string): RecordChange => ({ key: roomKey, value
  * @throws StorageError `failed` if the store's room or its `store` option names another one.
  */
 export function storedRoom(
-  { records }: StorageSession,
+  session: StorageSession,
   own: string | undefined,
   { storage, store }: { readonly storage?: Storage; readonly store?: string },
 ): string | undefined {
-  const bytes = records.get(roomKey)
-  const stored = bytes && new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+  const stored = textIn(session, roomKey)
   const wanted = own ?? (store === 'meldkit' ? undefined : store)
   if (stored === undefined || wanted === undefined || stored === wanted) return stored
   throw new StorageError(

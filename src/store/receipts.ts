@@ -6,6 +6,7 @@ import { invariant, show } from '../core/base/error'
 import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import { type CausalContext, hasSeen, rangeContext } from '../core/clock/causal-context'
+import type { Dot } from '../core/clock/dot'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
@@ -29,8 +30,8 @@ export function receiptFor(context: StoreContext, operation: OperationId | undef
 /** The receipt of a change by the text of its operation. */
 export function receiptOfOperation(context: StoreContext, text: OperationId): Receipt {
   const operation = parseOperationId(text)
-  const { replica } = operationIdParts(operation)
-  invariant(isReplicaId(replica) && replicaIdParts(replica).incarnation > 0, 'operation-id', () => {
+  const { id } = dotOf(operation)
+  invariant(isReplicaId(id) && replicaIdParts(id).incarnation > 0, 'operation-id', () => {
     return `Receipt: expected the operation of a change, such as "till-1#2/5", got ${show(text)}. For strong data, retry with { operation } instead.`
   })
   askWhoSaved(context, operation)
@@ -39,8 +40,8 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
 
 /** The only server reports its disk on each connection. Members and the server behind an edge must be asked. */
 function askWhoSaved(context: StoreContext, operation: OperationId): void {
-  const { replica, number } = operationIdParts(operation)
-  const dots = rangeContext(replica as ReplicaId, 1, number)
+  const { id, counter } = dotOf(operation)
+  const dots = rangeContext(id, 1, counter)
   const { outbox, members } = context.state()
   const isAlone = votersOf(members).length === 1 && outbox.upstream === votersOf(members)[0]
   const request = { kind: 'await', of: classOfOperation(operation), dots }
@@ -78,20 +79,20 @@ async function reached(
   }
   const over = (reason: string) => {
     const { by, membersCount } = receiptState(context, operation)
-    const made =
-      membersCount === 0 ? 'The change was applied locally. No members are known.' : 'The change was applied locally.'
-    return unknown(operation, `${made} ${reason}`, { got: by.length, by })
+    const members = membersCount === 0 ? ' No members are known.' : ''
+    return unknown(operation, `The change was applied locally.${members} ${reason}`, { got: by.length, by })
   }
   return context.waiters.wait({ check, over, deadline, signal })
 }
 
-function fateOf(context: StoreContext, operation: OperationId): Fate | undefined {
+/** An operation id is the last dot of its change. */
+function dotOf(operation: OperationId): Dot {
   const { replica, number } = operationIdParts(operation)
-  return fateIn(context.state(), context.plan, classOfOperation(operation), {
-    id: replica as ReplicaId,
-    counter: number,
-  })
+  return { id: replica as ReplicaId, counter: number }
 }
+
+const fateOf = (context: StoreContext, operation: OperationId): Fate | undefined =>
+  fateIn(context.state(), context.plan, classOfOperation(operation), dotOf(operation))
 
 /** A server has the last word itself, and so does a store without peers, unless its storage has met a server. */
 function hasVerdict(context: StoreContext, fate: Fate | undefined): boolean {
@@ -111,14 +112,14 @@ export function receiptState(context: StoreContext, operation: OperationId | und
     return { isSaved: true, by, membersCount: by.length, ...(relay && { isInEngine: true }) }
   }
   const receipt = receiptIn(state, operation)
-  const { replica, number } = operationIdParts(operation)
+  const { id, counter } = dotOf(operation)
   const of = classOfOperation(operation)
   const { follower } = state.outbox[of]
   const fate = fateOf(context, operation)?.kind
   // A server also saves the dots of a rejected change, and dots whose content it lacks.
   if (fate === 'rejected' || fate === 'dropped') return { ...receipt, isSaved: false, by: [] }
   if (follower !== undefined) {
-    const has = (dots: CausalContext): boolean => hasSeen(dots, replica as ReplicaId, number)
+    const has = (dots: CausalContext): boolean => hasSeen(dots, id, counter)
     const isDurable = has(follower.durable) || (receipt.by.length > 0 && !has(follower.outbox.dots))
     const voters = votersOf(state.members)
     const hasSaved = (name: string): boolean =>
@@ -129,5 +130,5 @@ export function receiptState(context: StoreContext, operation: OperationId | und
     return { ...receipt, isSaved: has(savedOf(state, of)), by }
   }
   if (relay === undefined) return receipt
-  return { ...receipt, isInEngine: relay.hasDot(of, replica as ReplicaId, number) }
+  return { ...receipt, isInEngine: relay.hasDot(of, id, counter) }
 }

@@ -11,11 +11,12 @@ import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
 import type { StorageSession, WaitingForLock } from './adapter'
 import type { NodeInstance } from './context'
-import { messageOf } from './disk'
+import { isVote, messageOf } from './disk'
+import { features } from './features'
 import type { StoreHost } from './host'
 import { withCode } from './lazy'
 import { saved, startInstance } from './node-instance'
-import { checkMembership, keepName, memberName, nameBeside, newName, storedName } from './own-name'
+import { checkMembership, keepName, nameBeside, newName, storedName } from './own-name'
 import { type OwnRoom, roomRecord, storedRoom } from './own-room'
 import { followPage, type PageHost } from './page-lifecycle'
 import { afterTurn, soon } from './platform'
@@ -303,6 +304,10 @@ export class Supervisor implements OwnRoom, PageHost {
 }
 
 const nothing = (): void => {}
+
+/** Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids. */
+const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
+  [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
 
 /** Whether a storage takes writes: else it is given back, and this throws. */
 async function tryOut(session: StorageSession): Promise<void> {

@@ -15,7 +15,7 @@ import {
   strong,
   weak,
 } from 'meldkit'
-import { open } from 'meldkit/store'
+import { open, type StorageSession } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
@@ -127,6 +127,19 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   expect(later.sort()).toEqual(['recovery', 'strong'])
   // Ann has no storage, so only Bob knows the value.
   expect(await (await opened(stock(), on('ann'))).stock.read()).toMatchObject({ kind: 'ok', value: 9 })
+})
+
+test('the storage of a member without a saved name loads the code that finds the name', async () => {
+  const storage = memoryStorage()
+  const ann = await opened(stock(), { replica: 'ann', members: ['ann'], storage })
+  await ann.stock.update(left => left - 1)
+  await ann.close()
+  const session = (await storage.open()) as StorageSession
+  await session.write([{ key: 'replica', value: undefined }])
+  await session.close()
+  const loads = unloaded()
+  expect((await opened(stock(), { storage, members: ['ann'] })).status().replica).toBe('ann')
+  expect(loads).toEqual(['strong', 'recovery', 'members'])
 })
 
 test('members can be changed without strong fields', async () => {

@@ -1,10 +1,14 @@
 /**
- * `store.members`: lists, adds and removes members.
+ * `store.members`: lists, adds and removes members. Also finds the name of a member in its storage.
  */
 
+import { InvariantError, show } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
 import { mapOutcome } from '../../core/base/outcome'
+import { votersOf } from '../../node/members'
 import type { MembersRequest } from '../../node/node-event'
+import { decodeMembers } from '../../node/wire/members-codec'
+import type { StorageSession } from '../../store/adapter'
 import { askMembers } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
 import { checkNames } from '../../store/options'
@@ -38,6 +42,31 @@ function whoIsAway(context: StoreContext, added: readonly string[]): string | un
   const { members, removed } = context.state().members
   const away = added.find(name => ![self, ...members, ...removed, ...peers.names].includes(name))
   return away && `The store ${away} is not connected to this one. Check its name, and open it before you add it.`
+}
+
+/**
+ * Returns the name of the member that wrote a storage with votes but without a name, as release 0.1 did.
+ *
+ * @throws InvariantError `replica-id` if there are several members.
+ */
+export function memberName({ records }: StorageSession, given: readonly string[]): string | undefined {
+  const members = membersIn(records) ?? given
+  if (members.length === 1) return members[0]
+  const whose = members.length === 0 ? 'a member' : `one of the members ${members.map(show).join(', ')}`
+  throw new InvariantError(
+    'replica-id',
+    `Store: this storage belongs to ${whose}, but has no saved name. Open it once with that member's name as replica.`,
+  )
+}
+
+function membersIn(records: StorageSession['records']): readonly string[] | undefined {
+  const bytes = records.get('members')
+  try {
+    return bytes && votersOf(decodeMembers(bytes))
+  } catch {
+    // Damaged: the node says so.
+    return undefined
+  }
 }
 
 /** The member list. `epoch` grows whenever it changes. */
