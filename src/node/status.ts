@@ -55,7 +55,8 @@ export function status(state: NodeState): NodeStatus {
 function peerStatus(state: NodeState, name: string): PeerStatus {
   const [eventual, causal] = classes.map(of => peersOf(state, of).get(name))
   // Neighbors that each reach the server exchange only their pending changes.
-  const isApart = eventual === undefined && state.outbox.role === 'follower' && name !== state.outbox.upstream
+  const { role, upstream, contacts } = state.outbox
+  const isApart = eventual === undefined && role === 'follower' && name !== upstream && contacts.get(name)?.hello
   const [behind, ahead] = [{ eventual: 0, causal: 0 }, { eventual: 0, causal: 0 }] // biome-ignore format: one line
   for (const of of classes) {
     const { seen } = shownOf(state, of)

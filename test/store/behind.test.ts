@@ -4,8 +4,12 @@ import { eventual, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
+import { systemClock } from '../../src/store/platform'
 
-test('a peer that is connected and was not heard yet may lack everything', async () => {
+test.each([0, 3])('a peer that is connected and was not heard yet may lack everything (%i ms a step)', async stepMs => {
+  // With slow steps, the store yields between the connection and the peer's first message.
+  let nowMs = 0
+  const clock = { ...systemClock, monotonicMs: () => (nowMs += stepMs) }
   const schema = { count: eventual(pnCounter()) }
   const hub = inProcessHub()
   const first = await open(schema, { replica: 'first', peers: [hub.transport('first')] })
@@ -13,7 +17,7 @@ test('a peer that is connected and was not heard yet may lack everything', async
   second.count.change(count => count.increment(1))
   const file = second.export()
   await second.close()
-  const third = await open(schema, { replica: 'third', peers: [hub.transport('third')] })
+  const third = await open(schema, { replica: 'third', clock, peers: [hub.transport('third')] })
   third.import(file)
   const seen: unknown[] = []
   // Each look is between two turns of the event loop, or of the store.
