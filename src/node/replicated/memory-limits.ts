@@ -25,7 +25,7 @@ import type { StepContext } from '../part'
 import type { KnownVersion } from '../schema/state'
 import type { Room } from '../sync/decode-limit'
 import { bytesOf } from '../sync/item-size'
-import { carries, fieldsAcross, placesOf } from '../sync/leaf-fields'
+import { carries, eachLeaf, fieldsAcross } from '../sync/leaf-fields'
 
 /** A change of one class of data. */
 export interface Growth {
@@ -77,7 +77,10 @@ export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefi
 }
 
 function countUnknown(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
-  return placesOf(type, state).length - placesOf(type).length
+  let count = 0
+  eachLeaf(type, state, () => count++)
+  eachLeaf(type, type.bottom, () => count--)
+  return count
 }
 
 function remember({ before, after }: Growth, bytes: number): undefined {

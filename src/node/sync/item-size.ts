@@ -9,7 +9,7 @@ import { heapSize } from '../../core/base/heap-size'
 import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
 import type { AnyCrdt } from '../../types/contract'
-import { placesOf } from './leaf-fields'
+import { eachLeaf } from './leaf-fields'
 
 /** The largest message that stores of all releases take is 16 MiB; the rest is for what stands around the data. */
 export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024
@@ -20,19 +20,21 @@ const entriesMax = 2500
 /** Why a change cannot be sent to others: the part of it that is too large. Undefined if there is none. O(change). */
 export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageBytesDefault): string | undefined {
   if (bytesOf(type, state) <= bytesMax) return undefined
-  for (const { names, type: of, get } of placesOf(type, state)) {
-    const part = get(state)
-    if (part === of.bottom) continue
-    const name = names.join('.')
-    if (of.isKeyed !== true) {
-      const bytes = longestPart(of, part, bytesMax)
-      if (bytes > bytesMax) return tooLarge(show(name), bytes, bytesMax)
-      continue
-    }
-    for (const [key, value] of champEntries(part as AnyChamp)) {
-      const bytes = bytesOf(of, champSet(emptyChamp(), key, value))
-      if (bytes > bytesMax) return tooLarge(`${show(key)} in ${show(name)}`, bytes, bytesMax)
-    }
+  let problem: string | undefined
+  eachLeaf(type, state, (of, part, name) => {
+    if (part !== of.bottom) problem ??= leafProblem(of, part, name, bytesMax)
+  })
+  return problem
+}
+
+function leafProblem(type: AnyCrdt, state: unknown, name: string, bytesMax: number): string | undefined {
+  if (type.isKeyed !== true) {
+    const bytes = longestPart(type, state, bytesMax)
+    return bytes > bytesMax ? tooLarge(show(name), bytes, bytesMax) : undefined
+  }
+  for (const [key, value] of champEntries(state as AnyChamp)) {
+    const bytes = bytesOf(type, champSet(emptyChamp(), key, value))
+    if (bytes > bytesMax) return tooLarge(`${show(key)} in ${show(name)}`, bytes, bytesMax)
   }
   return undefined
 }
@@ -96,9 +98,8 @@ export function isLong(type: AnyCrdt, state: unknown): boolean {
 /** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
 export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
-  for (const { type: of, get } of placesOf(type, state)) {
-    if (of.isKeyed === true) entries += (get(state) as AnyChamp).size
-    else entries += of.cutting?.size(get(state)) ?? 0
-  }
+  eachLeaf(type, state, (of, part) => {
+    entries += of.isKeyed === true ? (part as AnyChamp).size : (of.cutting?.size(part) ?? 0)
+  })
   return entries > most
 }

@@ -51,6 +51,23 @@ export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
   return fieldsAcross(record, state).flatMap(({ name, type, parts }) => (parts[0] === type.bottom ? [] : [name]))
 }
 
+/** Calls `visit` with each leaf field of a state, in the order of `placesOf`. Unlike that, it needs no code for paths. */
+export function eachLeaf(
+  type: AnyCrdt,
+  state: unknown,
+  visit: (type: AnyCrdt, part: unknown, name: string) => void,
+  path = '',
+): void {
+  if (!isStruct(type)) {
+    visit(type, state, path)
+    return
+  }
+  const parts = state as ProductState
+  const prefix = path && `${path}.`
+  type.children.forEach((field, at) => void eachLeaf(field[1], parts[at], visit, prefix + field[0]))
+  for (const field of carriedIn(type, parts)) eachLeaf(field.type, field.state, visit, prefix + field.name)
+}
+
 /** Searches by halving: a peer decides how many fields there are. */
 function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
   for (let low = 0, high = fields.length; low < high; ) {

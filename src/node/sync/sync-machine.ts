@@ -49,6 +49,7 @@ export function syncMachine<T extends AnyCrdt>(
     ...given,
   } as unknown as Settings
   const initial = unstarted(options)
+  const startsUnused = isUnused(options, initial)
   const machine: SyncMachine<AnyCrdt, SyncState<AnyCrdt>> = {
     initial,
     step(last, event) {
@@ -62,7 +63,7 @@ export function syncMachine<T extends AnyCrdt>(
       if (sending !== undefined) sending.run(step, event, handle)
       else handle(step, event)
       // An unused machine starts the handshakes that it left out, once it has its first data.
-      if (isUnused(options, last) && !isUnused(options, state))
+      if (startsUnused && isUnused(options, last) && !isUnused(options, state))
         for (const [name, { out }] of state.peers) if (out === undefined) sendHandshake(step, name)
       if (sending === undefined && needsSending(options, state)) scheduleBatch(step)
       // A message that counts is recorded with its sender.

@@ -116,49 +116,32 @@ export function readVector(head: ByteReader): VersionVector {
   })
 }
 
-export type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
+type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
 
-/** Writes the message, which of the two it is, and the class of data that it is about. */
+/** Two flags in one number. */
+const flags = /* @__PURE__ */ oneOf([0, 1, 2, 3])
+const hadPart = /* @__PURE__ */ recordOf({ session: number, by: number, upTo: number, number, had: number })
+const part = /* @__PURE__ */ recordOf({ session: number, to: number, upTo: number, number, flags, from: number, size: number }) // biome-ignore format: one line
+
+/** Writes the class of data, which of the two messages it is, and the message. */
 export function writePart(to: BlobWriter, isCausal: boolean, message: PartMessage): void {
-  const { head } = to
-  head.uint((isCausal ? 1 : 0) + (message.kind === 'part' ? 0 : 2))
-  head.uint(message.session)
-  head.uint(message.kind === 'part' ? message.to : message.by)
-  head.uint(message.upTo)
-  head.uint(message.number)
-  if (message.kind === 'had part') {
-    head.uint(message.had)
-    return
+  flags.write(to, Number(isCausal) + (message.kind === 'part' ? 0 : 2))
+  if (message.kind === 'had part') hadPart.write(to, message)
+  else {
+    part.write(to, { ...message, flags: Number(message.isLast) + (message.head === undefined ? 0 : 2) })
+    if (message.head !== undefined) to.blob(message.head)
+    to.blob(message.bytes)
   }
-  head.uint((message.isLast ? 1 : 0) + (message.head === undefined ? 0 : 2))
-  head.uint(message.from)
-  head.uint(message.size)
-  if (message.head !== undefined) to.blob(message.head)
-  to.blob(message.bytes)
 }
 
-/** Reads the same. */
 export function readPart(from: BlobReader): ClassMessage {
-  const { head } = from
-  const first = head.uint()
-  if (first > 3) head.refuse('a part, or how much of one a peer has', first)
+  const first = flags.read(from)
   const to = first % 2 === 1 ? 'causal' : 'eventual'
-  const [session, other, upTo, number] = [head.uint(), head.uint(), head.uint(), head.uint()]
-  if (first > 1) return { to, sync: { kind: 'had part', session, by: other, upTo, number, had: head.uint() } }
-  const flags = head.uint()
-  if (flags > 3) head.refuse('flags of a part', flags)
-  const [start, size] = [head.uint(), head.uint()]
-  const beginning = flags > 1 ? from.blob() : undefined
-  const part = {
-    kind: 'part' as const,
-    session,
-    to: other,
-    upTo,
-    number,
-    isLast: flags % 2 === 1,
-    head: beginning,
-    from: start,
-    size,
+  if (first > 1) return { to, sync: { kind: 'had part', ...hadPart.read(from) } }
+  const { flags: second, ...numbers } = part.read(from)
+  const head = second > 1 ? from.blob() : undefined
+  return {
+    to,
+    sync: { kind: 'part', ...numbers, isLast: second % 2 === 1, head, bytes: from.blob(), whole: undefined },
   }
-  return { to, sync: { ...part, bytes: from.blob(), whole: undefined } }
 }
