@@ -13,7 +13,7 @@ import { isFarBehind } from './catch-up'
 import type { Receiver, Step } from './extensions'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
 import { isByWriter, type Payload, payloadOf } from './payload'
-import { activePeer, editPeer, spacingMs, streamOf } from './step'
+import { activePeer, editPeer, spacingMs } from './step'
 import { acknowledge, type OutStream, type SharedFlight, type SharedStream, seenWith } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
 import type { Peer } from './sync-state'
@@ -123,11 +123,11 @@ export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared
 }
 
 /** Applies an acknowledgement that leaves its sender in step. Returns false for any other. */
-export function receiveSharedAck(step: Step, name: string, ack: MessageOf<'ack'>): boolean {
-  const { peers, shared, snapshot } = step.state
+export function receiveSharedAck(step: Step, { name, out, transfer }: Peer, ack: MessageOf<'ack'>): boolean {
+  const { session, shared, snapshot } = step.state
   const { upTo } = ack
-  if (!streamOf(step, name, ack) || countReplicas(ack.saved) > 0) return false
-  if (peers.get(name)?.transfer !== undefined || snapshot?.last === name) return false
+  if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0) return false
+  if (transfer !== undefined || snapshot?.last === name) return false
   // What was sent to all was all there was. Older messages are not kept.
   const flight = shared.flights.findLast(each => each.upTo <= upTo)
   if (flight === undefined || upTo > shared.next) return false

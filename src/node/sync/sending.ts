@@ -23,11 +23,12 @@ export const sending: SendingExtension = {
     if (!state.isSending) open(step, event.kind === 'start' ? event : state)
     const { replica, outbox, saved, peers } = state
     const name = event.kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
-    if (name !== undefined && peers.get(name)?.out?.isInStep) {
-      if (event.kind === 'message' && event.message.kind === 'ack' && receiveSharedAck(step, name, event.message))
+    const peer = name === undefined ? undefined : peers.get(name)
+    if (peer?.out?.isInStep) {
+      if (event.kind === 'message' && event.message.kind === 'ack' && receiveSharedAck(step, peer, event.message))
         return
       // The event concerns this peer alone.
-      detach(step, name)
+      detach(step, peer.name)
     }
     handle(step, event)
     if (event.kind === 'made' && state.outbox !== outbox) sendChange(step, event)
@@ -38,9 +39,9 @@ export const sending: SendingExtension = {
     else if (event.kind === 'timer' && event.timer === 'batch') sendToAll(step, true)
     else if (event.kind === 'disconnected') {
       releaseSnapshot(step, event.peer)
-      if (peers.get(event.peer)?.role === 'server') resumeStreams(step)
+      if (peer?.role === 'server') resumeStreams(step)
     }
-    if (name !== undefined && state.peers.size > peers.size) limitStrangers(step, name)
+    if (name !== undefined && peer === undefined) limitStrangers(step, name)
     scheduleRetry(step)
   },
   record({ options, state }, replica, entry, sender) {

@@ -35,7 +35,7 @@ export function copyStream(life: SyncSession, from: Partial<OutStream> = {}): Dr
 /** Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. */
 export function editPeer({ state, before }: Step, name: string, builder?: object): PeerDraft {
   const known = state.peers.get(name)
-  if (known !== undefined && known !== before.peers.get(name)) return known
+  if (state.peers !== before.peers && known !== undefined && known !== before.peers.get(name)) return known
   const peer = copyPeer(name, known ?? unknownPeer)
   state.peers = state.peers.with(name, peer, builder)
   return peer
