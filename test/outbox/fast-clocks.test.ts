@@ -194,4 +194,36 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       expectAll([server, fast, tab], 3, 2)
     }),
   )
+
+  test.each(['crash', 'restored backup'])(
+    'all agree on the last writer if a %s makes the server lower a stamp twice',
+    story(true, async (w, fault: string) => {
+      const disk = w.disk()
+      const [toFast, toBen, toEve] = [w.at.line(), w.at.line(), w.at.line()]
+      const failing = await w.serve(schema, { disk })
+      const fast = await w.open(schema, { name: 'fast', peers: [toFast], aheadMs })
+      const [ben, eve] = [await w.open(schema, { peers: [toBen] }), await w.open(schema, { peers: [toEve] })]
+      await w.pass(500)
+      const backup = disk.copy()
+      toEve.cut()
+      toFast.latencyMs = 400
+      if (fault === 'crash') disk.delayMs = 5000
+      write(fast, 1)
+      expect(await w.until(() => ben.total.value === 1)).toBe(true)
+      await w.pass(100)
+      for (const line of [toFast, toBen]) line.cut()
+      w.crash(failing)
+      await w.pass(1000)
+      // Later than the first lowered stamp, and earlier than the second.
+      write(eve, 2)
+      await w.pass(1000)
+      disk.delayMs = 2
+      const server = await w.serve(schema, { disk: fault === 'crash' ? disk : backup })
+      for (const line of [toFast, toEve, toBen]) {
+        line.heal()
+        await w.pass(10_000)
+      }
+      expectAll([server, fast, ben, eve], 1, 2)
+    }),
+  )
 })

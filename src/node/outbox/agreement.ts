@@ -37,6 +37,17 @@ export function haveSameDisputes(a: CausalContext, b: CausalContext): boolean {
   return disputesIn(a) === disputesIn(b)
 }
 
+/**
+ * An authority counts the changes that it rebases or restamps, as voids of this name. If it loses such a change, it may give the same
+ * dots another content the second time.
+ */
+export const rewriteName = '~rewritten'
+
+/** Returns true if a follower has received a rewritten change that its upstream does not know of. */
+export function hasLostRewrite(follower: Ledger, upstream: Ledger): boolean {
+  return subtractContexts(follower.voids, upstream.voids).ids.some(id => id.startsWith(`${rewriteName}#`))
+}
+
 /** Returns true if two ledgers have the same missing dots in each field. */
 export function haveSameMissing(a: Ledger, b: Ledger): boolean {
   return listedFields(a, b, noFields).every(field => sameContexts(missingIn(a, field), missingIn(b, field)))

@@ -10,8 +10,11 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
+  highestOf,
   joinContexts,
+  rangeContext,
 } from '../../core/clock/causal-context'
+import { replicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
@@ -28,6 +31,7 @@ import { deltaOfBrief, withWritersHash } from '../sync/brief'
 import { namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
+import { rewriteName } from './agreement'
 import { isCostly } from './author-versions'
 import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
 import { contactOf, keepReasons, markDirty, post, setClass, setLink } from './context'
@@ -266,7 +270,8 @@ function acceptRun(
     if (problem !== undefined && run.length === 1) return [count, problem]
     if (problem !== undefined) end = upTo
     else {
-      addSettled(made, pass, { delta, isVoid: false }, false)
+      const isRewritten = run.some((entry, at) => entry !== entries[count + at])
+      addSettled(made, pass, { delta, isVoid: false, isRewritten }, false)
       count = upTo
     }
   }
@@ -301,7 +306,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
 
 function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }: Decisions): void {
   const { context, settings, from, of } = judging
-  const { type, isVolatile } = settings[of]
+  const { isVolatile } = settings[of]
   const { fromMs, toMs } = timeSpan(context.clock, context.moment)
   // After a jump of this clock, nobody should set theirs by it.
   if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
@@ -317,9 +322,24 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
     if (isVolatile) publishVoids(context, of, voids)
     note(context, 'change voided')
   }
-  const delta = ready.length > 0 ? joinOf(type, ready) : undefined
-  if (delta !== undefined) keepOwn(context, settings[of], replica, delta)
-  addAwaited(context, settings, from, of, delta === undefined ? known : joinContexts(known, dotsOf(delta)))
+  addAwaited(context, settings, from, of, known)
+  mergeChecked(judging, ready, replica)
+}
+
+/** Makes checked changes part of confirmed state. `after` is the replica with them. */
+function mergeChecked({ context, settings, from, of }: Judging, changes: readonly Checked[], after: Version): void {
+  if (changes.length === 0) return
+  if (changes.some(({ isRewritten }) => isRewritten)) {
+    const { ledger } = context.outbox[of]
+    const id = replicaId(rewriteName, replicaIdParts(after.id).incarnation)
+    const mark = rangeContext(id, 1, highestOf(ledger.voids, id) + 1)
+    setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, mark) } })
+    markDirty(context, settings[of], true)
+    publishVoids(context, of, mark)
+  }
+  const delta = joinOf(settings[of].type, changes)
+  keepOwn(context, settings[of], after, delta)
+  addAwaited(context, settings, from, of, dotsOf(delta))
 }
 
 /** Publishes the voids that a write has saved, and merges the entries behind them. */
@@ -336,17 +356,13 @@ export function releaseVoids(
 }
 
 function resume(judging: Judging): void {
-  const { context, settings, from, of } = judging
+  const { context, from, of } = judging
   const { parked, resend } = contactOf(context, from)[of]
   const { unsavedVoids } = context.outbox[of]
   if (parked === undefined || parked.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), unsavedVoids))) return
   setLink(context, from, of, { parked: undefined })
   const { changes, after } = stillAllowed(judging, parked)
-  if (changes.length > 0) {
-    const delta = joinOf(settings[of].type, changes)
-    keepOwn(context, settings[of], after, delta)
-    addAwaited(context, settings, from, of, dotsOf(delta))
-  }
+  mergeChecked(judging, changes, after)
   if (resend === 'due' || changes.length < parked.changes.length) askAgain(judging)
 }
 

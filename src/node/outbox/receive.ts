@@ -14,6 +14,7 @@ import type { SyncState } from '../sync/sync-state'
 import { confirmedOf, contactOf, followerOf, post, setContact, setFollower, setLink } from './context'
 import { endLinks, receiveAnswer, restartMachine } from './follow'
 import type { Body, OutboxMessage } from './messages'
+import { receiveVoids } from './receive-voids'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
 import { dropSaved, showConfirmed } from './shown'
@@ -99,10 +100,7 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
   if (body.kind === 'answer') {
     receiveAnswer(context, settings, from, body)
     arrange(context, settings)
-  } else if (
-    body.kind === 'again' ||
-    (body.kind === 'voids' && isOpen && !settings.settling().receiveVoids(context, settings, body))
-  ) {
+  } else if (body.kind === 'again' || (body.kind === 'voids' && isOpen && !receiveVoids(context, settings, body))) {
     if (contact.source === undefined) return
     if (from === upstream) endLinks(context, settings)
     else setContact(context, from, { source: undefined })

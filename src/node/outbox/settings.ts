@@ -93,7 +93,6 @@ export interface Settling {
   readonly dropEntry: Step<[from: string, drop: BodyOf<'drop'>]>
   readonly repairOrReset: Step<[from: string, verdicts: Verdicts]>
   readonly finishReset: Step<[of: DataClass, upstream: string]>
-  readonly receiveVoids: Step<[voids: BodyOf<'voids'>], boolean>
   readonly restartSync: Step<[]>
   readonly settleAll: typeof settleAll
   readonly compareTakenOver: Step<

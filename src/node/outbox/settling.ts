@@ -3,7 +3,6 @@
  */
 
 import { compareTakenOver } from './compare-taken-over'
-import { receiveVoids } from './receive-voids'
 import { finishReset, repairOrReset } from './reset'
 import { restartSync } from './restart'
 import type { Settling } from './settings'
@@ -17,6 +16,5 @@ export const settling: Settling = {
   repairOrReset,
   finishReset,
   compareTakenOver,
-  receiveVoids,
   restartSync,
 }

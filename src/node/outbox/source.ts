@@ -20,7 +20,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { setLacks } from '../replicated/lacks'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
-import { agree, joinLedgers, listedFields, withoutHidden } from './agreement'
+import { agree, hasLostRewrite, joinLedgers, listedFields, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
 import { emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
@@ -138,7 +138,9 @@ function verdictOn(
   const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [] }
   const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
   const fits = hasDots(theirs.seen)
-    ? sameFields(lacks, theirs.lacks) && (isEmpty || agree(theirs, ours, lacks))
+    ? sameFields(lacks, theirs.lacks) &&
+      (isEmpty || agree(theirs, ours, lacks)) &&
+      (isMutual || !hasLostRewrite(theirs.ledger, ledger))
     : canReset || covers(lacks, theirs.lacks)
   if (fits && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const { voids } = publishedLedger(context, of)

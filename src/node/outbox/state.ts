@@ -243,7 +243,10 @@ export interface Parked {
   readonly after: Replica<AnyCrdt>
 }
 
-export type Checked = Pick<Entry, 'delta' | 'isVoid'>
+export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
+  /** True if it has entries that the authority has rebased or restamped. */
+  readonly isRewritten?: boolean
+}
 
 export const newLink: Link = {
   next: undefined,
