@@ -428,3 +428,27 @@ test(
     expect([...server.tags.value]).toEqual(['new'])
   }),
 )
+
+test(
+  'a tab does not rebase a reset in a field that it may no longer read',
+  story(true, async w => {
+    let permissions: object = { write: true }
+    const server = await w.serve(schema, { authorize: () => permissions })
+    const [tabs, first, second] = [w.channel(), w.at.line(), w.at.line()]
+    const ann = await w.open(schema, { name: 'ann', peers: [tabs] })
+    await w.open(schema, { name: 'first', peers: [tabs, first] })
+    const other = await w.open(schema, { name: 'second', peers: [tabs, second] })
+    await w.reached(ann.score.change(score => score.increment(5)))
+    for (const line of [first, second]) line.cut()
+    const counted = ann.score.change(score => score.increment())
+    await w.pass(100)
+    // The first tab leaves this change to its author, and so submits the count without the reset.
+    other.tags.change(tags => tags.add('between'))
+    await w.pass(100)
+    const reset = ann.score.change(score => score.reset())
+    await w.pass(100)
+    permissions = { read: ['tags'], write: ['tags'] }
+    for (const line of [first, second]) line.heal()
+    expect([await w.reached(counted), await w.reached(reset), server.score.value]).toEqual(['failed', 'failed', 5])
+  }),
+)

@@ -25,6 +25,7 @@ import type { StepContext } from '../part'
 import { write, writerIn } from '../replicated/class-data'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
+import { lacksOf } from '../replicated/partial-state'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { contactOf, followerOf, isServer, markDirty, ownerOf, setClass, setFollower, setLink } from './context'
 import { claimOf, endLinks, follow } from './follow'
@@ -88,7 +89,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   if (reset === undefined || !(reset.isEmpty || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))))
     return
   const { old, ledger, lacks } = reset
-  const base = { version: old, ledger: context.outbox[of].ledger }
+  const base = { version: old, ledger: context.outbox[of].ledger, lacks: lacksOf(context, settings[of]) }
   const held = subtractContexts(old.seen, missingAnywhere(base.ledger))
   const lost = subtractContexts(
     subtractContexts(held, outbox.dots),

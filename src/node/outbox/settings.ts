@@ -5,6 +5,7 @@
 import type { CausalContext } from '../../core/clock/causal-context'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { FieldSet } from '../field-set'
 import type { ClassMessage, DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
@@ -45,6 +46,7 @@ export interface Judging {
 export interface Base {
   readonly version: Delta<AnyCrdt>
   readonly ledger: Ledger
+  readonly lacks: FieldSet
   /** The voids that the application knows already. */
   readonly reported?: CausalContext
 }

@@ -19,11 +19,13 @@ import { replicaOf } from '../../replica/replica'
 import { authorOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
+import { type FieldSet, hasField, isEmpty } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { writerIn } from '../replicated/class-data'
+import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
-import { namesHeld } from '../sync/leaf-fields'
+import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
 import {
   addIrreversible,
   confirmedOf,
@@ -43,7 +45,7 @@ import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, rebasedOrVetoed, startPass } from './settle-step'
+import { advanced, blanked, isIn, type Pass, rebasedOrVetoed, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -58,7 +60,11 @@ export function settleOutbox(
 ): void {
   const { type } = settings[of]
   const { ledger, reasons } = context.outbox[of]
-  const { version, ledger: baseLedger } = base ?? { version: confirmedOf(context, of), ledger }
+  const {
+    version,
+    ledger: baseLedger,
+    lacks,
+  } = base ?? { version: confirmedOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
   const { outbox: before, reported } = followerOf(context, of)
   const entries = allEntries(type, before, schemasOf(context))
   const open = entries.filter(({ delta }) => !isDecided(type, version.seen, baseLedger, delta))
@@ -87,7 +93,7 @@ export function settleOutbox(
         ? unknownReason
         : entry.isVoid || !isOpen.has(entry)
           ? entry
-          : rebasedOrVetoed(type, pass, entry)
+          : rebasedOrVetoed(type, pass, needsHidden(type, pass, entry, lacks) ? { ...entry, isVetoed: true } : entry)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
@@ -116,6 +122,15 @@ export function settleOutbox(
     setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
     if (hello?.role === 'follower') post(context, name, { kind: 'resend', of, isSplit: true })
   }
+}
+
+/** Returns true if an entry follows a void in a field that this store may no longer read. A rebase would need that field's content. */
+function needsHidden(type: AnyCrdt, { was, now }: Pass, { delta }: Entry, lacks: FieldSet): boolean {
+  if (isEmpty(lacks)) return false
+  const written = namesHeld(type, delta.state)
+  return fieldsAcross(type, was.state, now.state).some(
+    ({ name, parts }) => parts[0] !== parts[1] && hasField(lacks, name) && written.includes(name),
+  )
 }
 
 const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
