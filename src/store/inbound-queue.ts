@@ -60,8 +60,12 @@ export class InboundQueue<Event> {
     this.isScheduled = false
     const endMs = clock.monotonicMs() + sliceMs
     while (events.first() !== undefined && !this.isPaused) {
-      this.take(events.first() as Event)
-      if (!this.isPaused) events.shift()
+      try {
+        this.take(events.first() as Event)
+      } finally {
+        // An event is never repeated because one of its effects has thrown.
+        if (!this.isPaused) events.shift()
+      }
       if (clock.monotonicMs() >= endMs) break
     }
     this.rest()

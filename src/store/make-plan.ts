@@ -113,18 +113,20 @@ function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(name !== '' && name !== '__proto__', 'argument', () => {
     return `Schema: a field needs a name that is not empty and not "__proto__", got ${show(name)}.`
   })
-  // The advice is part of the message, so that production bundles drop it.
+  // Each piece of advice is a whole message, so that production bundles shorten it.
+  invariant(hasGuarantee(field) || !isType(field), 'argument', () => {
+    const { tag, children } = field as unknown as AnyCrdt
+    return `Schema: ${show(name)} has no guarantee. Wrap it: eventual(${tag}(${children.length > 0 || withArguments.includes(tag) ? '…' : ''})).`
+  })
   invariant(hasGuarantee(field), 'argument', () => {
     const given: unknown = field
-    return `Schema: ${show(name)} ${
-      isType(given)
-        ? `has no guarantee. Wrap it: eventual(${given.tag}(${hasArguments(given) ? '…' : ''})).`
-        : typeof given !== 'function'
-          ? `${adviceFor(given)}.`
-          : Object.hasOwn(runtimes, given.name)
-            ? `has no data type. Add one: ${given.name}(register(0)).`
-            : `is a function. Call it and wrap it: eventual(${given.name || 'text'}()).`
-    }`
+    return typeof given === 'function'
+      ? Object.hasOwn(runtimes, given.name)
+        ? `Schema: ${show(name)} has no data type. Add one: ${given.name}(register(0)).`
+        : `Schema: ${show(name)} is a function. Call it and wrap it: eventual(${given.name || 'text'}()).`
+      : ['string', 'number', 'boolean'].includes(typeof given)
+        ? `Schema: ${show(name)} is the value ${show(given)}. Make it a register: eventual(lwwRegister(${show(given)})).`
+        : `Schema: ${show(name)} must be a guarantee and a data type, such as eventual(text()), got ${show(given)}.`
   })
   const { guarantee, type } = field as Guaranteed
   invariant(!hasGuarantee(type), 'argument', () => {
@@ -138,14 +140,7 @@ function checkField(name: string, field: Guaranteed | undefined): void {
 const hasGuarantee = (value: unknown): boolean =>
   Object.hasOwn(runtimes, (value as Guaranteed | undefined)?.guarantee ?? '')
 
-const hasArguments = ({ children, tag }: AnyCrdt): boolean =>
-  children.length > 0 || ['register', 'lwwRegister', 'struct'].includes(tag)
-
-/** Says what is wrong with a plain value in place of a field. */
-const adviceFor = (value: unknown): string =>
-  ['string', 'number', 'boolean'].includes(typeof value)
-    ? `is the value ${show(value)}. Make it a register: eventual(lwwRegister(${show(value)}))`
-    : `must be a guarantee and a data type, such as eventual(text()), got ${show(value)}`
+const withArguments = ['register', 'lwwRegister', 'struct']
 
 function isType(value: unknown): value is AnyCrdt {
   return typeof (value as AnyCrdt | undefined)?.view === 'function'

@@ -72,10 +72,12 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   for (const name of plan.guarantees)
     runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const context = new OpenStore(plan, options, onError)
-  const begin = () => context.supervisor.begin(room)
+  const begin = async (): Promise<void> => {
+    await context.supervisor.begin(room)
+    context.undoRecords = context.currentNode().disk.undo
+  }
   // The engines check their types without the observer, since that is no operation of the application.
   await (context.engines?.around(begin, copy) ?? begin())
-  context.undoRecords = context.currentNode().disk.undo
   const store = storeOf(context)
   return { store: observed?.observedStore(store, schema, options) ?? store, context }
 }

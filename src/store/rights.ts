@@ -15,7 +15,7 @@ import { shownFields } from './plan'
 /** How many servers are remembered with their grants. */
 const serversMax = 100
 
-/** What rights need of a store. */
+/** The store whose permissions are tracked. */
 export interface RightsHost {
   readonly plan: Plan
   /** Called when the permissions or the user may have changed. */

@@ -9,6 +9,7 @@ import { Disk } from '../../src/store/disk'
 import { FirstSyncWatch } from '../../src/store/first-sync'
 import { InboundQueue } from '../../src/store/inbound-queue'
 import type { Clock } from '../../src/store/platform'
+import { Queue } from '../../src/store/queue'
 import { Timers } from '../../src/store/timers'
 import { Waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
@@ -81,6 +82,17 @@ describe('named timers', () => {
     clock.forward(100)
     expect(fired).toEqual([109])
   })
+})
+
+test('a queue keeps its order, also after it was empty or cleared', () => {
+  const queue = new Queue<number>()
+  for (const item of [1, 2]) queue.push(item)
+  expect([queue.first(), queue.shift(), queue.shift(), queue.shift()]).toEqual([1, 1, 2, undefined])
+  for (const item of [3, 4]) queue.push(item)
+  expect(queue.shift()).toBe(3)
+  queue.clear()
+  queue.push(5)
+  expect([queue.shift(), queue.first()]).toEqual([5, undefined])
 })
 
 describe('turns', () => {
