@@ -7,6 +7,7 @@
 
 import { InvariantError, show } from '../core/base/error'
 import { heapPart } from '../core/base/heap-size'
+import { memoByIdentity } from '../core/base/memo'
 import { withPrototype } from '../core/base/prototype'
 import type { CausalContext } from '../core/clock/causal-context'
 import type { Reader } from '../core/codec/format'
@@ -20,9 +21,15 @@ export interface FieldKey {
   readonly type: AnyCrdt
 }
 
-/** A field with its state. In the type of a carried one, records declare nothing and carry all their fields. */
-export interface CarriedField extends FieldKey {
+/** A field with its state. */
+export interface FieldState extends FieldKey {
   readonly state: unknown
+}
+
+/** In the type of a carried field, records declare nothing and carry all their fields. */
+export interface CarriedField extends FieldState {
+  /** Extends the operations of a product to carried fields. Each field brings this code, so a page loads it only with the first one. */
+  extendParts(parts: ProductParts): ProductParts
 }
 
 /** A record type, or the product under it. */
@@ -38,7 +45,7 @@ const FieldRecord = /* @__PURE__ */ withPrototype(
       readonly state: unknown,
     ) {}
   },
-  /* @__PURE__ */ Object.defineProperty({}, heapPart, {
+  /* @__PURE__ */ Object.defineProperty({ extendParts: (parts: ProductParts) => extendedParts(parts) }, heapPart, {
     get(this: CarriedField): unknown {
       return [this.name, this.state]
     },
@@ -46,7 +53,7 @@ const FieldRecord = /* @__PURE__ */ withPrototype(
 )
 
 export function carriedField({ name, type }: FieldKey, state: unknown): CarriedField {
-  return new FieldRecord(name, type, state)
+  return new FieldRecord(name, type, state) as CarriedField
 }
 
 /** About what a carried field takes in memory, besides its state. */
@@ -60,8 +67,9 @@ export function admitCarried(reader: Reader, name: string): void {
   reader.memory?.take(carriedBytes)
 }
 
-export function isCarriedField(value: unknown): value is CarriedField {
-  return value instanceof FieldRecord
+export function isCarriedField(value: object): value is CarriedField {
+  // Not `instanceof`: each lazy module has its own copy of the class.
+  return heapPart in value && 'extendParts' in value
 }
 
 export function compareFields(a: FieldKey, b: FieldKey): number {
@@ -110,11 +118,33 @@ export function combineCarried(
   return fields.length === ours.length && fields.every((field, i) => field === ours[i]) ? ours : fields.slice()
 }
 
-/** Extends the operations of a product to carried fields. States that carry nothing cost one comparison more. */
+/** Lets the operations of a product accept states with carried fields. States that carry nothing cost one comparison more. */
 export function carryingParts(parts: ProductParts): ProductParts {
-  const { bottom, at, remembersAll, withoutHistory } = parts
-  const { length } = bottom
-  const own = (state: ProductState): ProductState => (state.length > length ? withCarried(parts, state, none) : state)
+  const { length } = parts.bottom
+  const partsFor = (a: ProductState, b = a): ProductParts =>
+    a.length === length && b.length === length
+      ? parts
+      : (carriedIn(parts, a.length > length ? a : b)[0] as CarriedField).extendParts(parts)
+  return {
+    ...parts,
+    join: (a, b, seenByA, seenByB, owner) => partsFor(a, b).join(a, b, seenByA, seenByB, owner),
+    clear: state => partsFor(state).clear(state),
+    alive: state => partsFor(state).alive(state),
+    compact: (state, horizon) => partsFor(state).compact(state, horizon),
+    since: (newer, older, gap) => partsFor(newer, older).since(newer, older, gap),
+    ...(parts.at && {
+      at: (state, seen, isExact) => partsFor(state).at?.(state, seen, isExact) as ProductState,
+      remembersAll: state => state.length === length && parts.remembersAll?.(state) === true,
+    }),
+    ...(parts.withoutHistory && { withoutHistory: state => partsFor(state).withoutHistory?.(state) as ProductState }),
+  }
+}
+
+/** The operations on states of which at least one carries fields. */
+const extendedParts = /* @__PURE__ */ memoByIdentity((parts: ProductParts): ProductParts => {
+  const { bottom, at, withoutHistory } = parts
+  const own = (state: ProductState): ProductState =>
+    state.length > bottom.length ? withCarried(parts, state, none) : state
   /** Completes `declared`, the result for the declared fields. Returns `a` itself if nothing changes. */
   function complete(
     declared: ProductState,
@@ -122,17 +152,10 @@ export function carryingParts(parts: ProductParts): ProductParts {
     b: ProductState,
     combine: Parameters<typeof combineCarried>[2],
   ): ProductState {
-    if (a.length === length && b.length === length) return declared
     const before = carriedIn(parts, a)
     const carried = combineCarried(before, carriedIn(parts, b), combine)
     return carried === before && declared.every((part, i) => part === a[i]) ? a : withCarried(parts, declared, carried)
   }
-  const joinAll: ProductParts['join'] = (a, b, seenByA, seenByB, owner) =>
-    a === b && keepsShared(seenByA, seenByB)
-      ? a
-      : complete(parts.join(own(a), own(b), seenByA, seenByB, owner), a, b, ({ type }, ours, theirs) =>
-          type.join(ours, theirs, seenByA, seenByB, owner),
-        )
   const past = ({ name, type }: FieldKey, state: unknown, seen: CausalContext, isExact: boolean): unknown => {
     if (type.at !== undefined) return type.at(state, seen, isExact)
     if (isExact) throw new InvariantError('history', `The unknown field ${show(name)} keeps no history.`)
@@ -141,9 +164,11 @@ export function carryingParts(parts: ProductParts): ProductParts {
   return {
     ...parts,
     join: (a, b, seenByA, seenByB, owner) =>
-      a.length === length && b.length === length
-        ? parts.join(a, b, seenByA, seenByB, owner)
-        : joinAll(a, b, seenByA, seenByB, owner),
+      a === b && keepsShared(seenByA, seenByB)
+        ? a
+        : complete(parts.join(own(a), own(b), seenByA, seenByB, owner), a, b, ({ type }, ours, theirs) =>
+            type.join(ours, theirs, seenByA, seenByB, owner),
+          ),
     clear: state => complete(parts.clear(own(state)), state, bottom, ({ type }, part) => type.clear(part)),
     // A lattice cannot be cleared, so it must not keep a removed key present.
     alive: state =>
@@ -156,11 +181,10 @@ export function carryingParts(parts: ProductParts): ProductParts {
     ...(at && {
       at: (state, seen, isExact) =>
         complete(at(own(state), seen, isExact), state, bottom, (field, part) => past(field, part, seen, isExact)),
-      remembersAll: state => state.length === length && remembersAll?.(state) === true,
     }),
     ...(withoutHistory && {
       withoutHistory: state =>
         complete(withoutHistory(own(state)), state, bottom, ({ type }, part) => type.withoutHistory?.(part) ?? part),
     }),
   }
-}
+})

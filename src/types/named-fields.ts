@@ -8,7 +8,7 @@
 
 import { memoByIdentity } from '../core/base/memo'
 import type { Writer } from '../core/codec/format'
-import { type CarriedField, carriedIn, compareFields } from './carried'
+import { carriedIn, compareFields, type FieldState } from './carried'
 import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'
 import type { ProductState } from './product'
@@ -51,7 +51,7 @@ export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState
   if (index === undefined && state.length === children.length) return false
   if (index === undefined) writer.needsForm = namedForm
   const carried = carriedIn(record, state)
-  const fields: CarriedField[] = [...carried]
+  const fields: FieldState[] = [...carried]
   children.forEach(([name, type], i) => {
     if (state[i] !== type.bottom) fields.push({ name, type, state: state[i] })
   })

@@ -6,14 +6,14 @@ import { InvariantError } from '../core/base/error'
 import { emptyContext } from '../core/clock/causal-context'
 import { type Dot, dotText } from '../core/clock/dot'
 import { hashWriter } from '../core/codec/hash-writer'
-import { type CarriedField, carriedField, carriedIn, compareFields, type FieldKey, withCarried } from './carried'
+import { carriedField, carriedIn, compareFields, type FieldKey, type FieldState, withCarried } from './carried'
 import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
 import { type ProductState, partScope } from './product'
 import { orMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
 import { isStruct } from './shape'
 
 /** A field with its slot; a carried one has none. */
-interface Field extends CarriedField {
+interface Field extends FieldState {
   readonly at?: number
 }
 

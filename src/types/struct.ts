@@ -6,7 +6,7 @@ import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { Reader } from '../core/codec/format'
 import type { CarriedField } from './carried'
-import { admitCarried, carriedField, carriedIn, carryingParts, withCarried } from './carried'
+import { admitCarried, carriedIn, carryingParts, withCarried } from './carried'
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
 import { isFieldName } from './layout'
@@ -236,7 +236,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
     if (own === undefined) admitCarried(reader, name)
     const part: unknown = (other ?? type).read(reader)
     if (part === type.bottom) reader.refuse('a non-empty field', name, 'non-canonical')
-    if (own === undefined) carried.push(carriedField({ name, type }, part))
+    if (own === undefined) carried.push((schemas as Schemas)().carry({ name, type }, part))
     else state[own.at] = part
     previous = name
   }

@@ -41,7 +41,8 @@ export function fieldsAcross(record: AnyCrdt, ...states: readonly unknown[]): re
   const all = states as readonly ProductState[]
   const fields = record.children.map(([name, type], at) => ({ name, type, parts: all.map(state => state[at]) }))
   const carried = all.map(state => carriedIn(record, state))
-  for (const key of carried.reduce((keys, more) => combineCarried(keys, more, () => true)))
+  const keys = carried.flat().sort(compareFields)
+  for (const key of keys.filter((key, i) => i === 0 || compareFields(keys[i - 1] as FieldKey, key) !== 0))
     fields.push({ name: key.name, type: key.type, parts: carried.map(list => carriedState(list, key)) })
   return fields
 }

@@ -101,6 +101,7 @@ export function translatorOf(code: TypeCode, types: readonly AnyCrdt[]): Transla
     carrierOf,
     typeOf,
     carriedSize,
+    carry: carriedField,
     fieldReader(layouts, own, identity) {
       const layout =
         knownLayouts(layouts).get(identity) ??

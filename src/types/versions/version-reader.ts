@@ -5,7 +5,7 @@
 import { show } from '../../core/base/error'
 import type { Reader } from '../../core/codec/format'
 import { hashKey } from '../../core/collections/key'
-import { admitCarried, type CarriedField, carriedField, compareFields, type FieldKey, withCarried } from '../carried'
+import { admitCarried, type CarriedField, compareFields, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'
 import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../layout'
 import { namedMark } from '../named-fields'
@@ -21,6 +21,7 @@ import { declaredField, readOpen, refuseUnknown, type StructState } from '../str
 export function schemasWith(layouts: readonly Layout[], translator: () => Translator, isStrict = true): Schemas {
   const versions: VersionReader = {
     carrierOf: outline => translator().carrierOf(outline),
+    carry: (field, state) => translator().carry(field, state),
     readNamed: (type, reader) => readNamed(type, reader, translator, isStrict),
     fieldReader: (own, identity) => translator().fieldReader(layouts, own, identity),
     typeReader(own, fingerprint) {
@@ -86,7 +87,7 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
       if (part === key.type.bottom || (last !== undefined && compareFields(last, key) >= 0))
         reader.refuse('non-empty fields in ascending order', name, 'non-canonical')
       if (isOwn) state[own.at] = part
-      else carried.push(carriedField(key, part))
+      else carried.push(translator().carry(key, part))
       last = key
     })
     depth--
@@ -105,6 +106,8 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
 export interface Translator {
   /** Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is not known. */
   carrierOf(outline: string): AnyCrdt | undefined
+  /** See `VersionReader`. */
+  carry: VersionReader['carry']
   /** See `VersionReader`. */
   fieldReader(layouts: readonly Layout[], own: AnyCrdt | undefined, identity: number): FieldReader | undefined
   /** Rebuilds a type with all its fields. Open records lack those of unknown custom types. */
