@@ -2,6 +2,7 @@
 // scripts/common-js.cjs relies on the form of these lines.
 
 import { posix } from 'node:path'
+import { parseAst } from 'rollup/parseAst'
 import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
@@ -40,8 +41,8 @@ export async function link() {
   const checked = new Set()
   for (const file of files.values()) checkOrder(file, checked)
   return new Map([
-    ...[...files].map(([path, file]) => [path, print(file)]),
-    ...[...later].map(([source, { text }]) => [lazyPath(source), text]),
+    ...[...files].map(([path, file]) => [path, withTabs(print(file))]),
+    ...[...later].map(([source, { text }]) => [lazyPath(source), withTabs(text)]),
     ...messageModules,
   ])
 }
@@ -85,7 +86,12 @@ function keepName(statement, local, name) {
     : `var ${local} = function ${name}${rest};`
 }
 
-const shortName = source => source.replace(/\.\w+$/, '').split('/').slice(-2).join('-')
+const shortName = source =>
+  source
+    .replace(/\.\w+$/, '')
+    .split('/')
+    .slice(-2)
+    .join('-')
 const lazyPath = source => `lazy/${shortName(source)}.js`
 
 /** Adds a file, with a number after its name if that is taken. `exports` maps public names to local ones. */
@@ -116,6 +122,19 @@ function connect(file, homes, declared) {
 function print({ imports, statements, exports }) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
   return [...imports, textOfAll(statements), `export { ${names.sort().join(', ')} };\n`].join('\n')
+}
+
+/** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */
+function withTabs(code) {
+  const texts = templateTextsIn(parseAst(code)).filter(({ value }) => value.raw.includes('\n'))
+  return code.replace(/^( {2})+/gm, (spaces, _, at) =>
+    texts.some(({ start, end }) => start <= at && at <= end) ? spaces : '\t'.repeat(spaces.length / 2),
+  )
+}
+
+function templateTextsIn(node) {
+  if (typeof node !== 'object' || node === null) return []
+  return node.type === 'TemplateElement' ? [node] : Object.values(node).flatMap(templateTextsIn)
 }
 
 const specifier = (file, path) => `"${posix.relative(posix.dirname(file.path), path).replace(/^(?!\.)/, './')}"`
