@@ -4,7 +4,7 @@
 
 import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
 import { isPlainObject } from '../core/codec/value'
-import { type CarriedField, carriedField, isCarriedField, withCarried } from '../types/carried'
+import { type CarriedField, isCarriedField, withCarried } from '../types/carried'
 import type { AnyCrdt } from '../types/contract'
 import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'
 import { movesType } from '../types/sequences/tree/tree-moves'
@@ -63,7 +63,7 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
         // The first use of a field has its name and outline.
         if (reader.uint() < 2) for (let i = 0; i < 2; i++) reader.value()
         const part: unknown = field.type.read(reader)
-        if (isCarriedField(field)) carried.push(carriedField(field, part))
+        if (isCarriedField(field)) carried.push(field.withState(part))
         else state[record.children.findIndex(([name]) => name === (field as CarriedField).name)] = part
       })
       return withCarried(record, state, carried)

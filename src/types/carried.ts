@@ -30,12 +30,21 @@ export interface FieldState extends FieldKey {
 export interface CarriedField extends FieldState {
   /** Extends the operations of a product to carried fields. Each field brings this code, so a page loads it only with the first one. */
   extendParts(parts: ProductParts): ProductParts
+  /** Returns the same field with another state. */
+  withState(state: unknown): CarriedField
 }
 
 /** A record type, or the product under it. */
 type Slots = Pick<ProductParts, 'bottom'>
 
 const none: readonly never[] = []
+
+const fieldMethods: Omit<CarriedField, keyof FieldState> & ThisType<CarriedField> = {
+  extendParts: parts => extendedParts(parts),
+  withState(state) {
+    return carriedField(this, state)
+  },
+}
 
 const FieldRecord = /* @__PURE__ */ withPrototype(
   class {
@@ -45,7 +54,7 @@ const FieldRecord = /* @__PURE__ */ withPrototype(
       readonly state: unknown,
     ) {}
   },
-  /* @__PURE__ */ Object.defineProperty({ extendParts: (parts: ProductParts) => extendedParts(parts) }, heapPart, {
+  /* @__PURE__ */ Object.defineProperty(fieldMethods, heapPart, {
     get(this: CarriedField): unknown {
       return [this.name, this.state]
     },
@@ -104,7 +113,7 @@ export function withCarried({ bottom }: Slots, state: ProductState, carried: rea
 export function combineCarried(
   ours: readonly CarriedField[],
   theirs: readonly CarriedField[],
-  combine: (field: FieldKey, ours: unknown, theirs: unknown) => unknown,
+  combine: (field: CarriedField, ours: unknown, theirs: unknown) => unknown,
 ): readonly CarriedField[] {
   const fields: CarriedField[] = []
   for (let i = 0, j = 0; i < ours.length || j < theirs.length; ) {
@@ -113,7 +122,7 @@ export function combineCarried(
     const field = (order > 0 ? b : a) as CarriedField
     const { bottom } = field.type
     const state = combine(field, order > 0 ? bottom : ours[i++]?.state, order < 0 ? bottom : theirs[j++]?.state)
-    if (state !== bottom) fields.push(state === field.state ? field : carriedField(field, state))
+    if (state !== bottom) fields.push(state === field.state ? field : field.withState(state))
   }
   return fields.length === ours.length && fields.every((field, i) => field === ours[i]) ? ours : fields.slice()
 }

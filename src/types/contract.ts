@@ -14,7 +14,6 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { copyReplicaMap, countReplicas } from '../core/clock/replica-map'
 import type { Reader, Writer } from '../core/codec/format'
 import type { Scalar } from '../core/collections/key'
-import type { CarriedField, FieldKey } from './carried'
 import type { Rejectable } from './rejectable'
 
 /** The kind of a type. A `causal` type can be removed, so it can be the child of an `orMap`. A `lattice` cannot. */
@@ -125,8 +124,8 @@ export type Schemas = () => VersionReader
 export interface VersionReader {
   /** Returns the type that carries fields with this outline; undefined for an unknown custom type. */
   readonly carrierOf: (outline: string) => AnyCrdt | undefined
-  /** Makes a carried field. Its type came from this reader. */
-  carry(field: FieldKey, state: unknown): CarriedField
+  /** Makes a `CarriedField` of `carried.ts`. Its type came from this reader. */
+  carry(field: { readonly name: string; readonly type: AnyCrdt }, state: unknown): object
   /** Reads the named form after its mark. */
   readNamed(type: AnyCrdt, reader: Reader): unknown
   /**

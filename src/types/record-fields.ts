@@ -6,16 +6,14 @@ import { InvariantError } from '../core/base/error'
 import { emptyContext } from '../core/clock/causal-context'
 import { type Dot, dotText } from '../core/clock/dot'
 import { hashWriter } from '../core/codec/hash-writer'
-import { carriedField, carriedIn, compareFields, type FieldKey, type FieldState, withCarried } from './carried'
+import { type CarriedField, carriedIn, compareFields, type FieldState, withCarried } from './carried'
 import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
 import { type ProductState, partScope } from './product'
 import { orMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
 import { isStruct } from './shape'
 
 /** A field with its slot; a carried one has none. */
-interface Field extends FieldState {
-  readonly at?: number
-}
+type Field = (FieldState & { readonly at: number }) | (CarriedField & { readonly at?: undefined })
 
 function fieldsOf(record: AnyCrdt, state: ProductState): readonly Field[] {
   const own = record.children.map(([name, type], at): Field => ({ name, type, at, state: state[at] }))
@@ -28,7 +26,7 @@ function isPlainRecord(type: AnyCrdt): boolean {
 }
 
 /** Returns the scope of a carried field. */
-export function carriedScope(scope: Scope<ProductState>, record: AnyCrdt, key: FieldKey): Scope<unknown> {
+export function carriedScope(scope: Scope<ProductState>, record: AnyCrdt, key: CarriedField): Scope<unknown> {
   const { bottom } = key.type
   return childScope(
     scope,
@@ -36,7 +34,7 @@ export function carriedScope(scope: Scope<ProductState>, record: AnyCrdt, key: F
       const found = carriedIn(record, state).find(field => compareFields(field, key) === 0)
       return found === undefined ? bottom : found.state
     },
-    delta => withCarried(record, record.bottom, delta === bottom ? [] : [carriedField(key, delta)]),
+    delta => withCarried(record, record.bottom, delta === bottom ? [] : [key.withState(delta)]),
   )
 }
 

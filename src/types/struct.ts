@@ -236,7 +236,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
     if (own === undefined) admitCarried(reader, name)
     const part: unknown = (other ?? type).read(reader)
     if (part === type.bottom) reader.refuse('a non-empty field', name, 'non-canonical')
-    if (own === undefined) carried.push((schemas as Schemas)().carry({ name, type }, part))
+    if (own === undefined) carried.push((schemas as Schemas)().carry({ name, type }, part) as CarriedField)
     else state[own.at] = part
     previous = name
   }

@@ -11,7 +11,7 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { emptyReplicaMap, firstReplica, getOf, type ReplicaMap } from '../../core/clock/replica-map'
 import { type AnyChamp, champEntries, champGet, champOf, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import { type CarriedField, carriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'
+import { type CarriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, State } from '../contract'
 import { noRow } from '../counter-rows'
 import { emptyDotFun, joinDotFuns } from '../dot-fun'
@@ -120,7 +120,7 @@ function mapProduct(
   const columns = fields.length === 0 ? [] : others.map(other => statesOf(fields, carriedIn(type, other)))
   const carried = fields.map(field => {
     const rest = columns.map(column => column.get(field))
-    return carriedField(field, changed(field.type, field.state, rest, field.name))
+    return field.withState(changed(field.type, field.state, rest, field.name))
   })
   if (isAborted) return undefined
   const held = carried.filter(field => field.state !== field.type.bottom)

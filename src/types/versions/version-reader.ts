@@ -107,7 +107,7 @@ export interface Translator {
   /** Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is not known. */
   carrierOf(outline: string): AnyCrdt | undefined
   /** See `VersionReader`. */
-  carry: VersionReader['carry']
+  carry(field: FieldKey, state: unknown): CarriedField
   /** See `VersionReader`. */
   fieldReader(layouts: readonly Layout[], own: AnyCrdt | undefined, identity: number): FieldReader | undefined
   /** Rebuilds a type with all its fields. Open records lack those of unknown custom types. */
