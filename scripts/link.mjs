@@ -7,7 +7,7 @@ import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
 import { addShortMessages, messageModules } from './short-messages.mjs'
-import { compile, parse, reach, textOfAll } from './statements.mjs'
+import { compile, inOrder, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
@@ -121,7 +121,7 @@ function connect(file, homes, declared) {
 
 function print({ imports, statements, exports }) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  return [...imports, textOfAll(statements), `export { ${names.sort().join(', ')} };\n`].join('\n')
+  return [...imports, textOfAll(inOrder(statements)), `export { ${names.sort().join(', ')} };\n`].join('\n')
 }
 
 /** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */

@@ -121,15 +121,15 @@ export function reach(statements) {
 
 /** Returns the code of some statements, with the path of each source above its first one. */
 export function textOfAll(statements) {
-  return inOrder(statements)
+  return statements
     .map(({ source, text }, i, all) => (source === all[i - 1]?.source ? text : `\n// ${source}\n${text}`))
     .join('\n')
 }
 
 const isFunction = ({ text }) => /^(async )?function\b/.test(text)
 
-/** Sorts statements by the path of their source, which compresses best. A constant still follows the constants that it may read. */
-function inOrder(statements) {
+/** Sorts statements by the path of their source, which compresses best in a bundle. A constant still follows the constants that it may read. */
+export function inOrder(statements) {
   if (statements.some(({ source }) => source === command)) return statements
   const constants = statements.filter(statement => !isFunction(statement))
   const bySource = (a, b) => (a.source === b.source ? 0 : a.source < b.source ? -1 : 1)
