@@ -14,6 +14,7 @@ import {
   champEach,
   champEntries,
   champGet,
+  champOf,
   champSingle,
   champUpdate,
   emptyChamp,
@@ -108,15 +109,12 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
       })
     },
     clear(state) {
-      const keys: Key[] = []
-      const parts: S[] = []
+      const cleared: [Key, S][] = []
       champEach(state, (part, key) => {
         const delta = child.clear(part) as S
-        if (delta === none) return
-        keys.push(key)
-        parts.push(delta)
+        if (delta !== none) cleared.push([key, delta])
       })
-      return champFrom(keys, parts)
+      return champOf(cleared)
     },
     alive(state) {
       for (const [, part] of champEntries(state)) if (child.alive(part)) return true
