@@ -452,3 +452,22 @@ test(
     expect([await w.reached(counted), await w.reached(reset), server.score.value]).toEqual(['failed', 'failed', 5])
   }),
 )
+
+test(
+  'a receipt does not say `ok` for a lost change in a field that its author may no longer read',
+  story(true, async w => {
+    let permissions: object = { write: true }
+    const options = { disk: w.disk(), authorize: () => permissions }
+    const crashing = await w.serve(schema, options)
+    const ann = await w.open(schema, { peers: [w.at.line()] })
+    options.disk.delayMs = 5000
+    const receipt = ann.total.change(total => total.increment())
+    const saved = receipt.reached('all')
+    expect(await w.reached(receipt)).toBe('ok')
+    w.crash(crashing)
+    permissions = { read: ['tags'], write: ['tags'] }
+    options.disk.delayMs = 2
+    const server = await w.serve(schema, options)
+    expect([(await w.wait(saved)).kind, server.total.value]).toEqual(['unknown', 0])
+  }),
+)

@@ -149,15 +149,20 @@ function greeting(context: StepContext, settings: ClassSettings, peer: string): 
 
 /** Asks who has saved some dots, now and on each later connection. */
 export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalContext): void {
-  const {
-    upstream,
-    [of]: { follower },
-  } = context.outbox
+  const { follower } = context.outbox[of]
   if (follower === undefined || contextLeq(dots, follower.wanted)) return
   setFollower(context, of, { wanted: joinContexts(follower.wanted, dots) })
-  // The server reports about entries anyway.
-  if (upstream !== undefined && !contextLeq(subtractContexts(dots, follower.wanted), follower.outbox.dots))
-    post(context, upstream, { kind: 'await', of, dots })
+  postAwait(context, of, subtractContexts(dots, follower.wanted))
+}
+
+/**
+ * Asks the upstream to report when some dots are saved. It leaves out entries, which are reported once the server has seen them. An
+ * earlier report could drop an entry that the server lacks in a hidden field.
+ */
+export function postAwait(context: StepContext, of: DataClass, wanted: CausalContext): void {
+  const { upstream } = context.outbox
+  const dots = subtractContexts(wanted, followerOf(context, of).outbox.dots)
+  if (upstream !== undefined && hasDots(dots)) post(context, upstream, { kind: 'await', of, dots })
 }
 
 export function receiveAnswer(
@@ -186,10 +191,7 @@ export function receiveAnswer(
     if (isCloser) markDirty(context, settings[of], true)
   }
   setContact(context, from, { source: { ...source, isOpen: true } })
-  for (const of of classes) {
-    const { wanted } = followerOf(context, of)
-    if (hasDots(wanted)) post(context, from, { kind: 'await', of, dots: wanted })
-  }
+  for (const of of classes) postAwait(context, of, followerOf(context, of).wanted)
   if (!source.isGreeted) tellMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
 }
 

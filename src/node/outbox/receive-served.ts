@@ -3,14 +3,14 @@
  */
 
 import { once } from '../../core/base/memo'
-import { contextLeq, joinContexts } from '../../core/clock/causal-context'
+import { joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
 import { arrangeAll, greet } from './arrange'
 import { forget } from './contacts'
-import { contactOf, followerOf, post, setContact, setLink, setOutbox } from './context'
+import { contactOf, setContact, setLink, setOutbox } from './context'
 import { refusesEarlier } from './direct-peers'
-import { endLink, endLinks } from './follow'
+import { endLink, endLinks, postAwait } from './follow'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
 import { addProvisional, passRepair, receiveEntries } from './neighbors'
@@ -97,8 +97,7 @@ export function receiveAsNeighbor(context: StepContext, settings: OutboxSettings
     showJoined(context, settings)
   } else if (body.kind === 'await' && upstream !== undefined) {
     addAwaited(context, settings, from, body.of, body.dots)
-    // An edge asks about its whole outbox anyway.
-    if (!decides || !contextLeq(body.dots, followerOf(context, body.of).outbox.dots)) post(context, upstream, body)
+    postAwait(context, body.of, body.dots)
   }
 }
 
