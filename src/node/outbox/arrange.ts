@@ -101,6 +101,9 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
   }
   if (upstream !== before) {
+    // It would otherwise resend its changes for ever.
+    if (before !== undefined && contacts.get(before)?.hello?.role === 'authority')
+      post(context, before, { kind: 'unfollow' })
     endLinks(context, settings)
     cancelResets(context, settings)
     setOutbox(context, { upstream })

@@ -69,7 +69,10 @@ export function setRole(context: StepContext, settings: OutboxSettings, role: Ro
   setOutbox(context, { role })
   if (role !== 'follower') return
   for (const of of classes) {
-    startFollower(context, settings[of], { outbox: emptyOutbox(), unverified: undefined })
+    // The records of an earlier outbox may still be on disk, and must not pass for those of the new one.
+    const ends = context.outbox[of].disk.records.map(({ content }) => (typeof content === 'number' ? content : 0))
+    const outbox = emptyOutbox(ends.reduce((a, b) => Math.max(a, b), 0))
+    startFollower(context, settings[of], { outbox, unverified: undefined })
     markDirty(context, settings[of], true)
   }
 }

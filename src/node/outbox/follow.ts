@@ -64,7 +64,9 @@ export function replaceConfirmed(context: StepContext, settings: ClassSettings, 
 export function endLink(context: StepContext, settings: OutboxSettings, name: string): void {
   const contact = contactOf(context, name)
   const { source, isSink, hello } = contact
-  if (source !== undefined && hello?.role === 'follower') post(context, name, { kind: 'unfollow' })
+  // An authority that is the upstream gets the next `follow` instead.
+  if (source !== undefined && (hello?.role === 'follower' || name !== context.outbox.upstream))
+    post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
   if (source !== undefined || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
   // The authority may decide about submitted entries while this store does not listen.

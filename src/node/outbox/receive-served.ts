@@ -77,6 +77,7 @@ function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
   else if (body.kind === 'submit') settings.deciding().receiveSubmit({ context, settings, from, of: body.of }, body)
   else if (body.kind === 'repair') settings.deciding().receiveRepair({ context, settings, from, of: body.of }, body)
+  else if (body.kind === 'unfollow') closeSink(context, settings, from)
   else if (body.kind === 'await' && contactOf(context, from).isSink)
     addAwaited(context, settings, from, body.of, body.dots)
 }

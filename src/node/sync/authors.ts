@@ -14,7 +14,8 @@ export function announceSaved(step: Step): void {
   const { state, options } = step
   const { members, authors, authorsBefore, peers, saved } = state
   if (options.isReliable && !isMember(step)) return
-  state.authors = none
+  // A server that is no member passes the reports on to its own clients, whoever made the changes.
+  state.authors = authors.filter(name => isServer(step, name))
   state.authorsBefore = isAllSaved(step) ? none : authors
   for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
     const peer = peers.get(name)
@@ -22,6 +23,8 @@ export function announceSaved(step: Step): void {
     scheduleAckAt(step, editPeer(step, name), Math.min(peer.ackDueMs, step.nowMs + options.batchMs))
   }
 }
+
+const isServer = ({ state }: Step, name: string): boolean => state.peers.get(name)?.role === 'server'
 
 function isAllSaved({ state }: Step): boolean {
   return versionLeq(versionOf(state.replica.seen), state.saved)
@@ -34,7 +37,7 @@ function isAllSaved({ state }: Step): boolean {
 export function addAuthors(step: Step, name: string, seen?: CausalContext): void {
   const { state } = step
   const { authors, peers } = state
-  if (!isMember(step) || (seen === undefined && isAllSaved(step))) return
+  if (!isMember(step) || (seen === undefined && isAllSaved(step) && !isServer(step, name))) return
   const names = [name, ...(seen?.ids ?? none).map(id => replicaIdParts(id).name)]
   const more = names.filter(each => peers.has(each) && !authors.includes(each))
   if (more.length > 0) state.authors = [...authors, ...more]

@@ -68,7 +68,7 @@ function writeMembership(to: BlobWriter, message: MembersMessage): void {
 }
 
 /** These two parts share the number of `denied`, which a flag follows. */
-const denying = ['strong', 'quorum']
+const denying: readonly string[] = ['strong', 'quorum']
 
 function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCodec | undefined): void {
   const kind = 'kind' in message ? message.kind : undefined
