@@ -10,6 +10,7 @@ import {
   mvRegister,
   orMap,
   pnCounter,
+  register,
   removeWinsSet,
   resettableCounter,
   richText,
@@ -254,3 +255,27 @@ describe('an edit of a list item that a rejected undo had restored', () => {
     }),
   )
 })
+
+test(
+  'an undo does not restore a rejected value of a `register` that a concurrent write had erased',
+  story(true, async w => {
+    const schema = { tags: eventual(addWinsSet<string>()), title: eventual(register('')) }
+    const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+    const server = await w.serve(schema, { rules })
+    const line = w.at.line()
+    line.cut()
+    const ann = await w.open(schema, { peers: [line] })
+    const history = undoOf(ann, ['title'], { groupMs: 0 })
+    ann.transaction('eventual', ({ tags, title }) => {
+      tags.add('bad')
+      title.set('rejected')
+    })
+    await w.pass(10)
+    server.title.change(title => title.set('server'))
+    await w.pass(10)
+    ann.title.change(title => title.set('later'))
+    const [receipt] = history.undo().receipts
+    line.heal()
+    expect([await w.reached(receipt!), server.title.value, ann.title.value]).toEqual(['failed', 'later', 'later'])
+  }),
+)

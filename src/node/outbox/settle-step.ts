@@ -17,6 +17,7 @@ import { authorOf, blankDelta, rebaseDelta } from '../../replica/settle'
 import { undoRevealsVoid } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
+import { replacesVoidWrite, withLastWrites } from '../../types/settle/last-writes'
 import { startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, type Entry } from './entry'
 
@@ -31,6 +32,8 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends V
   readonly irreversible: CausalContext
   /** False if no undo can revert a change of this pass. */
   readonly hasUndo: boolean
+  /** With `hasUndo`, the last writes to plain registers from the first void on. */
+  readonly lastWrites?: unknown
 }
 
 /** @param hasUndo by default true if an undo history may have some of the entries. */
@@ -99,7 +102,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   settled: Entry | undefined,
   next = settled === undefined ? pass.now : (merge(type, pass.now, settled.delta) as Version),
 ): Pass<Version> {
-  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo } = pass
+  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo, lastWrites = type.bottom } = pass
   const isSame = was === now && (made === settled || made.isVoid)
   const after = isSame
     ? next
@@ -112,6 +115,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
     const own = authorsVersions(type, pass, made)
     if (own.was === own.now) return false
+    if (replacesVoidWrite(type, made.delta.state, lastWrites, voids)) return true
     const ownAfter = own.was === was ? after : merge(type, own.was, made.delta)
     const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
     return undoRevealsVoid(type, made.delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
@@ -125,6 +129,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
+    lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, made.delta.state) : undefined,
   }
 }
 
