@@ -82,8 +82,9 @@ describe('more than a message holds arrives, and what comes after it', () => {
     phone.import(source.export())
     phone.likes.change(likes => likes.increment())
     await until(() => other.files.value.size === 9 && other.likes.value === 2)
-    // An export keeps pending changes separate.
+    // An export keeps pending changes separate, also those that a neighbor has sent.
     await phone.synced({ deadline: '30s' })
+    await until(() => other.status().server.pending === 0)
     expect(Buffer.compare(other.export(), phone.export())).toBe(0)
   })
 
