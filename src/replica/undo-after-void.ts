@@ -17,6 +17,8 @@ import { type Delta, emptyDeltaLog, replicaOf } from './replica'
 import { authorOf } from './settle'
 import { changeInScope } from './verbs'
 
+export { replacesVoidWrite, withLastWrites } from '../types/settle/last-writes'
+
 /** The versions of a record around one change. */
 type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]
 

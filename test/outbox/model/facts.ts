@@ -103,6 +103,13 @@ export class Facts {
     )
   }
 
+  /** The limit "A fast clock wins conflicts": an undo restored the token under a stamp that lost, and the server has replaced it. */
+  mayPickOtherWinner({ reverts, life }: Change, field: string, token: string): boolean {
+    const isFast = this.schedule.users.some(({ name, aheadMs }) => name === life.user && aheadMs > 0)
+    const isRepeated = this.changesThat('adds', field, token).length > 1
+    return isFast && isRepeated && reverts !== undefined && this.traitsOf(field).isLww === true
+  }
+
   /** Returns the users whose devices kept the change to the end. */
   holdersOf(change: Change): string[] {
     const { life, isSaved, shownBy } = change
