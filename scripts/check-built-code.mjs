@@ -1,7 +1,7 @@
 // Checks what only dist/ has: a separate module for each unknown type, and short messages.
 
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
@@ -82,5 +82,14 @@ export async function checkBuiltMessages(folder) {
   }
   const [, union] = /type InvariantCode =([^/]*)/.exec(readFileSync(join(root, 'src/core/base/error.ts'), 'utf8'))
   const page = readFileSync(join(root, 'docs/errors.md'), 'utf8')
-  for (const code of union.match(/[\w-]+/g)) assert(page.includes(`\n### ${code}\n`), `docs/errors.md lacks ${code}.`)
+  const shared = join(root, 'dist/shared')
+  const sections = readdirSync(shared).flatMap(file =>
+    Array.from(
+      readFileSync(join(shared, file), 'utf8').matchAll(/\bexplained\((?:\w+ \? "([\w-]+)" : )?"([\w-]+)"/g),
+      match => match.slice(1),
+    ),
+  )
+  assert(sections.length > 0, 'dist/ has no explained message.')
+  for (const code of [...union.match(/[\w-]+/g), ...sections.flat().filter(Boolean)])
+    assert(page.includes(`\n### ${code}\n`), `docs/errors.md lacks ${code}.`)
 }

@@ -29,13 +29,15 @@ export const messageModules = new Map([
 /** Adds the short form to each message of a statement, and records the imports that this needs. */
 export function addShortMessages(statement, declared) {
   const { source, text } = statement
-  if (keepsMessages.test(source) || !/(invariant|Error|refuse|fail)\d*\(/.test(text)) return
+  if (keepsMessages.test(source) || !/(invariant|explained|Error|refuse|fail)\d*\(/.test(text)) return
   const textOf = ({ start, end }) => text.slice(start, end)
   const names = new Set()
   let result = ''
   let end = 0
-  for (const { message, code } of sitesIn(parseAst(text)).sort((a, b) => a.message.start - b.message.start)) {
-    const short = code === undefined ? '$valid' : `$short(${[code, ...valuesOf(message)].map(textOf).join(', ')})`
+  for (const { message, code, values = valuesOf(message) } of sitesIn(parseAst(text)).sort(
+    (a, b) => a.message.start - b.message.start,
+  )) {
+    const short = code === undefined ? '$valid' : `$short(${[code, ...values].map(textOf).join(', ')})`
     names.add('$isShort').add(code === undefined ? '$valid' : '$short')
     result += `${text.slice(end, message.start)}$isShort ? ${short} : `
     end = message.start
@@ -45,7 +47,7 @@ export function addShortMessages(statement, declared) {
   statement.uses.push(...names)
 }
 
-/** Returns each literal message in a syntax tree, with the `code` of its `InvariantError`. That of a `DecodeError` has none. */
+/** Returns each literal message in a syntax tree, with its `code`, and its `values` if it is `explained`. That of a `DecodeError` has no code. */
 function sitesIn(node) {
   if (typeof node !== 'object' || node === null) return []
   const inner = Object.values(node).flatMap(sitesIn)
@@ -55,6 +57,10 @@ function sitesIn(node) {
     literalsOf(message).flatMap(message => (code === undefined || isWordy(message) ? [{ message, code }] : []))
   // The compiler numbers a name that occurs twice.
   const name = (node.callee.name ?? node.callee.property?.name)?.replace(/\d+$/, '')
+  if (name === 'explained') {
+    const values = third === undefined ? valuesOf(second) : node.arguments.slice(2)
+    return [{ message: node, code: first, values }]
+  }
   if (name === 'invariant') return [...inner, ...sites(third, second)]
   if (name === 'InvariantError') return [...inner, ...sites(second, first)]
   if (name === 'DecodeError' && damageCodes.includes(first.value)) return [...inner, ...sites(third)]
@@ -73,6 +79,8 @@ function literalsOf(node) {
       return node.body.flatMap(({ type, argument }) => (type === 'ReturnStatement' ? literalsOf(argument) : []))
     case 'ConditionalExpression':
       return [...literalsOf(node.consequent), ...literalsOf(node.alternate)]
+    case 'Identifier':
+      return node.name === 'replicaIdForm' ? [node] : []
     default:
       return node?.type === 'TemplateLiteral' || typeof node?.value === 'string' ? [node] : []
   }

@@ -2,7 +2,7 @@
  * Checks a schema and makes its plan, once for all equal schemas.
  */
 
-import { invariant, named, show } from '../core/base/error'
+import { explained, invariant, named, show } from '../core/base/error'
 import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import { runtimes } from '../guarantees/runtimes'
 import type { Migrating, Migration, Schema } from '../guarantees/schema'
@@ -113,21 +113,9 @@ function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(name !== '' && name !== '__proto__', 'argument', () => {
     return `Schema: a field needs a name that is not empty and not "__proto__", got ${show(name)}.`
   })
-  // Each piece of advice is a whole message, so that production bundles shorten it.
-  invariant(hasGuarantee(field) || !isType(field), 'argument', () => {
-    const { tag, children } = field as unknown as AnyCrdt
-    return `Schema: ${show(name)} has no guarantee. Wrap it: eventual(${tag}(${children.length > 0 || withArguments.includes(tag) ? '…' : ''})).`
-  })
-  invariant(hasGuarantee(field), 'argument', () => {
-    const given: unknown = field
-    return typeof given === 'function'
-      ? Object.hasOwn(runtimes, given.name)
-        ? `Schema: ${show(name)} has no data type. Add one: ${given.name}(register(0)).`
-        : `Schema: ${show(name)} is a function. Call it and wrap it: eventual(${given.name || 'text'}()).`
-      : ['string', 'number', 'boolean'].includes(typeof given)
-        ? `Schema: ${show(name)} is the value ${show(given)}. Make it a register: eventual(lwwRegister(${show(given)})).`
-        : `Schema: ${show(name)} must be a guarantee and a data type, such as eventual(text()), got ${show(given)}.`
-  })
+  invariant(hasGuarantee(field), 'argument', () =>
+    explained('argument', adviceFor(name, field), show(name), showUncalled(isType(field) ? field.tag : field)),
+  )
   const { guarantee, type } = field as Guaranteed
   invariant(!hasGuarantee(type), 'argument', () => {
     return `Schema: ${show(name)} has two nested guarantees. Keep one: ${guarantee}(text()).`
@@ -135,6 +123,19 @@ function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(isType(type), 'argument', () => {
     return `Schema: ${show(name)} needs a data type, such as ${guarantee}(register(0)), got ${showUncalled(type)}.`
   })
+}
+
+/** Says how to turn what is given for a field into a guarantee and a data type. */
+function adviceFor(name: string, given: unknown): string {
+  if (isType(given))
+    return `Schema: ${show(name)} has no guarantee. Wrap it: eventual(${given.tag}(${given.children.length > 0 || withArguments.includes(given.tag) ? '…' : ''})).`
+  if (typeof given === 'function')
+    return Object.hasOwn(runtimes, given.name)
+      ? `Schema: ${show(name)} has no data type. Add one: ${given.name}(register(0)).`
+      : `Schema: ${show(name)} is a function. Call it and wrap it: eventual(${given.name || 'text'}()).`
+  return ['string', 'number', 'boolean'].includes(typeof given)
+    ? `Schema: ${show(name)} is the value ${show(given)}. Make it a register: eventual(lwwRegister(${show(given)})).`
+    : `Schema: ${show(name)} must be a guarantee and a data type, such as eventual(text()), got ${show(given)}.`
 }
 
 const hasGuarantee = (value: unknown): boolean =>

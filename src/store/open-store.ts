@@ -4,7 +4,7 @@
  * `supervisor.ts` runs its node, and `verbs.ts` makes the object that an application holds.
  */
 
-import { InvariantError } from '../core/base/error'
+import { explained, InvariantError } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
 import { type Outcome, ok } from '../core/base/outcome'
 import { type CausalContext, emptyContext } from '../core/clock/causal-context'
@@ -162,7 +162,11 @@ export class OpenStore implements StoreContext, ReportSource {
     if (imports?.isWaiting())
       return imports.settled().then(() => {
         if (imports.isWaiting() && imports === this.imports)
-          this.onError(new Error('Store: closed before an import had its code. Import the data again.'))
+          this.onError(
+            new Error(
+              explained('import-dropped', 'Store: closed before an import had its code. Import the data again.'),
+            ),
+          )
         imports.stop()
         this.imports = undefined
         return this.close()

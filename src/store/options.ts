@@ -1,7 +1,7 @@
 /**
  * What a store is opened with besides its schema.
  */
-import { invariant, show } from '../core/base/error'
+import { explained, invariant, show } from '../core/base/error'
 import { isReplicaId } from '../core/clock/replica-id'
 import type { RelayOptions } from '../guarantees/eventual/engine-timing'
 import type { IncomingChange } from '../node/change-filter'
@@ -176,7 +176,11 @@ export function checkOptions(options: StoreOptions): void {
   for (const name of Object.keys(options))
     if (!Object.hasOwn(known, name))
       logWarning(
-        `Store: open has no option ${show(name)} and ignores it. The options are ${Object.keys(known).join(', ')}.`,
+        explained(
+          'unknown-option',
+          `Store: open has no option ${show(name)} and ignores it. The options are ${Object.keys(known).join(', ')}.`,
+          show(name),
+        ),
       )
   const { replica, members = [], peers = [], storage, rules } = options
   if (replica !== undefined) checkNames([replica])

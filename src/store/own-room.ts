@@ -4,7 +4,7 @@
  *
  * Only the name counts, so a server can move, lose its disk or be restored from a backup.
  */
-import { show } from '../core/base/error'
+import { explained, show } from '../core/base/error'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from './adapter'
 import { textIn, textRecord } from './disk'
 
@@ -36,6 +36,9 @@ export function storedRoom(
   if (stored === undefined || wanted === undefined || stored === wanted) return stored
   throw new StorageError(
     'failed',
-    `The storage ${storage?.label} belongs to the room ${show(stored)}, not to ${show(wanted)}. Use one storage per room.`,
+    explained(
+      'other-room',
+      `The storage ${storage?.label} belongs to the room ${show(stored)}, not to ${show(wanted)}. Use one storage per room.`,
+    ),
   )
 }

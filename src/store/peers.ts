@@ -4,6 +4,7 @@
  * The node processes each event at its turn (`shell.ts`). `connections/` has the connections themselves.
  */
 
+import { explained } from '../core/base/error'
 import { DecodeError } from '../core/codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../core/codec/format'
 import type { NodeEffect } from '../node/node-event'
@@ -274,7 +275,10 @@ export class Peers implements LinkEvents, ShellPeers {
 }
 
 const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
-  `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores cannot receive it. Split this text, list or entry into several.`
+  explained(
+    'too-large',
+    `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores cannot receive it. Split this text, list or entry into several.`,
+  )
 
 /** The limit is for the data in a message. */
 const messageLimits = (limits: StoreLimits): Limits => {

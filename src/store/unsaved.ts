@@ -1,6 +1,6 @@
 /** The error that a closing store reports for changes that it could not save. */
 
-import { show } from '../core/base/error'
+import { explained, show } from '../core/base/error'
 import { type CausalContext, contextLeq, countDots, joinContexts, subtractContexts } from '../core/clock/causal-context'
 import { classes } from '../node/node-message'
 import { savedOf, shownOf } from '../node/outbox/context'
@@ -45,11 +45,18 @@ export function unsavedError(
   if (writes === 0) return undefined
   return new StorageError(
     'failed',
-    `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
-      isElsewhere
-        ? 'Other stores have them, so the next sync restores them.'
-        : 'Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
-    }`,
+    explained(
+      isElsewhere ? 'unsaved-but-sent' : 'unsaved',
+      `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
+        isElsewhere
+          ? 'Other stores have them, so the next sync restores them.'
+          : 'Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
+      }`,
+      show(name),
+      writes,
+      ...names,
+      ...Object.values(storage),
+    ),
   )
 }
 

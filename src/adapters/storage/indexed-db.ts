@@ -3,6 +3,7 @@
  *
  * It does not use browser-level, which needs a polyfill for Node's `events` and does not request a sync to disk.
  */
+import { explained } from '../../core/base/error'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 
@@ -80,7 +81,10 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
       if (options.openLevel === undefined && !('indexedDB' in globalThis))
         throw new StorageError(
           'failed',
-          `The storage ${label} needs IndexedDB, which only browsers have. With server rendering, open the store in an effect. See docs/frameworks/next.md.`,
+          explained(
+            'no-indexeddb',
+            `The storage ${label} needs IndexedDB, which only browsers have. With server rendering, open the store in an effect. See docs/frameworks/next.md.`,
+          ),
         )
       const locks = locksOf(options, label)
       const lock = `meldkit ${name}`
@@ -125,7 +129,10 @@ function locksOf({ locks }: IndexedDbOptions, label: string): LocksLike {
   if (found === undefined)
     throw new StorageError(
       'failed',
-      `The storage ${label} needs Web Locks (navigator.locks), which browsers offer on https pages and localhost only.`,
+      explained(
+        'no-web-locks',
+        `The storage ${label} needs Web Locks (navigator.locks), which browsers offer on https pages and localhost only.`,
+      ),
     )
   return found
 }

@@ -70,6 +70,14 @@ export function invariant(fact: boolean, code: InvariantCode, message: () => str
   if (!fact) throw new InvariantError(code, message(), detail)
 }
 
+/**
+ * Returns `message`. A production bundle has the details in its place, or else the values in the message, and a link to the section of
+ * docs/errors.md (see scripts/short-messages.mjs). Not for texts that users see or programs read, such as the reason of an outcome.
+ */
+export function explained(_section: string, message: string, ..._details: unknown[]): string {
+  return message
+}
+
 /** The kind of a value: `a Map`, `a bigint`, `an Error`, `undefined`. */
 export function kindOf(value: unknown): string {
   if (value === undefined || value === null) return String(value)

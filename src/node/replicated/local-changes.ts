@@ -2,6 +2,7 @@
  * Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its request.
  */
 
+import { explained } from '../../core/base/error'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { highestOf } from '../../core/clock/causal-context'
@@ -28,8 +29,10 @@ type Asked<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
 
 export type Edit = Asked<'change' | 'offer' | 'attest'>
 
-const otherHistory =
-  'The data is older than the history of this client, or from another store. Import it on the server.'
+const otherHistory = explained(
+  'history',
+  'The data is older than the history of this client, or from another store. Import it on the server.',
+)
 
 const changed = (operation?: OperationId): Outcome<NodeReply> => ok({ kind: 'changed', operation })
 
@@ -106,6 +109,9 @@ function ownProblem(
   const { type } = settings[of]
   const [hidden] = context.partial.lacks.length === 0 ? [] : heldOf(type, delta, lacksOf(context, settings[of]))
   if (hidden !== undefined)
-    return `${hidden}: the field cannot be changed here, because this store cannot read it. Grant read permission on the server.`
+    return explained(
+      'permission',
+      `${hidden}: the field cannot be changed here, because this store cannot read it. Grant read permission on the server.`,
+    )
   return sizeProblem(settings.ownLimits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
 }

@@ -4,7 +4,7 @@
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
 
-import { show } from '../../core/base/error'
+import { explained, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
@@ -57,7 +57,10 @@ function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
 
 /** The message of an error: what is too large, and what to do. */
 export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDefault): string {
-  return `${what} has ${bytes} bytes, and other stores accept at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and store its URL.`
+  return explained(
+    'too-large',
+    `${what} has ${bytes} bytes, and other stores accept at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and store its URL.`,
+  )
 }
 
 /** The short state that was measured last: each change is measured twice. */

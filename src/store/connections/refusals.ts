@@ -5,6 +5,7 @@
  * restarts, is not refused. Changes that a server rejects are reported in the same way.
  */
 
+import { explained } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import type { Connection } from '../adapter'
 import { FewMap, FewSet } from '../few'
@@ -91,11 +92,16 @@ export class Refusals {
   log(label: string, reason: string, isFinal = false): void {
     if (this.host.options.onRefused !== undefined) return
     this.loggedRefusals ??= new FewSet()
-    const advice = isOfNames.test(reason) ? ' Give each store a unique replica name.' : ''
     logOnce(
       this.loggedRefusals,
       reason,
-      `the connection "${shown(label)}" is refused: ${sentence(shown(reason))} The store will ${isFinal ? 'not ' : ''}retry.${advice}`,
+      explained(
+        'refused',
+        `the connection "${shown(label)}" is refused: ${sentence(shown(reason))} The store will ${isFinal ? 'not ' : ''}retry.${isOfNames.test(reason) ? ' Give each store a unique replica name.' : ''}`,
+        shown(label),
+        shown(reason),
+        isFinal ? 'final' : 'will retry',
+      ),
     )
   }
 
@@ -111,7 +117,13 @@ export class Refusals {
     logOnce(
       this.loggedRejections,
       reason,
-      `"${escapeControls(rejection.by)}" rejected a change of ${escapeControls(rejection.data.join(', '))}: ${sentence(reason)} Pass onRejected to open() to notify the user.`,
+      explained(
+        'rejected',
+        `"${escapeControls(rejection.by)}" rejected a change of ${escapeControls(rejection.data.join(', '))}: ${sentence(reason)} Pass onRejected to open() to notify the user.`,
+        escapeControls(rejection.by),
+        escapeControls(rejection.data.join(', ')),
+        reason,
+      ),
     )
   }
 
