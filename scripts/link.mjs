@@ -7,7 +7,7 @@ import { asArrows } from './arrows.mjs'
 import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
-import { addShortMessages, messageModules } from './short-messages.mjs'
+import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
 import { compile, inOrder, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
@@ -28,6 +28,7 @@ export async function link() {
     linkImports(statement, later, declared, source => `../${lazyPath(source)}`)
     addShortMessages(statement, declared)
   }
+  hideHelpers(published, roots.flat(), declared)
 
   const files = new Map()
   for (const [name, source] of Object.entries(entries))

@@ -33,18 +33,45 @@ export function addShortMessages(statement, declared) {
   const textOf = ({ start, end }) => text.slice(start, end)
   const names = new Set()
   let result = ''
+  let shortText = ''
   let end = 0
+  let shortEnd = 0
   for (const { message, code, values = valuesOf(message) } of sitesIn(parseAst(text)).sort(
     (a, b) => a.message.start - b.message.start,
   )) {
     const short = code === undefined ? '$valid' : `$short(${[code, ...values].map(textOf).join(', ')})`
     names.add('$isShort').add(code === undefined ? '$valid' : '$short')
     result += `${text.slice(end, message.start)}$isShort ? ${short} : `
+    shortText += `${text.slice(shortEnd, message.start)} ${short} `
     end = message.start
+    shortEnd = Math.max(shortEnd, message.end)
   }
   statement.text = result + text.slice(end)
+  const words = new Set(`${shortText}${text.slice(shortEnd)}`.match(/[\w$]+/g))
+  const isInFull = name => text.includes(name) && !words.has(name)
+  statement.onlyInFull = statement.uses.filter(isInFull).map(name => declared.get(name))
+  addImports(statement, names, declared)
+}
+
+function addImports(statement, names, declared) {
   for (const name of names) declared.set(name, { external: `import { ${name} } from "#messages";` })
   statement.uses.push(...names)
+}
+
+/**
+ * Puts the functions and literals that only full messages need behind the flag. esbuild folds the flag after it has dropped unused code,
+ * so it would keep them. `roots` are the statements that entry points export.
+ */
+export function hideHelpers(published, roots, declared) {
+  const needed = new Set([...roots, ...[...published].filter(({ text }) => /^var \w+ = \/\* @__PURE__/.test(text))])
+  for (const { needs, onlyInFull = [] } of needed)
+    for (const each of needs) if (!onlyInFull.includes(each)) needed.add(each)
+  for (const statement of published) {
+    if (needed.has(statement)) continue
+    const value = statement.text.replace(/^var \w+ = (.*);$/s, '$1')
+    statement.text = `var ${statement.names[0]} = $isShort ? void 0 : ${value};`
+    addImports(statement, ['$isShort'], declared)
+  }
 }
 
 /** Returns each literal message in a syntax tree, with its `code`, and its `values` if it is `explained`. That of a `DecodeError` has no code. */
