@@ -20,7 +20,7 @@ import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 import { merge } from './verbs'
 
-export { insertsNextTo, meetsWaiting } from '../types/settle/waiting'
+export { insertsNextTo, meetsWaiting, waitsInVain } from '../types/settle/waiting'
 
 /**
  * Returns what stays of a rejected change: its dots, and the sequence elements that it inserted, as tombstones.

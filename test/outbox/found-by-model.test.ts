@@ -471,3 +471,31 @@ test(
     expect([(await w.wait(saved)).kind, server.total.value]).toEqual(['unknown', 0])
   }),
 )
+
+test(
+  'text behind a rejected insertion next to lost content is rejected too, and does not vanish',
+  story(true, async w => {
+    const disk = w.disk()
+    const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({
+      write: credentials ? ['total'] : true,
+    })
+    const crashing = await w.serve(schema, { disk, authorize })
+    const line = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    await w.open(schema, { credentials: 'guest', peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    crashing.note.change(note => note.insert(0, 'lost'))
+    await w.pass(100)
+    line.cut()
+    w.crash(crashing)
+    disk.delayMs = 2
+    const rules = rulesOf(schema, { note: ({ after }) => !after.includes('lost') || 'No' })
+    const server = await w.serve(schema, { disk, authorize, rules })
+    await w.pass(5000)
+    const receipts = [4, 5].map(at => ann.note.change(note => note.insert(at, '!')))
+    line.heal()
+    const outcomes = [await w.reached(receipts[0]!), await w.reached(receipts[1]!)]
+    expect([outcomes, server.note.value, ann.note.value]).toEqual([['failed', 'failed'], '', ''])
+  }),
+)

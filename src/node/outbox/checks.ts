@@ -19,6 +19,7 @@ import {
   insertsNextTo,
   meetsWaiting,
   restampDelta,
+  waitsInVain,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
@@ -51,17 +52,25 @@ export function problemOf(
   const reason = sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
   return reason === undefined
     ? isWhole
-      ? missingCause(type, context.outbox[of].ledger, delta)
+      ? missingCause(type, context.outbox[of].ledger, delta, before, after)
       : undefined
     : { reason, data: [] }
 }
 
 /** Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair. */
-export function missingCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>): Rejection | undefined {
+export function missingCause(
+  type: AnyCrdt,
+  ledger: Ledger,
+  delta: Delta<AnyCrdt>,
+  before: Version,
+  after: Version,
+): Rejection | undefined {
   if (!hasDots(missingAnywhere(ledger))) return undefined
-  const fields = fieldsAcross(type, delta.state).filter(field => {
+  const fields = fieldsAcross(type, delta.state, after.state).filter(field => {
     const missing = subtractContexts(missingIn(ledger, field.name), delta.seen)
     if (insertsNextTo(field.type, field.parts[0], missing)) return true
+    // Its neighbor may be the tombstone of a void insertion, which itself waits for missing content.
+    if (hasDots(missing) && waitsInVain(field.type, field.parts[0], field.parts[1], before.seen)) return true
     if (contextsDisjoint(delta.ahead, missing)) return false
     const writer = hashWriter(0)
     field.type.write(writer, field.parts[0])

@@ -300,7 +300,8 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
     const problem =
       isVoid || settings.options.isRelayed
         ? { reason: otherVerdicts, data: [] }
-        : (problemOf(judging, held.replica, next.replica, delta, false) ?? missingCause(type, held.ledger, delta))
+        : (problemOf(judging, held.replica, next.replica, delta, false) ??
+          missingCause(type, held.ledger, delta, held.replica, next.replica))
     if ((isBlank && !settings.options.isRelayed) || problem === undefined) held = next
     else {
       if (held !== before) break

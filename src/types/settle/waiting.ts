@@ -15,6 +15,19 @@ export function insertsNextTo(type: AnyCrdt, delta: unknown, dots: CausalContext
   )
 }
 
+/** Returns true if an insertion of a delta still waits after the merge, although the element next to it has one of the dots `seen`. */
+export function waitsInVain(type: AnyCrdt, delta: unknown, merged: unknown, seen: CausalContext): boolean {
+  return someSequence(type, delta, merged, (own, { pending }) =>
+    own.pending.pieces.some(
+      ({ id, counter, parentId, parentCounter }) =>
+        hasSeen(seen, parentId, parentCounter) &&
+        pending.pieces.some(
+          piece => piece.id === id && piece.counter <= counter && counter < piece.counter + piece.length,
+        ),
+    ),
+  )
+}
+
 /** Returns true if insertions wait in a sequence that a delta edits. */
 export function meetsWaiting(type: AnyCrdt, delta: unknown, state: unknown): boolean {
   return someSequence(type, delta, state, (_, { pending }) => pending.pieces.length + pending.patches.length > 0)

@@ -167,13 +167,14 @@ class Oracle {
   }
 
   /** The same exception, for an insertion whose neighbor stays lost. */
-  private isNextToLost({ effects }: Change): boolean {
+  private isNextToLost({ effects, number }: Change): boolean {
     const { facts, history } = this
     return effects.some(({ field, adds, order }) => {
       const neighbors = order.filter((_, at) => [order[at - 1], order[at + 1]].some(next => adds.includes(next!)))
       const isLost = (token: string): boolean => {
         const creator = history.creators.get(keyOf(field, token))
-        return !!creator && facts.lossesOf(creator).length > 0 && !this.end.get(field)?.get(token)
+        if (!creator || this.end.get(field)?.get(token)) return false
+        return facts.lossesOf(creator).length > 0 || (creator.number < number && this.isNextToLost(creator))
       }
       return facts.traitsOf(field).isOrdered && neighbors.some(token => !adds.includes(token) && isLost(token))
     })
