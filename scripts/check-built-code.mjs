@@ -45,12 +45,12 @@ export async function checkBuiltTypes() {
 }
 
 const failing = `
-import { decode, DecodeError, ForkedReplicaError, InvariantError, pnCounter, replicaId } from 'meldkit'
+import { decode, DecodeError, InvariantError, pnCounter, replicaId } from 'meldkit'
 import { open } from 'meldkit/store'
 const errorOf = run => { try { run() } catch (error) { return error } }
 const [a, b] = [errorOf(() => replicaId('a@b')), errorOf(() => decode(pnCounter(), new Uint8Array(3)))]
-const explained = [new ForkedReplicaError('ann', 3).message, await open({ likes: 1 }).catch(error => error.message)]
-export default [a instanceof InvariantError && a.code, b instanceof DecodeError && b.code, a.message, b.message, ...explained]`
+const explained = await open({ likes: 1 }).catch(error => error.message)
+export default [a instanceof InvariantError && a.code, b instanceof DecodeError && b.code, a.message, b.message, explained]`
 
 /** Throws unless each kind of build has the messages that docs/errors.md promises. `folder` has the package installed. */
 export async function checkBuiltMessages(folder) {
@@ -81,8 +81,7 @@ export async function checkBuiltMessages(folder) {
       what,
     )
     assert.match(found[3], isShort ? /errors\.md#decodeerror/ : /expected a header/, what)
-    assert.match(found[4], isShort ? /^forked-replica \(ann, 3\)\. See/ : /^Replica ann has two histories/, what)
-    assert.match(found[5], isShort ? /^argument \("likes", 1\)\. See/ : /Make it a register/, what)
+    assert.match(found[4], isShort ? /^argument \("likes", 1\)\. See/ : /Make it a register/, what)
     if (isShort && options.minify) assert(!outputFiles[0].text.includes('Make it a register'), what)
   }
   const [, union] = /type InvariantCode =([^/]*)/.exec(readFileSync(join(root, 'src/core/base/error.ts'), 'utf8'))

@@ -6,7 +6,7 @@
  * marks depend only on the dots seen. Different hashes for one change mean a fork: an id was used twice, or an old version was
  * edited again. A fork that no mark covers is found only by comparing the histories change by change.
  */
-import { explained, InvariantError } from '../core/base/error'
+import { InvariantError } from '../core/base/error'
 import type { CausalContext, Runs } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import {
@@ -60,10 +60,7 @@ export class ForkedReplicaError extends InvariantError {
   ) {
     super(
       'forked-replica',
-      explained(
-        'forked-replica',
-        `Replica ${writer} has two histories that differ at or before its dot ${counter}. Two writers shared this id, or an old version was edited again. Use a new id for each writer and each start, and branch() to edit an old version.`,
-      ),
+      `Replica ${writer} has two histories that differ at or before its dot ${counter}. Two writers shared this id, or an old version was edited again. Use a new id for each writer and each start, and branch() to edit an old version.`,
       { writer, counter },
     )
   }
