@@ -44,7 +44,6 @@ function isBuilt() {
     'tsconfig.build.json',
     'tsup.config.ts',
     'scripts/statements.mjs',
-    'scripts/arrows.mjs',
     'scripts/inline-constants.mjs',
     'scripts/lazy-modules.mjs',
     'scripts/link.mjs',

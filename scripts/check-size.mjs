@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_650, esbuild: 87_300 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_450, esbuild: 112_250 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_100, esbuild: 87_750 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 110_200, esbuild: 112_900 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -3,7 +3,6 @@
 
 import { posix } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
-import { asArrows } from './arrows.mjs'
 import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
@@ -123,7 +122,7 @@ function connect(file, homes, declared) {
 
 function print({ imports, statements, exports }) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  return [...imports, textOfAll(asArrows(inOrder(statements))), `export { ${names.sort().join(', ')} };\n`].join('\n')
+  return [...imports, textOfAll(inOrder(statements)), `export { ${names.sort().join(', ')} };\n`].join('\n')
 }
 
 /** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */
