@@ -17,7 +17,7 @@ import { why as explainOriginal } from './why'
 /**
  * Creates a replica: an independent copy of the data that you can edit and merge without a store.
  *
- * @param id A unique writer id. After a restart, use a new incarnation from {@link replicaId}.
+ * @param id A unique writer id. After a restart, use a new incarnation from `replicaId`.
  * @param from Saved or received data to start from. Default: empty.
  * @throws InvariantError `replica-id` if `id` is invalid.
  * @throws InvariantError `argument` if `from` already contains changes by `id`.
